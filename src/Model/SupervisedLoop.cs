@@ -1,0 +1,135 @@
+namespace Milena.Model;
+
+/// <summary>Runs a background loop so that no exception ends it unnoticed: the loop starts again after a pause, or its owner is told.</summary>
+/// <remarks>
+/// <code>
+/// _running = SupervisedLoop.GoesOn((error, pause) => Failed(_logger, error, pause)).Start(RunAsync, _stopping.Token);
+/// _running = SupervisedLoop.Ends(context.Fail).StartThread("milena.disk", Run, _stopping.Token);
+/// </code>
+/// The body is the whole loop, not one round of it. It runs at least once, and is done when it returns. After an exception it is called
+/// from its beginning, so it must not keep in local variables what it has taken and not finished. Once the owner stops the loop, the body
+/// is not called again, and a cancellation or a disposed object is no failure. The task fails only if telling the owner fails.
+/// </remarks>
+internal sealed record SupervisedLoop
+{
+    private SupervisedLoop()
+    {
+    }
+
+    private Action<Exception, TimeSpan>? Log { get; init; }
+
+    private Func<Exception, bool> IsFinal { get; init; } = _ => false;
+
+    private Action<Exception>? TellOwner { get; init; }
+
+    private TimeSpan FirstPause { get; init; } = TimeSpan.FromMilliseconds(100);
+
+    private TimeSpan LongestPause { get; init; } = TimeSpan.FromSeconds(10);
+
+    private TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>A loop that starts again after every failure, with pauses from 100 ms to 10 s.</summary>
+    /// <param name="log">Gets each failure, and the pause that follows it.</param>
+    public static SupervisedLoop GoesOn(Action<Exception, TimeSpan> log) => new() { Log = log };
+
+    /// <summary>A loop that ends at its first failure, because its work cannot be repeated or skipped.</summary>
+    /// <param name="tellOwner">Gets the failure. It logs it or fails whatever waits for the loop.</param>
+    public static SupervisedLoop Ends(Action<Exception> tellOwner) => new() { IsFinal = _ => true, TellOwner = tellOwner };
+
+    /// <summary>Some failures end the loop. These go to the owner and not to the log.</summary>
+    public SupervisedLoop Unless(Func<Exception, bool> isFinal, Action<Exception> tellOwner) => this with { IsFinal = isFinal, TellOwner = tellOwner };
+
+    /// <summary>Each pause is twice the one before, up to the longest. After a run of twice the longest pause, they begin with the first.</summary>
+    public SupervisedLoop Pausing(TimeSpan first, TimeSpan longest, TimeProvider? time = null) =>
+        this with { FirstPause = first, LongestPause = longest, Time = time ?? TimeProvider.System };
+
+    /// <summary>Runs the loop on the thread pool.</summary>
+    /// <returns>Completes when the loop has ended.</returns>
+    public Task Start(Func<Task> body, CancellationToken stopping) => Task.Run(() => RunAsync(body, stopping), CancellationToken.None);
+
+    /// <summary>As <see cref="Start"/>, but the body runs on the caller's thread until it first waits.</summary>
+    public async Task RunAsync(Func<Task> body, CancellationToken stopping)
+    {
+        var pause = TimeSpan.Zero;
+        do
+        {
+            var began = Time.GetTimestamp();
+            try
+            {
+                await body().ConfigureAwait(false);
+                return;
+            }
+            catch (Exception e)
+            {
+                if (!GoesOnAfter(e, began, ref pause, stopping))
+                {
+                    return;
+                }
+            }
+
+            await Task.Delay(pause, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        while (!stopping.IsCancellationRequested);
+    }
+
+    /// <summary>Runs a loop that blocks on a background thread of its own.</summary>
+    /// <returns>Completes when the loop has ended.</returns>
+    public Task StartThread(string name, Action body, CancellationToken stopping, ThreadPriority priority = ThreadPriority.Normal)
+    {
+        var loop = new Task(() => Run(body, stopping), TaskCreationOptions.RunContinuationsAsynchronously);
+        new Thread(() => loop.RunSynchronously(TaskScheduler.Default)) { IsBackground = true, Name = name, Priority = priority }.Start();
+        return loop;
+    }
+
+    private void Run(Action body, CancellationToken stopping)
+    {
+        var pause = TimeSpan.Zero;
+        do
+        {
+            var began = Time.GetTimestamp();
+            try
+            {
+                body();
+                return;
+            }
+            catch (Exception e)
+            {
+                if (!GoesOnAfter(e, began, ref pause, stopping))
+                {
+                    return;
+                }
+            }
+
+            Task.Delay(pause, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
+        }
+        while (!stopping.IsCancellationRequested);
+    }
+
+    /// <param name="pause">The last pause, zero before the first failure. Becomes the next one.</param>
+    private bool GoesOnAfter(Exception error, long began, ref TimeSpan pause, CancellationToken stopping)
+    {
+        if (stopping.IsCancellationRequested && error is OperationCanceledException or ObjectDisposedException)
+        {
+            return false;
+        }
+
+        if (IsFinal(error))
+        {
+            TellOwner!(error);
+            return false;
+        }
+
+        var isFirst = pause == TimeSpan.Zero || Time.GetElapsedTime(began) > 2 * LongestPause;
+        pause = isFirst ? FirstPause : 2 * pause < LongestPause ? 2 * pause : LongestPause;
+        try
+        {
+            Log!(error, pause);
+        }
+        catch (Exception)
+        {
+            // A full disk or a lack of memory fails the loop and its log alike. Nothing is left to tell, and the loop has to outlive both.
+        }
+
+        return true;
+    }
+}
