@@ -21,7 +21,17 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
 
     /// <summary>How the log of a partition was left, by what the files say.</summary>
     public LogRecovery RecoveryOf(TopicPartition partition, bool cleanShutdown) => new(
-        cleanShutdown, _recoveryPoints.Of(partition), _logStartOffsets.Of(partition), _highWatermarks.Of(partition), _cleanedOffsets.Of(partition));
+        cleanShutdown, _recoveryPoints.Of(partition), _logStartOffsets.Of(partition), _highWatermarks.Of(partition), _cleanedOffsets.Of(partition),
+        _recoveryPoints.IsLost);
+
+    /// <summary>Due when the logs are loaded: from then on, a log that the recovery points do not name has nothing durable yet.</summary>
+    public void ReplaceLost()
+    {
+        lock (_writing)
+        {
+            if (_recoveryPoints.IsLost) WriteRecoveryPoints();
+        }
+    }
 
     /// <summary>Due before a log gets that name: has the files forget what they hold of a log that had the name before.</summary>
     /// <remarks>Costs nothing where the files hold nothing, as with every name that is new.</remarks>
@@ -114,17 +124,20 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         private readonly OffsetCheckpoint _file;
 
         /// <summary>Never changed, only replaced: it is read without the lock while logs are loaded.</summary>
-        private Dictionary<TopicPartition, long> _written;
+        private Dictionary<TopicPartition, long>? _written;
 
         public Checkpoint(LogEnvironment environment, string directory, string name)
         {
             _file = new OffsetCheckpoint(environment.Disk, directory, name, environment.Logger);
-            _written = _file.Read();
+            _written = _file.TryRead();
         }
 
-        public bool Has(TopicPartition partition) => _written.ContainsKey(partition);
+        /// <summary>The file is missing or damaged.</summary>
+        public bool IsLost => _written is null;
 
-        public long Of(TopicPartition partition) => _written.GetValueOrDefault(partition);
+        public bool Has(TopicPartition partition) => _written?.ContainsKey(partition) ?? false;
+
+        public long Of(TopicPartition partition) => _written?.GetValueOrDefault(partition) ?? 0;
 
         public void Write(IEnumerable<KeyValuePair<TopicPartition, long>> offsets)
         {

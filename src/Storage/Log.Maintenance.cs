@@ -24,7 +24,7 @@ public sealed partial class Log
         WithSegments(() =>
         {
             var floor = FloorSegment(_segments, offset);
-            foreach (var segment in _segments[(floor + 1)..]) Condemn(segment);
+            CondemnFrom(floor + 1);
             Volatile.Write(ref _segments, _segments[..(floor + 1)]);
             Active.MakeWritable();
             Active.TruncateTo(offset);
@@ -42,8 +42,7 @@ public sealed partial class Log
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         WithSegments(() =>
         {
-            var old = _segments;
-            foreach (var segment in old) Condemn(segment);
+            CondemnFrom(0);
             Volatile.Write(ref _logStartOffset, offset);
             Volatile.Write(ref _segments, [NewSegment(offset)]);
             DeleteSnapshots(_ => true);
@@ -141,6 +140,12 @@ public sealed partial class Log
     private void LogStartMoved(long offset)
     {
         lock (_recoveryPointLock) Volatile.Write(ref _recoveryPoint, Math.Max(_recoveryPoint, Math.Min(offset, _logEndOffset)));
+    }
+
+    // The last one first: a crash in between leaves a shorter log, and none that lacks its beginning or its middle.
+    private void CondemnFrom(int index)
+    {
+        for (var i = _segments.Length - 1; i >= index; i--) Condemn(_segments[i]);
     }
 
     private void Condemn(Segment segment)

@@ -121,6 +121,7 @@ public sealed partial class LogDirectory : IDisposable
         });
         // What is appended where damage or a crash has taken records away must not pass for durable, committed or compacted at the next start.
         foreach (var log in _logs.Values) _checkpoints.Lower(log);
+        _checkpoints.ReplaceLost();
         InParallel(found.Futures, threads, folder => LoadFuture(folder, settings));
         // Not before: a log that was cleanly left is opened without a change to it, and may be opened so again.
         _environment.Disk.DeleteFile(Path.Combine(FullPath, CleanShutdownFile));

@@ -226,14 +226,20 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         return true;
     }
 
-    // Writes reach the disk in any order: the segment's tail may be missing where the next segment is there. Compaction leaves such gaps too.
+    // Writes reach the disk in any order: the segment's tail may be missing where the next segment is there.
     private bool EndsTooEarly(int index, bool checkedBatches, long endOffset)
     {
-        if (!checkedBatches || index == _segments.Count - 1 || settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact)) return false;
-        if (_segments[index + 1].BaseOffset == endOffset) return false;
+        if (!checkedBatches || index == _segments.Count - 1) return false;
+        var next = _segments[index + 1].BaseOffset;
+        if (next == endOffset || MayBeCompactedByKafka(next)) return false;
         Cut(_segments[index], _segments[index].Size, endOffset, "a gap before the next segment");
         return true;
     }
+
+    // Our cleaner keeps the last batch of each segment, and followers roll where their log ends. Kafka leaves gaps between segments.
+    private bool MayBeCompactedByKafka(long segmentEnd) =>
+        settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact)
+        && (recovery.CheckpointIsLost || segmentEnd <= Math.Max(recovery.RecoveryPoint, recovery.CleanedOffset));
 
     private void Cut(Segment segment, int valid, long endOffset, string reason)
     {
@@ -270,7 +276,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     private void DeleteSegmentsAfter(int index)
     {
-        foreach (var segment in _segments[(index + 1)..])
+        // The last one first: a crash in between leaves the cut to be found again, and no log with a hole.
+        foreach (var segment in Enumerable.Reverse(_segments[(index + 1)..]))
         {
             _report = _report with { BytesCut = _report.BytesCut + segment.Size, SegmentsDeleted = _report.SegmentsDeleted + 1 };
             segment.Condemn();

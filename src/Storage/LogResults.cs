@@ -39,8 +39,10 @@ public readonly record struct TimestampOffset(long TimestampMs, long Offset, int
 /// <param name="RecoveryPoint">Everything below was made durable.</param>
 /// <param name="LogStartOffset">What DeleteRecords and retention had reached; 0 when nothing is known.</param>
 /// <param name="CleanedOffset">What compaction had reached; 0 when nothing is known.</param>
+/// <param name="CheckpointIsLost">The file of the recovery points is missing or damaged: any part of the log may have been durable.</param>
 public readonly record struct LogRecovery(
-    bool CleanShutdown, long RecoveryPoint = 0, long LogStartOffset = 0, long HighWatermark = 0, long CleanedOffset = 0);
+    bool CleanShutdown, long RecoveryPoint = 0, long LogStartOffset = 0, long HighWatermark = 0, long CleanedOffset = 0,
+    bool CheckpointIsLost = false);
 
 /// <summary>What opening a log had to repair.</summary>
 public sealed record RecoveryReport

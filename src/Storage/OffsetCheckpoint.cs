@@ -15,11 +15,14 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
     private readonly string _path = Path.Combine(directory, name);
 
     /// <summary>What was last written; empty when the file is missing or, which is logged, damaged: its offsets only save work.</summary>
-    public Dictionary<TopicPartition, long> Read()
+    public Dictionary<TopicPartition, long> Read() => TryRead() ?? [];
+
+    /// <summary>As <see cref="Read"/>; null when the file is missing, empty or damaged.</summary>
+    internal Dictionary<TopicPartition, long>? TryRead()
     {
         var offsets = new Dictionary<TopicPartition, long>();
         // Kafka creates its checkpoints empty.
-        if (disk.FileLength(_path) == 0) return offsets;
+        if (disk.FileLength(_path) == 0) return null;
         var entries = TextCheckpoint.TryRead(disk, _path, fields: 3);
         foreach (var entry in entries ?? [])
         {
@@ -32,7 +35,7 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
         }
         if (entries is not null) return offsets;
         StorageEvents.Unreadable(logger, _path);
-        return [];
+        return null;
     }
 
     /// <summary>Replaces the file and makes it durable: not for an actor's thread.</summary>

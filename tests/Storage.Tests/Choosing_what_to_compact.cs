@@ -212,6 +212,7 @@ public sealed class Choosing_what_to_compact : IDiskErrorSink, IDisposable
         Assert.True(_cleaner.CleanNext());
         Write(full, 300);
         Write(other, 100);
+        full.Flush();
         _disk.FailIn(full.Folder);
         Assert.True(_cleaner.CleanNext());
         Assert.Equal((10, 110), (full.CleanedOffset, other.CleanedOffset));

@@ -30,6 +30,8 @@ internal sealed class LogCleaning(Log log, Cleanable cleanable, CleanerSettings 
     public CleaningReport? Run()
     {
         var lastBatches = log.LastBatchesOfProducers();
+        // A record goes for a newer one, or for the marker that commits or aborts: no power cut may take those back afterwards.
+        log.Flush();
         var transactions = new CleanerTransactions(log.AbortedTransactions(0, cleanable.DirtyUntil));
         var mostKeys = cleanable.DirtyUntil - cleanable.DirtyFrom;
         using var map = new OffsetMap(settings.DedupeBufferSize / Math.Max(1, settings.Threads), settings.IoBufferLoadFactor, mostKeys, log.Environment.NextRandom());
