@@ -127,7 +127,11 @@ public sealed partial class Log : IDisposable
     /// <summary>Opens a partition's folder, creates it when it is missing, and repairs what a crash left.</summary>
     /// <param name="folder">Named <c>topic-partition</c>, or as <see cref="LogFiles.FutureFolder"/>.</param>
     /// <exception cref="LogIOException">The disk failed; the error sink knows.</exception>
-    public static Log Open(string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery)
+    public static Log Open(string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery) =>
+        Open(folder, settings, environment, recovery, replaced: null);
+
+    /// <param name="replaced">A log with the same records that is written no more. It knows more of their producers than the files hold.</param>
+    internal static Log Open(string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery, Log? replaced)
     {
         folder = Path.GetFullPath(folder);
         if (!LogFiles.TryParseFolder(Path.GetFileName(folder), out var topicPartition, out _))
@@ -138,6 +142,7 @@ public sealed partial class Log : IDisposable
         try
         {
             var loaded = loader.Load();
+            if (replaced?.LogEndOffset == loaded.LogEndOffset) loaded = loaded with { Producers = replaced._producers };
             var log = new Log(folder, topicPartition, settings, environment, loaded, recovery);
             if (loaded.Report.IsClean) return log;
             StorageEvents.Repaired(environment.Logger, topicPartition, loaded.Report);

@@ -34,11 +34,16 @@ public sealed partial class LogDirectory
     }
 
     /// <summary>Makes a replica that has moved in the partition's log here: whole and durable before it bears the partition's name.</summary>
-    /// <returns>The same records in another <see cref="Log"/>; the one before is closed.</returns>
-    public Log PromoteFuture(TopicPartition topicPartition, LogSettings settings) => Guarded(() =>
+    /// <param name="source">
+    /// The log that was copied, which is written no more. Its producers go on as they are: the files say neither which marker each of them
+    /// wrote last, nor which markers are not committed yet.
+    /// </param>
+    /// <returns>The same records in another <see cref="Log"/>; the copy is closed.</returns>
+    public Log PromoteFuture(Log source, LogSettings settings) => Guarded(() =>
     {
         lock (_opening)
         {
+            var topicPartition = source.TopicPartition;
             var future = _futures[topicPartition];
             var recovery = new LogRecovery(CleanShutdown: true, future.LogEndOffset, future.LogStartOffset, future.HighWatermark);
             var epoch = future.LeaderEpochs.Latest;
@@ -48,7 +53,7 @@ public sealed partial class LogDirectory
             _environment.Disk.MoveFolder(future.Folder, folder);
             _environment.Disk.SyncFolder(FullPath);
             _futures.TryRemove(topicPartition, out _);
-            var log = Log.Open(folder, settings, _environment, recovery);
+            var log = Log.Open(folder, settings, _environment, recovery, replaced: source);
             // One that has written nothing yet is not in the batches from which an opened log has its epochs.
             if (epoch is { } latest) log.AssignLeaderEpoch(latest);
             return _logs[topicPartition] = log;

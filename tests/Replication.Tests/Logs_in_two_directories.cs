@@ -23,7 +23,7 @@ public sealed class Logs_in_two_directories
             log.AdvanceLogStartOffset(3);
             from.KeepLogStart(log);
             new LogCopy(log, to.OpenFuture(Orders, Topic, new LogSettings())).Finish(1000);
-            to.PromoteFuture(Orders, new LogSettings());
+            to.PromoteFuture(log, new LogSettings());
         }
 
         using (var settling = Start())

@@ -41,6 +41,31 @@ public sealed class Moving_between_directories
         Assert.Equal(0, cluster.Controller.Find(Orders).LeaderEpoch);
     }
 
+    /// <summary>A batch is checked against its transaction before the move, and appended after it.</summary>
+    [Fact]
+    public async Task A_move_does_not_make_a_leader_forget_where_transactions_ended()
+    {
+        await using var cluster = TestCluster.Start(directories: 2);
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        var (node, replica) = (cluster.Nodes[1], cluster.Nodes[1].Find(Orders)!);
+        async Task<ErrorCode> AppendAsync(byte[] batch, AppendOrigin origin, long entry)
+        {
+            var reply = AppendCompletion.Rent();
+            replica.Actor.Tell(new ReplicaActor.Append(batch, -1, reply, Origin: origin, Entry: entry), Akka.Actor.ActorRefs.NoSender);
+            return (await reply.Task).Error;
+        }
+
+        var ofEnded = replica.Log.TransactionOf(7, 0).Entry;
+        Assert.Equal(ErrorCode.None, await AppendAsync(Batches.Idempotent(7, 0, 0, transactional: true), AppendOrigin.Client, ofEnded));
+        Assert.Equal(ErrorCode.None, await AppendAsync(Batches.Marker(7, 0, commit: true), AppendOrigin.Coordinator, Log.AnyTransaction));
+        var ofNext = replica.Log.TransactionOf(7, 0).Entry;
+        var (_, to) = DirectoriesOf(node);
+        Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
+        await TestCluster.UntilAsync("it has moved", () => Path.GetDirectoryName(replica.Log.Folder) == to);
+        Assert.Equal(ErrorCode.InvalidTxnState, await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, ofEnded));
+        Assert.Equal(ErrorCode.None, await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, ofNext));
+    }
+
     [Fact]
     public async Task Replicas_move_though_the_metadata_says_all_the_while_where_they_were()
     {

@@ -46,7 +46,7 @@ public sealed class Moving_between_directories : IDiskErrorSink
         Assert.EndsWith("-future", copy.Folder);
         new LogCopy(source, copy).Finish(Piece);
         AssertEqual(source, copy);
-        var moved = other.PromoteFuture(Orders, Settings);
+        var moved = other.PromoteFuture(source, Settings);
         Assert.Equal(Path.Combine(other.FullPath, "orders-0"), moved.Folder);
         Assert.Equal(TopicId, moved.TopicId);
         AssertEqual(source, moved);
@@ -206,7 +206,7 @@ public sealed class Moving_between_directories : IDiskErrorSink
                 case 2 when new LogCopy(log, away.OpenFuture(Orders, TopicId, Settings)).Lag < 3:
                     new LogCopy(log, away.Futures[Orders]).Finish(Piece);
                     var whole = LogFixture.ReadAll(log);
-                    var moved = away.PromoteFuture(Orders, Settings);
+                    var moved = away.PromoteFuture(log, Settings);
                     // Whole and durable, before anything else happens.
                     flushed = whole;
                     away.WriteCheckpoints();

@@ -46,7 +46,7 @@ public sealed class Names_used_again : IDiskErrorSink
         var log = directory.OpenLog(Orders, new LogSettings());
         for (var i = 0; i < 8; i++) log.Append(Batches.Plain(valueBytes: 50), 0);
         new LogCopy(log, target.OpenFuture(Orders, Guid.NewGuid(), new LogSettings())).Finish(1000);
-        Assert.Equal(LogFixture.ReadAll(log), LogFixture.ReadAll(target.PromoteFuture(Orders, new LogSettings())));
+        Assert.Equal(LogFixture.ReadAll(log), LogFixture.ReadAll(target.PromoteFuture(log, new LogSettings())));
     }
 
     [Fact]

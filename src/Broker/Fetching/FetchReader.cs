@@ -184,7 +184,8 @@ public sealed class FetchReader(BrokerContext broker)
             if (info.Error == ErrorCode.NotLeaderOrFollower && !ReferenceEquals(log, replica.Log))
             {
                 // It has just moved to another log directory.
-                slice = replica.Log.Read(offset, end, maxBytes, atLeastOneBatch, out info);
+                log = replica.Log;
+                slice = log.Read(offset, end, maxBytes, atLeastOneBatch, out info);
             }
 
             if (info.Error == ErrorCode.OffsetOutOfRange && isTiered)

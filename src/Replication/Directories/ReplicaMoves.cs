@@ -237,7 +237,7 @@ internal sealed class ReplicaMoves : IDisposable
         copying.Finish(PieceBytes);
         Quota.Record(copying.Copied);
         copy.OnHighWatermark(replica.HighWatermark);
-        var log = move.Target.PromoteFuture(partition, _metadata.SettingsOf(partition.Topic));
+        var log = move.Target.PromoteFuture(replica.Log, _metadata.SettingsOf(partition.Topic));
         log.OnHighWatermark(replica.HighWatermark);
         replica.Log = log;
         // Where the log starts is to be known in the new directory before the old one forgets it.
