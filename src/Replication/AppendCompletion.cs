@@ -11,6 +11,11 @@ namespace Milena.Replication;
 /// <param name="Message">A sentence for the client; null without an error, and with one that says all by itself.</param>
 public readonly record struct AppendOutcome(ErrorCode Error, long BaseOffset, long LogStartOffset, long LogAppendTimeMs, string? Message = null)
 {
+    /// <summary>The batch was appended and then given up. In spite of the error it may be committed, under this leader or the next.</summary>
+    public bool IsPerhapsWritten { get; private init; }
+
+    public static AppendOutcome GivenUp(ErrorCode reason) => Failed(reason) with { IsPerhapsWritten = true };
+
     public static AppendOutcome Failed(ErrorCode error, string? message = null) => new(error, -1, -1, -1, message);
 }
 

@@ -29,7 +29,7 @@ internal sealed class PendingAppends
         while (_waiting.TryPeek(out var next) && next.CommittedAt <= end)
         {
             _waiting.Dequeue();
-            next.Reply.Complete(AppendOutcome.Failed(error));
+            next.Reply.Complete(AppendOutcome.GivenUp(error));
         }
     }
 
@@ -43,7 +43,7 @@ internal sealed class PendingAppends
             var next = _waiting.Dequeue();
             if (next.DeadlineMs <= nowMs)
             {
-                next.Reply.Complete(AppendOutcome.Failed(ErrorCode.RequestTimedOut));
+                next.Reply.Complete(AppendOutcome.GivenUp(ErrorCode.RequestTimedOut));
                 continue;
             }
 
@@ -59,7 +59,7 @@ internal sealed class PendingAppends
     {
         while (_waiting.TryDequeue(out var next))
         {
-            next.Reply.Complete(AppendOutcome.Failed(error));
+            next.Reply.Complete(AppendOutcome.GivenUp(error));
         }
     }
 }

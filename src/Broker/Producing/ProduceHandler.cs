@@ -270,6 +270,7 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
 
     private async ValueTask<IResponseMessage?> FinishAsync(RequestContext context, ProduceRequest request, ProduceResponse response, List<Part> parts)
     {
+        var leadsElsewhere = false;
         for (var index = 0; index < parts.Count; index++)
         {
             if (parts[index].Waiting is { } waiting)
@@ -280,9 +281,12 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
             var part = parts[index];
             if (part.IsPending)
             {
-                Take(await part.Outcome, part.Response);
+                var outcome = await part.Outcome;
+                leadsElsewhere |= outcome.Error == ErrorCode.NotLeaderOrFollower;
+                Take(outcome, part.Response);
             }
 
+            leadsElsewhere |= part.Response.ErrorCode == ErrorCode.NotLeaderOrFollower;
             TellLogStartOffset(part);
             broker.Replicas.Traffic.Produced(part.Leader?.TopicPartition.Topic, part.Response.ErrorCode == ErrorCode.None, part.Records, part.Bytes);
         }
@@ -295,7 +299,7 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
                 : throw new CloseConnectionException($"produce with acks=0 was refused with {parts.Find(part => part.Response.ErrorCode != ErrorCode.None).Response.ErrorCode}");
         }
 
-        if (broker.Replicas.Contact.IsLost && parts.Exists(part => part.Response.ErrorCode == ErrorCode.NotLeaderOrFollower))
+        if (broker.Replicas.Contact.IsLost && leadsElsewhere)
         {
             // All that this broker could tell of leaders is old, and librdkafka, for one, goes on asking the broker that it talked to last.
             context.ClosesBecause = "a producer is to look for another leader: this broker hears nothing of the metadata quorum";
@@ -326,6 +330,12 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         response.LogStartOffset = outcome.LogStartOffset;
         response.LogAppendTimeMs = outcome.LogAppendTimeMs;
         response.ErrorMessage = outcome.Message;
+        if (outcome is { IsPerhapsWritten: true, Error: not (ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicasAfterAppend) })
+        {
+            // Clients take the other codes for "not written": librdkafka sends the batch again even with retries=0.
+            response.ErrorCode = ErrorCode.NotEnoughReplicasAfterAppend;
+            response.ErrorMessage = $"The batch was appended, and its leader gave up before it was committed ({outcome.Error}). It may be stored.";
+        }
     }
 
     /// <summary>Tells a client that came to the wrong broker which one leads, so that it need not ask for metadata first (KIP-951).</summary>

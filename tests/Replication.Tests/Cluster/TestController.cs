@@ -70,6 +70,16 @@ internal sealed class TestController
     public void Reassign(TopicPartition partition, int[] replicas) =>
         Commit([new PartitionChangeRecord { TopicId = IdOf(partition), PartitionId = partition.Partition, Replicas = [.. replicas] }]);
 
+    /// <summary>What <c>kafka-reassign-partitions</c> asks for: the old replicas go when the new ones are in sync.</summary>
+    public void BeginReassignment(TopicPartition partition, int[] replicas) => Decide<AlterPartitionReassignmentsResponse>(
+        context => AlterPartitionReassignmentsDecision.Decide(
+            Image,
+            new AlterPartitionReassignmentsRequest
+            {
+                Topics = [new() { Name = partition.Topic, Partitions = [new() { PartitionIndex = partition.Partition, Replicas = [.. replicas] }] }],
+            },
+            context));
+
     /// <summary>A broker comes, as an incarnation that may lack what the one before held, and is let in.</summary>
     public void Register(int broker, MetadataStore store, IReadOnlyList<Guid> directories)
     {
