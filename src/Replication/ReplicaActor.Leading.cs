@@ -54,11 +54,15 @@ public sealed partial class ReplicaActor
         }
 
         var log = _replica.Log;
-        var interrupted = _host.Directory.InterruptedLead(_replica.Id);
         _leader = new PartitionLeader(
             _replica.Id.BrokerId, registration, minInSyncReplicas, log.LogEndOffset, _replica.HighWatermark, _host.NowMs, (long)_host.Settings.MaxLag.TotalMilliseconds, _host.FollowerBrokers,
-            interrupted?.LeaderEpoch == registration.LeaderEpoch ? interrupted.ProposedUpTo : PartitionLeader.NothingForgotten);
-        foreach (var follower in registration.Isr.Where(id => id != _replica.Id.BrokerId))
+            _host.Directory.InterruptedLead(_replica.Id));
+        if (_leader.Proposal is { } inherited)
+        {
+            _host.Proposals.Submit(_replica.Id, inherited, Self);
+        }
+
+        foreach (var follower in _leader.Isr.Where(id => id != _replica.Id.BrokerId))
         {
             _host.Followers.Expect(follower);
         }

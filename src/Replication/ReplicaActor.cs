@@ -125,7 +125,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
     {
         if (_leader is { } leader)
         {
-            _host.Directory.NoteInterrupted(_replica.Id, new InterruptedLead(leader.LeaderEpoch, leader.ProposedUpTo));
+            _host.Directory.NoteInterrupted(_replica.Id, leader.Interrupt());
         }
 
         StopLeadingAndFollowing();

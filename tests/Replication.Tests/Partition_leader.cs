@@ -366,36 +366,27 @@ public sealed class Partition_leader
     }
 
     [Fact]
-    public void Who_has_forgotten_what_it_proposed_waits_for_everybody_until_the_metadata_tells_more()
+    public void A_restarted_leader_waits_for_the_replicas_that_it_had_proposed_and_not_for_one_that_is_away()
     {
-        var leader = Lead([1], forgottenUpTo: 1);
+        var before = Lead([1]);
+        Fetch(before, 2, 0);
+        var proposal = before.Propose(0)!;
+        var leader = Lead([1], interrupted: before.Interrupt());
+        Assert.Same(proposal, leader.Proposal);
         leader.Appended(10);
-        Fetch(leader, 2, 10);
         Assert.Equal(0, leader.Passed(10 * MaxLagMs));
-        leader.Adopt(Registrations.Partition([1, 2, 3], [1], leader: 1, partitionEpoch: 1), 1);
-        Assert.Equal(0, leader.Passed(10 * MaxLagMs));
-        Assert.Equal(1, leader.ProposedUpTo);
-        leader.Adopt(Registrations.Partition([1, 2, 3], [1], leader: 1, partitionEpoch: 2), 1);
-        Assert.Equal(10, leader.Passed(10 * MaxLagMs));
-        Assert.Equal(1, leader.ProposedUpTo);
-    }
-
-    [Fact]
-    public void Who_leads_on_after_a_leader_that_had_asked_for_nothing_does_not_wait_for_a_replica_that_is_away()
-    {
-        var leader = Lead([1, 2], forgottenUpTo: Lead([1, 2]).ProposedUpTo);
-        leader.Appended(10);
         Assert.Equal(10, Fetch(leader, 2, 10));
     }
 
     [Fact]
-    public void Who_has_forgotten_what_it_proposed_waits_no_longer_when_a_later_proposal_is_granted()
+    public void A_restarted_leader_keeps_in_sync_replicas_that_its_metadata_does_not_show_yet()
     {
-        var leader = Lead([1], forgottenUpTo: 0);
-        leader.Appended(10);
-        Fetch(leader, 2, 10);
-        Answer(leader, leader.Propose(0)!, ErrorCode.None);
-        Assert.Equal(10, leader.HighWatermark);
+        var before = Lead([1]);
+        Fetch(before, 2, 0);
+        Answer(before, before.Propose(0)!, ErrorCode.None);
+        var leader = Lead([1], interrupted: before.Interrupt());
+        Assert.Equal(0, leader.Appended(10));
+        Assert.Equal(10, Fetch(leader, 2, 10));
     }
 
     /// <summary>It gets all that is there each time, and one more append is always handled between the reading of the log and the news of the fetch.</summary>
@@ -411,11 +402,12 @@ public sealed class Partition_leader
         }
     }
 
-    private PartitionLeader Lead(int[] isr, int[]? replicas = null, int minInSync = 1, long logEndOffset = 0, long highWatermark = 0, int forgottenUpTo = -1)
+    private PartitionLeader Lead(
+        int[] isr, int[]? replicas = null, int minInSync = 1, long logEndOffset = 0, long highWatermark = 0, InterruptedLead? interrupted = null)
     {
         var registration = Registrations.Partition(replicas ?? [1, 2, 3], isr, leader: 1);
         var brokers = new FollowerBrokers(id => _brokers.GetValueOrDefault(id), _silent.Contains);
-        return new(1, registration, minInSync, logEndOffset, highWatermark, 0, MaxLagMs, brokers, forgottenUpTo);
+        return new(1, registration, minInSync, logEndOffset, highWatermark, 0, MaxLagMs, brokers, interrupted);
     }
 
     private static long Fetch(PartitionLeader leader, int follower, long offset, long nowMs = 0) => leader.Fetched(follower, 10 * follower, offset, nowMs);

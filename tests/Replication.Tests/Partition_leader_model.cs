@@ -41,7 +41,7 @@ public sealed class Partition_leader_model
         public Run(Random random)
         {
             (_random, _minInSync) = (random, random.Next(1, 3));
-            _leader = Lead(_committed, forgottenUpTo: -1);
+            _leader = Lead(_committed, interrupted: null);
         }
 
         public void Step()
@@ -49,16 +49,17 @@ public sealed class Partition_leader_model
             _nowMs += _random.Next(10);
             if (_random.Next(40) == 0)
             {
-                // Its actor was ended, and another one takes its place, which knows the metadata alone. What was proposed may be at the controller still.
-                _leader = Lead(_random.Next(2) == 0 ? _committed : _adopted, _leader.ProposedUpTo);
+                // Its actor was ended, and another one takes its place. What was proposed may be at the controller still.
+                _leader = Lead(_random.Next(2) == 0 ? _committed : _adopted, _leader.Interrupt());
                 return;
             }
 
             StepOn();
         }
 
-        private PartitionLeader Lead(PartitionRegistration registration, int forgottenUpTo) => new(
-            1, registration, _minInSync, _held[1], _highWatermark, _nowMs, MaxLagMs, new FollowerBrokers(id => _brokers[id], _silent.Contains), forgottenUpTo);
+        private PartitionLeader Lead(PartitionRegistration registration, InterruptedLead? interrupted) => new(
+            1, registration, _minInSync, _held[1], _highWatermark, _nowMs, MaxLagMs, new FollowerBrokers(id => _brokers[id], _silent.Contains),
+            interrupted);
 
         private void StepOn()
         {

@@ -17,9 +17,6 @@ public sealed class PartitionLeader
     /// <summary>A refused proposal is not made again with the next fetch, a millisecond later.</summary>
     private const long PauseAfterRefusalMs = 200;
 
-    /// <summary>No partition epoch.</summary>
-    internal const int NothingForgotten = -1;
-
     private readonly int _self;
     private readonly long _maxLagMs;
     private readonly long _epochStartOffset;
@@ -32,15 +29,11 @@ public sealed class PartitionLeader
     private long _nowMs;
     private long _noProposalBeforeMs = long.MinValue;
     private int _minInSyncReplicas = 1;
-    private readonly int _forgottenUpTo;
 
     /// <param name="logEndOffset">The leader's own log end offset when it took over: its epoch starts there.</param>
     /// <param name="highWatermark">The high watermark it knew then: what is below it was committed under an earlier leader.</param>
     /// <param name="maxLagMs"><c>replica.lag.time.max.ms</c>.</param>
-    /// <param name="forgottenUpTo">
-    /// Where it led in this epoch before and has forgotten what it asked the controller for, which may still be granted: the latest partition epoch
-    /// that this may rest on.
-    /// </param>
+    /// <param name="interrupted">What the last actor of this replica knew. Its <see cref="Proposal"/> has to be submitted again.</param>
     public PartitionLeader(
         int self,
         PartitionRegistration registration,
@@ -50,12 +43,17 @@ public sealed class PartitionLeader
         long nowMs,
         long maxLagMs,
         FollowerBrokers brokers,
-        int forgottenUpTo = NothingForgotten)
+        InterruptedLead? interrupted = null)
     {
-        _forgottenUpTo = forgottenUpTo;
         (_self, _maxLagMs, _brokers, _nowMs, _minInSyncReplicas) = (self, maxLagMs, brokers, nowMs, minInSyncReplicas);
         (_logEndOffset, _epochStartOffset, HighWatermark) = (logEndOffset, logEndOffset, highWatermark);
         (LeaderEpoch, PartitionEpoch, _isr, _registration) = (registration.LeaderEpoch, registration.PartitionEpoch, registration.Isr, registration);
+        if (interrupted?.LeaderEpoch == LeaderEpoch && interrupted.PartitionEpoch >= PartitionEpoch)
+        {
+            (PartitionEpoch, _isr, _proposal) = (interrupted.PartitionEpoch, interrupted.Isr, interrupted.Proposal);
+            AskForAtLeast(interrupted.MinInSyncReplicas);
+        }
+
         UpdateFollowers(registration);
         Advance();
     }
@@ -69,9 +67,6 @@ public sealed class PartitionLeader
     public int LeaderEpoch { get; }
 
     public int PartitionEpoch { get; private set; }
-
-    /// <summary>Up to this partition epoch, a successor in the same leader epoch cannot tell which replicas are in sync: a proposal that rests on it may still be granted, or this leader knows a later state.</summary>
-    public int ProposedUpTo => Math.Max(_proposal is null ? PartitionEpoch - 1 : PartitionEpoch, _forgottenUpTo);
 
     /// <summary>The committed in-sync replicas.</summary>
     public ImmutableArray<int> Isr => _isr;
@@ -88,6 +83,9 @@ public sealed class PartitionLeader
     public bool IsUnderMinIsr => _isr.Length < EnoughInSync;
 
     private int EnoughInSync => Math.Min(_minInSyncReplicas, _followers.Count + 1);
+
+    /// <summary>What a successor in the same leader epoch has to know.</summary>
+    public InterruptedLead Interrupt() => new(LeaderEpoch, PartitionEpoch, _isr, _minInSyncReplicas, _proposal);
 
     /// <returns>The high watermark that follows.</returns>
     public long Appended(long logEndOffset)
@@ -294,10 +292,9 @@ public sealed class PartitionLeader
     }
 
     // One that has caught up and may join is waited for: beside a busy leader without other replicas it would for ever be the few records
-    // behind that came while its fetch was on the way. And a leader that does not know what it proposed may have proposed anybody.
+    // behind that came while its fetch was on the way.
     private bool HoldsBack(int replica, FollowerProgress progress) =>
-        PartitionEpoch <= _forgottenUpTo
-        || _isr.Contains(replica)
+        _isr.Contains(replica)
         || (_proposal is { } proposal && proposal.Isr.Any(member => member.BrokerId == replica))
         || (progress.LogEndOffset >= 0 && progress.IsCaughtUp(_logEndOffset, _nowMs, _maxLagMs) && !_brokers.IsSilent(replica) && IsEligible(replica, progress));
 }
