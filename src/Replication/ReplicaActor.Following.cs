@@ -63,7 +63,8 @@ public sealed partial class ReplicaActor
         {
             // Where leaders take no records either, only markers come: a transaction that cannot end holds up all consumers of committed records.
             var isMarker = RecordBatchHeader.TryRead(fetched.Batches.Span, out var first) == ErrorCode.None && first.IsControl;
-            if (!isMarker && _host.DiskSpace.ShortageOf(log) is { StopsFollowers: true } && !TopicNames.IsInternal(_replica.TopicPartition.Topic))
+            if (!isMarker && _host.DiskSpace.ShortageFor(log, fetched.Batches.Length) is { StopsFollowers: true }
+                && !TopicNames.IsInternal(_replica.TopicPartition.Topic))
             {
                 FollowHighWatermark(Math.Min(fetched.HighWatermark, log.LogEndOffset));
                 FollowLogStart(Math.Min(fetched.LogStartOffset, _replica.HighWatermark));

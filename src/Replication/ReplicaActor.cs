@@ -209,7 +209,9 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
             return;
         }
 
-        if (append.Origin == AppendOrigin.Client && _host.DiskSpace.ShortageOf(_replica.Log) is { } shortage && !_replica.Log.HasAlready(append.Batch.Span))
+        if (_host.DiskSpace.ShortageFor(_replica.Log, append.Batch.Length) is { } shortage
+            && append.Origin == AppendOrigin.Client
+            && !_replica.Log.HasAlready(append.Batch.Span))
         {
             MayLackFromNowOn();
             append.Reply.Complete(AppendOutcome.Failed(ErrorCode.KafkaStorageError, $"{shortage}."));

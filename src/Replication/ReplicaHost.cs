@@ -40,7 +40,11 @@ public sealed class ReplicaHost : IDisposable
         Settings = ReplicationSettings.From(configs);
         Metadata = new ReplicaMetadata(brokerId, metadata, configs);
         _cordons = new DirectoryCordons(directories, configs);
-        DiskSpace = new DiskSpace(directories, () => long.Parse(configs.BrokerValue(metadata.Current, DiskReserve.Setting)!, CultureInfo.InvariantCulture), logger);
+        DiskSpace = new DiskSpace(
+            directories,
+            () => long.Parse(configs.BrokerValue(metadata.Current, DiskReserve.Setting)!, CultureInfo.InvariantCulture),
+            path => TellAll(path, ReplicaActor.CopyAgain.Instance),
+            logger);
         Logs = new ReplicaLogs(Metadata, directories, _cordons, DiskSpace, logger);
         Lost = new LostReplicas(brokerId, directories, metadata, logger);
         Contact = new ControllerContact(time);
@@ -151,18 +155,9 @@ public sealed class ReplicaHost : IDisposable
         }
 
         // Before clients come: what they write is not to fill the disk.
-        MeasureDisks();
+        DiskSpace.Measure();
         _compaction.Start();
         Tiers?.Start();
-    }
-
-    /// <summary>Looks how much room the disks have, and acts on it. Blocks for them.</summary>
-    internal void MeasureDisks()
-    {
-        foreach (var path in DiskSpace.Measure())
-        {
-            TellAll(path, ReplicaActor.CopyAgain.Instance);
-        }
     }
 
     /// <summary>Settings have changed, or are known for the first time: takes over those that hold for the broker as a whole.</summary>

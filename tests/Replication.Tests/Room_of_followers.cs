@@ -37,7 +37,7 @@ public sealed class Room_of_followers
         await cluster.SyncedAsync(Orders);
         var disk = cluster.DiskOf(3);
         disk.CapacityBytes = disk.UsedBytes + (Reserve / 2) - 1;
-        cluster.Nodes[3].Host.MeasureDisks();
+        cluster.Nodes[3].Host.DiskSpace.Measure();
         await cluster.AppendAsync(Orders, Batches.Plain());
         return cluster;
     }

@@ -59,6 +59,26 @@ public sealed class Short_disks
         await cluster.SyncedAsync(Orders);
     }
 
+    /// <summary>The whole room is written within a moment, and nothing tells the brokers to measure.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_fast_producer_does_not_fill_a_disk_between_two_looks_of_the_clock(int broker)
+    {
+        await using var cluster = await StartAsync();
+        cluster.Controller.Configure(Orders.Topic, "segment.bytes", $"{64 * Reserve}");
+        await TestCluster.UntilAsync(
+            "large batches fit", () => cluster.Nodes.Values.All(node => node.Find(Orders)!.Log.Settings.SegmentBytes > Reserve));
+        Leave(cluster, broker, 2 * Reserve);
+        for (var batch = 0; batch < 16; batch++)
+        {
+            await cluster.AppendAsync(Orders, Batches.Plain(valueBytes: Reserve / 5));
+        }
+
+        Assert.Empty(cluster.Nodes[broker].Host.LogDirectories.Failures);
+        Assert.InRange(cluster.DiskOf(broker).Space(TestNode.PathOf(1)).UsableBytes, Reserve / 4, Reserve);
+    }
+
     /// <summary>Broker 1 leads the last partition too, so that it goes on hearing of broker 3.</summary>
     [Fact]
     public async Task Nobody_waits_for_a_follower_without_room_whose_broker_copies_other_partitions()
@@ -82,7 +102,7 @@ public sealed class Short_disks
     {
         var disk = cluster.DiskOf(broker);
         disk.CapacityBytes = disk.UsedBytes + free;
-        cluster.Nodes[broker].Host.MeasureDisks();
+        cluster.Nodes[broker].Host.DiskSpace.Measure();
     }
 
     private static async Task<ErrorCode> AppendAsCoordinatorAsync(Replica leader)

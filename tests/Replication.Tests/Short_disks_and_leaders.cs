@@ -109,6 +109,6 @@ public sealed class Short_disks_and_leaders
     {
         var disk = cluster.DiskOf(broker);
         disk.CapacityBytes = disk.UsedBytes + free;
-        cluster.Nodes[broker].Host.MeasureDisks();
+        cluster.Nodes[broker].Host.DiskSpace.Measure();
     }
 }

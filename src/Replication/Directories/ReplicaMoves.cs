@@ -171,6 +171,8 @@ internal sealed class ReplicaMoves : IDisposable
         var copying = new LogCopy(replica.Log, copy);
         var isMore = copying.Step(PieceBytes);
         Quota.Record(copying.Copied);
+        // Counted like an append: a move fills a disk faster than any producer.
+        _ = _space.ShortageFor(copy, (int)copying.Copied);
         if (isMore)
         {
             if (copy.FlushDue)

@@ -153,7 +153,7 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
         }
 
         _measuresSpace = true;
-        _host.LogDirectories.RunAsync(_host.MeasureDisks).PipeTo(Self, success: () => new SpaceMeasured(), failure: error =>
+        _host.LogDirectories.RunAsync(_host.DiskSpace.Measure).PipeTo(Self, success: () => new SpaceMeasured(), failure: error =>
         {
             _logger.Error(error, "The room on the disks cannot be measured");
             return new SpaceMeasured();
