@@ -107,6 +107,11 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         return FollowerProgress.Unknown;
     }
 
+    /// <summary>How far the slowest of the followers is that have fetched since that time; the largest value where there is none.</summary>
+    internal long SlowestFollowerEnd(long sinceMs) => Volatile.Read(ref _followers)
+        .Where(follower => follower.Value.LogEndOffset >= 0 && follower.Value.LastFetchMs >= sinceMs)
+        .Select(follower => follower.Value.LogEndOffset).DefaultIfEmpty(long.MaxValue).Min();
+
     /// <summary>The first offset that any of the partition's replicas still holds, as far as this leader knows; -1 while one of them has not said.</summary>
     /// <param name="counts">Whether a broker's replica counts: a broker that is away tells nothing.</param>
     public long LowWatermark(Func<int, bool> counts)

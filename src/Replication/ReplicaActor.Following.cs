@@ -17,6 +17,10 @@ public sealed partial class ReplicaActor
     public sealed record AppendFetched(
         FetchPosition At, ReadOnlyMemory<byte> Batches, long HighWatermark, long LogStartOffset, TaskCompletionSource<FollowResult> Reply) : INoSerializationVerificationNeeded;
 
+    /// <summary>The leader's <see cref="Log.PurgedOffset"/> is another one than this log has copied under so far.</summary>
+    internal sealed record AdoptPurged(FetchPosition At, long PurgedOffset, long LeaderLogStartOffset, TaskCompletionSource<FollowResult> Reply)
+        : INoSerializationVerificationNeeded;
+
     /// <summary>The leader's log parts from this one: drop what it does not have (KIP-279, KIP-595).</summary>
     /// <param name="Epoch">The largest epoch that the leader has and that is not above this log's last one.</param>
     /// <param name="EndOffset">Where that epoch ends in the leader's log.</param>
@@ -157,6 +161,23 @@ public sealed partial class ReplicaActor
             ScheduleFileDeletion();
         }
 
+        return default;
+    });
+
+    private Task OnAdoptPurgedAsync(AdoptPurged adopt) => BroughtAsync(adopt.At, adopt.Reply, async () =>
+    {
+        var log = _replica.Log;
+        if (log.HasMissedTombstones(adopt.PurgedOffset))
+        {
+            _logger.Warning("{0}: this log ends at {1}, and the leader of epoch {2} has removed tombstones up to {3}. The partition is copied anew",
+                _replica.TopicPartition, log.LogEndOffset, adopt.At.LeaderEpoch, adopt.PurgedOffset);
+            await _host.Logs.TruncateAsync(log, one => one.TruncateFullyAndStartAt(adopt.LeaderLogStartOffset));
+            ScheduleFileDeletion();
+        }
+
+        await _host.Logs.AdoptPurgedOffsetAsync(log, adopt.PurgedOffset);
+        // The records of the answer are dropped, and a fetch session asks for them again only when the partition is named.
+        _host.Fetchers.TellStart(_replica);
         return default;
     });
 

@@ -110,6 +110,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         Command<AppendFetched>(OnAppendFetched);
         CommandAsync<Truncate>(OnTruncateAsync);
         CommandAsync<StartOver>(OnStartOverAsync);
+        CommandAsync<AdoptPurged>(OnAdoptPurgedAsync);
     }
 
     public override string PersistenceId { get; }

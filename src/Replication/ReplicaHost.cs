@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Storage;
 using Milena.Tier;
 
 namespace Milena.Replication;
@@ -57,7 +58,7 @@ public sealed class ReplicaHost : IDisposable
         Assignments = new DirectoryAssignments(brokerId, () => Metadata.BrokerEpoch, controller, time, logger);
         Moves = new ReplicaMoves(Metadata, Directory, Logs, directories, DiskSpace, Assignments, Settings, time, logger);
         _moveRequests = new MoveRequests(Metadata, Directory, directories, _cordons, Lost, Moves);
-        _compaction = new LogCompaction(directories, metadata, configs, time, logger);
+        _compaction = new LogCompaction(directories, metadata, configs, CopiedOffset, time, logger);
         Tiers = tierStore is null ? null : new TierUpkeep(Directory, Contact, tierStore, new TierQuotas(configs, time), Settings.TierInterval, time, RecordTime, logger);
         foreach (var (path, error) in directories.Failures)
         {
@@ -196,6 +197,10 @@ public sealed class ReplicaHost : IDisposable
         Moves.Dispose();
         Logs.Dispose();
     }
+
+    /// <summary>A follower that copies a compacted log for longer than <c>delete.retention.ms</c> would else begin anew again and again.</summary>
+    private long CopiedOffset(Log log) =>
+        Find(log.TopicPartition)?.SlowestFollowerEnd(sinceMs: NowMs - (long)Settings.MaxLag.TotalMilliseconds) ?? long.MaxValue;
 
     private void OnDirectoryFailed(string path, Exception error)
     {

@@ -53,6 +53,7 @@ public sealed partial class Log : IDisposable
         _lastFlushMs = environment.NowMs;
         _rollJitterMs = NextRollJitter();
         _topicId = PartitionMetadata.TryRead(environment.Disk, folder);
+        _purgedOffset = ReadPurgedOffset();
         // It may not move before the next append, and readers of committed records would wait until then.
         _producers.OnHighWatermark(_highWatermark);
         PublishFirstUnstableOffset();
@@ -171,7 +172,11 @@ public sealed partial class Log : IDisposable
     }
 
     /// <summary>Says that a leader epoch begins at the log end offset, as a leader does before its first append; an older epoch is ignored.</summary>
-    public void AssignLeaderEpoch(int epoch) => Guarded(() => LeaderEpochs.Assign(epoch, _logEndOffset));
+    public void AssignLeaderEpoch(int epoch) => Guarded(() =>
+    {
+        // A copy that leads before it has caught up writes other records from here on than those that were compacted elsewhere.
+        if (LeaderEpochs.Assign(epoch, _logEndOffset)) KeepPurgedOffset(own => Math.Min(own, _logEndOffset));
+    });
 
     /// <summary>New settings hold from the next append, roll and retention check on.</summary>
     public void UpdateSettings(LogSettings settings)
@@ -268,7 +273,7 @@ public sealed partial class Log : IDisposable
         lock (_segmentsLock)
         {
             if (_closed) return;
-            Volatile.Write(ref _closed, true);
+            lock (_purging) Volatile.Write(ref _closed, true);
             // A flush or a reader may still be under way, and the folder's name another log's before it ends.
             LeaderEpochs.Close();
             foreach (var segment in _segments)

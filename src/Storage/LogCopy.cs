@@ -37,6 +37,13 @@ public sealed class LogCopy(Log source, Log target)
         using var slice = source.Read(from, source.LogEndOffset, maxBytes, atLeastOneBatch: true, out var info);
         ObjectDisposedException.ThrowIf(info.Error == ErrorCode.NotLeaderOrFollower, source);
         if (info.Error == ErrorCode.CorruptMessage) throw new InvalidDataException($"The log of {source.TopicPartition} holds no whole batch at offset {from}.");
+        if (source.PurgedOffset is var purged && target.MustAdoptPurgedOffset(purged))
+        {
+            if (target.HasMissedTombstones(purged)) target.TruncateFullyAndStartAt(source.FirstSegmentOffset);
+            target.Flush();
+            target.AdoptPurgedOffset(purged);
+            return true;
+        }
         if (target.LogEndOffset < from)
         {
             // The source begins later, perhaps within a batch, which comes whole.

@@ -18,6 +18,9 @@ public static class LogFiles
     public const string LeaderEpochs = "leader-epoch-checkpoint";
     public const string Metadata = "partition.metadata";
 
+    /// <summary>Holds <see cref="Log.PurgedOffset"/>. Kafka has no such file, and passes over it.</summary>
+    public const string PurgedOffset = "purged-offset-checkpoint";
+
     /// <summary>A folder that waits for its removal: <c>topic-0.{32 hex digits}-delete</c>.</summary>
     public const string DeletedFolderSuffix = "-delete";
 

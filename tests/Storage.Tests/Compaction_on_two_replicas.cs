@@ -73,8 +73,10 @@ public sealed class Compaction_on_two_replicas
                 case 18:
                     CatchUp();
                     AssertBothHoldWhatWasWritten();
-                    // A replica that is further behind than delete.retention.ms misses tombstones.
-                    AdvanceMs(_random.Next(2) * Hour);
+                    break;
+                case 19 when _random.Next(2) == 0:
+                    // More than delete.retention.ms, however far the follower is behind.
+                    AdvanceMs(Hour);
                     break;
                 default:
                     ChangeLeader();

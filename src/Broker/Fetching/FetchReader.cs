@@ -161,6 +161,7 @@ public sealed class FetchReader(BrokerContext broker)
         }
 
         data.AbortedTransactions = limits.Committed ? [] : null;
+        TellPurgedOffset(log, data, limits);
         if (limits.Rack is { } rack && _closer.Find(replica, state.FetchOffset, rack) is { } closer)
         {
             data.PreferredReadReplica = closer;
@@ -202,6 +203,8 @@ public sealed class FetchReader(BrokerContext broker)
             if (slice is not null)
             {
                 data.Records = new Records(slice);
+                // A cleaner raises it before the segment that was read took its place.
+                TellPurgedOffset(log, data, limits);
             }
 
             if (limits.Committed)
@@ -222,6 +225,15 @@ public sealed class FetchReader(BrokerContext broker)
         state.IsServed = !data.Records.IsEmpty;
         state.IsSettled = isInSync && (state.IsServed || state.FetchOffset >= end);
         return ErrorCode.None;
+    }
+
+    /// <summary>Followers hear how far tombstones are removed, in a field that Kafka uses for the metadata log alone.</summary>
+    private static void TellPurgedOffset(Log log, FetchResponse.PartitionData data, in FetchLimits limits)
+    {
+        if (limits.Follower is not null && log.PurgedOffset is var purged and > 0)
+        {
+            data.SnapshotId = new() { EndOffset = purged };
+        }
     }
 
     /// <summary>Reads what only the tiered storage has any more. It may still be on its way: then there is nothing yet, and the fetch is woken when it has come.</summary>

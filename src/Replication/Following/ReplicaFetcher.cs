@@ -227,9 +227,12 @@ internal sealed class ReplicaFetcher
     {
         // Completed on the actor's thread, which then sends the next fetch itself: to wake another thread for that costs more than the fetch.
         var reply = new TaskCompletionSource<FollowResult>();
+        var purged = Math.Max(0, data.SnapshotId.EndOffset);
         object message = data.DivergingEpoch.Epoch >= 0
             ? new ReplicaActor.Truncate(told.Position, data.DivergingEpoch.Epoch, data.DivergingEpoch.EndOffset, reply)
             : ReplicaActor.BeginsTooLate(told.Followed.Replica, data.LogStartOffset) ? new ReplicaActor.StartOver(told.Position, data.LogStartOffset, reply)
+            : told.Followed.Replica.Log.MustAdoptPurgedOffset(purged)
+                ? new ReplicaActor.AdoptPurged(told.Position, purged, data.LogStartOffset, reply)
             : new ReplicaActor.AppendFetched(told.Position, data.Records.Memory, data.HighWatermark, data.LogStartOffset, reply);
         told.Followed.Replica.Actor.Tell(message, ActorRefs.NoSender);
         return reply.Task;

@@ -28,6 +28,9 @@ internal sealed class FollowerProgress
     /// <summary>When it last held all that the leader had.</summary>
     public long LastCaughtUpMs { get; set; }
 
+    /// <summary>Read on any thread.</summary>
+    public long LastFetchMs => Volatile.Read(ref _lastFetchMs);
+
     /// <summary>Of the incarnation that fetched last.</summary>
     public long BrokerEpoch { get; private set; } = Unknown;
 

@@ -7,7 +7,7 @@ using Milena.Storage;
 namespace Milena.Replication;
 
 /// <summary>Compacts the logs of this broker, as the settings in force say.</summary>
-/// <remarks>Each replica is compacted on its own: which records its leader has removed by now is nothing that a follower has to know.</remarks>
+/// <remarks>Each replica is compacted on its own. A follower only has to know how far its leader has removed tombstones.</remarks>
 public sealed class LogCompaction : IDisposable
 {
     private const int MaxThreads = 64;
@@ -21,10 +21,13 @@ public sealed class LogCompaction : IDisposable
     private readonly ConfigResolver _configs;
     private readonly LogCleaner _cleaner;
 
-    public LogCompaction(LogDirectories directories, MetadataStore metadata, ConfigResolver configs, TimeProvider time, ILogger logger)
+    /// <param name="copiedOffset"><inheritdoc cref="LogCleaner" path="/param[@name='copiedOffset']"/></param>
+    public LogCompaction(
+        LogDirectories directories, MetadataStore metadata, ConfigResolver configs, Func<Log, long> copiedOffset, TimeProvider time, ILogger logger)
     {
         (_metadata, _configs) = (metadata, configs);
-        _cleaner = new LogCleaner(() => directories.All.Where(directory => !directories.IsOffline(directory.FullPath)), Settings, time, logger);
+        _cleaner = new LogCleaner(
+            () => directories.All.Where(directory => !directories.IsOffline(directory.FullPath)), Settings, time, logger, copiedOffset);
     }
 
     /// <summary>Due when the logs are loaded.</summary>

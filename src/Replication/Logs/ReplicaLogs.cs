@@ -63,9 +63,16 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
     {
         if (log.FlushDue && log.Failure is null)
         {
-            _flusher.Enqueue(log);
+            _ = _flusher.Enqueue(log);
         }
     }
+
+    /// <summary>Makes all that the log holds now durable.</summary>
+    /// <returns><inheritdoc cref="Flusher.Enqueue" path="/returns"/></returns>
+    public Task FlushAsync(Log log) => _flusher.Enqueue(log);
+
+    /// <inheritdoc cref="Log.AdoptPurgedOffset"/>
+    public Task AdoptPurgedOffsetAsync(Log log, long ofLeader) => directories.RunAsync(() => log.AdoptPurgedOffset(ofLeader));
 
     /// <summary>
     /// Removes records from a log so that no crash brings them back: what the leader sends next may take the same offsets, and the epochs

@@ -10,11 +10,16 @@ namespace Milena.Storage;
 /// place of the base timestamp (KIP-534). Both then stay for <c>delete.retention.ms</c>, so that a consumer that reads the log from its
 /// start within that time hears of every deletion.
 /// </remarks>
-internal sealed class BatchCleaner(OffsetMap map, CleanerTransactions transactions, LastBatches lastBatches, long nowMs, long deleteRetentionMs) : IDisposable
+/// <param name="purgesBelow">From this offset on, tombstones and markers stay however old they are.</param>
+internal sealed class BatchCleaner(
+    OffsetMap map, CleanerTransactions transactions, LastBatches lastBatches, long nowMs, long deleteRetentionMs, long purgesBelow) : IDisposable
 {
     private readonly PooledBytes _records = new(64 << 10);
     private readonly PooledBytes _output = new(64 << 10);
     private readonly long _horizon = deleteRetentionMs > long.MaxValue - nowMs ? long.MaxValue : nowMs + deleteRetentionMs;
+
+    /// <summary>Behind the last tombstone or marker that went for its age; 0 while none did.</summary>
+    public long PurgedOffset { get; private set; }
 
     /// <param name="keepsPlace">The batch stays though it has no records left.</param>
     /// <param name="abortion">An aborted transaction that the batch ends, for the index beside it.</param>
@@ -44,19 +49,27 @@ internal sealed class BatchCleaner(OffsetMap map, CleanerTransactions transactio
         _output.Dispose();
     }
 
+    private bool MayPurge(in RecordBatchHeader header) =>
+        header.HasDeleteHorizon && nowMs >= header.BaseTimestamp && header.LastOffset < purgesBelow;
+
     private ReadOnlySpan<byte> CleanMarker(scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool keepsPlace, out AbortedTransaction? abortion)
     {
         abortion = null;
         if (!EndTransactionMarker.TryRead(batch, out _)) return batch;
         if (transactions.OnMarker(header, out abortion) || lastBatches.Contains(header)) return batch;
-        if (header.HasDeleteHorizon) return nowMs < header.BaseTimestamp ? batch : WithoutRecords(header, keepsPlace);
+        if (MayPurge(header))
+        {
+            PurgedOffset = header.NextOffset;
+            return WithoutRecords(header, keepsPlace);
+        }
+        if (header.HasDeleteHorizon) return batch;
         CopyRecords(batch[RecordBatchHeader.Size..], header.BaseTimestamp - _horizon);
         return Write(header, header.RecordCount, header.MaxTimestamp, hasHorizon: true);
     }
 
     private ReadOnlySpan<byte> CleanRecords(scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, ReadOnlySpan<byte> section, bool keepsPlace)
     {
-        var tombstonesStay = !header.HasDeleteHorizon || nowMs < header.BaseTimestamp;
+        var tombstonesStay = !MayPurge(header);
         var (kept, latest, hasNewTombstone) = (0, (long)RecordBatchHeader.None, false);
         var from = 0;
         var reader = new RecordReader(section);
@@ -66,7 +79,8 @@ internal sealed class BatchCleaner(OffsetMap map, CleanerTransactions transactio
             var offset = header.BaseOffset + record.OffsetDelta;
             var isMapped = offset <= map.LatestOffset;
             // Records without a key have no place here: they are older than the topic's cleanup policy.
-            var stays = !isMapped || (record.HasKey && (record.HasValue || tombstonesStay) && offset >= map.OffsetOf(record.Key));
+            var stays = !isMapped || (record.HasKey && offset >= map.OffsetOf(record.Key));
+            if (stays && isMapped && !record.HasValue && !tombstonesStay) (stays, PurgedOffset) = (false, offset + 1);
             if (stays)
             {
                 kept++;

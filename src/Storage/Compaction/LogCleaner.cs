@@ -7,7 +7,10 @@ namespace Milena.Storage;
 /// <remarks>Beside appends, reads and followers, which never wait for it. Dispose it before the logs are closed.</remarks>
 /// <param name="directories">Those whose logs are open and whose disks work.</param>
 /// <param name="settings">Asked anew before each pass.</param>
-public sealed class LogCleaner(Func<IEnumerable<LogDirectory>> directories, Func<CleanerSettings> settings, TimeProvider clock, ILogger logger) : IDisposable
+/// <param name="copiedOffset">How far the slowest follower is that copies a log now; null where logs have no followers.</param>
+public sealed class LogCleaner(
+    Func<IEnumerable<LogDirectory>> directories, Func<CleanerSettings> settings, TimeProvider clock, ILogger logger,
+    Func<Log, long>? copiedOffset = null) : IDisposable
 {
     private const int Niceness = 10;
 
@@ -147,7 +150,7 @@ public sealed class LogCleaner(Func<IEnumerable<LogDirectory>> directories, Func
     private void Clean(LogDirectory directory, Log log, in Cleanable cleanable)
     {
         var started = clock.GetTimestamp();
-        using var cleaning = new LogCleaning(log, cleanable, settings(), Throttle);
+        using var cleaning = new LogCleaning(log, cleanable, settings(), Throttle, copiedOffset?.Invoke(log) ?? long.MaxValue);
         if (cleaning.Run() is not { } report) return;
         directory.KeepCleaned();
         StorageEvents.Cleaned(logger, log.TopicPartition, report.Until, report.BytesBefore, report.BytesAfter, (long)clock.GetElapsedTime(started).TotalMilliseconds);

@@ -12,7 +12,9 @@ internal readonly record struct CleaningReport(long Until, long BytesBefore, lon
 /// Offsets never move. Segments go in ascending order, so that a pass that ends early leaves no record alive whose tombstone is gone.
 /// Neighbours are joined as long as the result stays below <c>segment.bytes</c>.
 /// </remarks>
-internal sealed class LogCleaning(Log log, Cleanable cleanable, CleanerSettings settings, CleanerThrottle throttle) : IDisposable
+/// <param name="copiedOffset">A follower is still copying the log from there on: tombstones and markers that it has not come to stay.</param>
+internal sealed class LogCleaning(
+    Log log, Cleanable cleanable, CleanerSettings settings, CleanerThrottle throttle, long copiedOffset = long.MaxValue) : IDisposable
 {
     // The old segments stay for file.delete.delay.ms, and appends go on.
     private const int SpacePerByte = 2;
@@ -37,7 +39,9 @@ internal sealed class LogCleaning(Log log, Cleanable cleanable, CleanerSettings 
         using var map = new OffsetMap(settings.DedupeBufferSize / Math.Max(1, settings.Threads), settings.IoBufferLoadFactor, mostKeys, log.Environment.NextRandom());
         if (!TryFill(map, transactions)) return null;
         var until = map.LatestOffset + 1;
-        using var cleaner = new BatchCleaner(map, transactions, lastBatches, log.Environment.NowMs, log.Settings.DeleteRetentionMs);
+        // A tombstone outlives what it deletes by a pass at least, so that no copy that begins during a pass gets the one without the other.
+        var purgesBelow = Math.Min(cleanable.DirtyFrom, copiedOffset);
+        using var cleaner = new BatchCleaner(map, transactions, lastBatches, log.Environment.NowMs, log.Settings.DeleteRetentionMs, purgesBelow);
         ReadOnlySpan<Segment> left = log.SealedSegmentsBelow(until);
         while (left.Length > 0)
         {
@@ -124,6 +128,7 @@ internal sealed class LogCleaning(Log log, Cleanable cleanable, CleanerSettings 
         }
         while (count < segments.Length && Fits(segments[count], cleaned, room));
         cleaned.Finish();
+        log.RaisePurgedOffset(cleaner.PurgedOffset);
         if (!log.TryReplace(segments[..count], cleaned.Segment, cleanable.Truncations)) return 0;
         cleaned.Taken();
         _bytesBefore += before;
