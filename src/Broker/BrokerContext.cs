@@ -75,7 +75,9 @@ public sealed record BrokerContext(
     public bool IsAboutToLead(Guid topicId, int partition) =>
         Image.FindTopic(topicId)?.Find(partition) is { } registration
         && registration.Leader == BrokerId
-        && (Replicas.Directory.Find(topicId, partition) is not { Leadership: { IsLeader: false } leadership } || leadership.Epoch < registration.LeaderEpoch);
+        && (Replicas.Directory.Find(topicId, partition) is not { Leadership: { IsLeader: false } leadership }
+            || leadership.Epoch < registration.LeaderEpoch
+            || (leadership is { Leader: PartitionRegistration.NoLeader, IsOffline: false } && leadership.Epoch == registration.LeaderEpoch));
 
     /// <summary>The replica that must answer for a partition, or why there is none.</summary>
     /// <param name="anyReplica">A follower may do so too.</param>

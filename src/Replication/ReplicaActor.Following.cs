@@ -38,11 +38,17 @@ public sealed partial class ReplicaActor
     /// <summary>The leader epoch in which it last stopped to copy for want of room.</summary>
     private int _stoppedInEpoch = -1;
 
+    /// <summary>A reassignment brings this replica here, and it is not in sync yet.</summary>
+    private bool _isAdded;
+    private bool _isCopyDurable;
+
     private FetchPosition Position => new(_replica.Leadership.Epoch, _replica.Log.LogEndOffset, _replica.Log.LeaderEpochs.Latest ?? -1);
 
     private void Follow(PartitionRegistration registration)
     {
-        var current = _replica.Leadership;
+        var (current, self) = (_replica.Leadership, _replica.Id.BrokerId);
+        _isAdded = registration.AddingReplicas.Contains(self) && !registration.Isr.Contains(self);
+        _isCopyDurable &= _isAdded && current.Epoch == registration.LeaderEpoch;
         if (!current.IsLeader && current.Epoch == registration.LeaderEpoch)
         {
             // Only the in-sync replicas or the settings changed, which are the leader's affair.
@@ -56,7 +62,7 @@ public sealed partial class ReplicaActor
         WakeAll();
         if (registration.Leader != PartitionRegistration.NoLeader)
         {
-            _host.Fetchers.Follow(_replica, registration.Leader, Position, registration.Isr.Contains(_replica.Id.BrokerId));
+            _host.Fetchers.Follow(_replica, registration.Leader, Position, registration.Isr.Contains(self));
         }
     }
 
@@ -98,8 +104,36 @@ public sealed partial class ReplicaActor
         FollowHighWatermark(Math.Min(fetched.HighWatermark, log.LogEndOffset));
         FollowLogStart(Math.Min(fetched.LogStartOffset, _replica.HighWatermark));
         _host.Logs.FlushIfDue(log);
+        if (_isAdded && !_isCopyDurable && log.LogEndOffset >= fetched.HighWatermark)
+        {
+            FlushBeforeJoining();
+        }
+
         return default;
     });
+
+    /// <summary>
+    /// The next fetch may bring this replica into sync and end the reassignment, which deletes the old replicas. Their records are durable,
+    /// so the copy has to be before it asks again. The other partitions of the fetcher do not wait for that.
+    /// </summary>
+    private void FlushBeforeJoining()
+    {
+        _isCopyDurable = true;
+        if (_replica.Log.RecoveryPoint >= _replica.Log.LogEndOffset)
+        {
+            return;
+        }
+
+        _host.Fetchers.Unfollow(_replica);
+        RunTask(async () =>
+        {
+            await _host.Logs.FlushAsync(_replica.Log);
+            if (_replica.Log.Failure is null)
+            {
+                _host.Fetchers.Follow(_replica, _replica.Leadership.Leader, Position, isInSync: false);
+            }
+        });
+    }
 
     /// <summary>
     /// Copies nothing more until there is room. To the controller it is a replica that has fallen behind, and can lead where no better one is left. A partition that
@@ -300,24 +334,5 @@ public sealed partial class ReplicaActor
             // Consumers may wait here as they do at the leader.
             _replica.Waiters.Wake();
         }
-    }
-
-    private void FollowLogStart(long logStartOffset)
-    {
-        var log = _replica.Log;
-        if (logStartOffset <= log.LogStartOffset || log.AdvanceLogStartOffset(logStartOffset) != ErrorCode.None)
-        {
-            return;
-        }
-
-        ScheduleFileDeletion();
-        if (log.KeptStartOffset >= logStartOffset)
-        {
-            _host.Fetchers.TellStart(_replica);
-            return;
-        }
-
-        // The leader is told when no crash brings back what was deleted. Until then everything else goes on.
-        PersistAsync(new ReplicaFact.LogStartMoved(logStartOffset, IsDone: true), _ => _host.Fetchers.TellStart(_replica));
     }
 }

@@ -28,10 +28,9 @@ public sealed partial class ReplicaActor
     private void AskStore(Assign assign)
     {
         _heldBack = assign;
-        _replica.Leadership = new Leadership(PartitionRegistration.NoLeader, assign.Registration.LeaderEpoch, IsLeader: false, IsOffline: false);
         _replica.WaitsForStore = true;
         // This has the store asked.
-        _host.Directory.Add(_replica);
+        WaitToLead(assign.Registration);
     }
 
     private void OnStoreEnds(StoreEnds answer)

@@ -45,21 +45,6 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         public void Undelivered() => Reply.TrySetException(new InvalidOperationException("The replica has ended."));
     }
 
-    /// <summary>Delete the records below an offset, -1 for all below the high watermark (DeleteRecords).</summary>
-    public sealed record MoveLogStart(long Offset, TaskCompletionSource<(ErrorCode Error, long LogStartOffset)> Reply) : INoSerializationVerificationNeeded, IAwaited
-    {
-        public void Undelivered() => Reply.TrySetResult((ErrorCode.NotLeaderOrFollower, -1));
-    }
-
-    /// <summary>Drop the segments that retention no longer keeps.</summary>
-    public sealed record ApplyRetention : INoSerializationVerificationNeeded
-    {
-        public static ApplyRetention Instance { get; } = new();
-    }
-
-    /// <summary>Delete the files of segments whose <c>file.delete.delay.ms</c> is over.</summary>
-    private sealed record DeleteFilesDue : INoSerializationVerificationNeeded;
-
     /// <summary>A log directory failed: serve nothing from there.</summary>
     public sealed record GoOffline(string Path) : INoSerializationVerificationNeeded;
 
@@ -75,8 +60,6 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
 
     /// <summary>Akka's dispatcher of the replicas: their threads are apart from those of everything that coordinates.</summary>
     private const string Dispatcher = "milena.replica-dispatcher";
-
-    private const long MaxTimerMs = int.MaxValue - 1;
 
     private readonly ReplicaHost _host;
     private readonly Replica _replica;
@@ -96,6 +79,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         Command<Barrier>(barrier => barrier.Reply.TrySetResult(_replica.Log.LogEndOffset));
         Command<Assign>(OnAssign);
         Command<MoveLogStart>(OnMoveLogStart);
+        Command<FlushedForStart>(OnFlushedForStart);
         Command<ApplyRetention>(_ => OnApplyRetention());
         Command<DeleteFilesDue>(_ => OnDeleteFilesDue());
         Command<GoOffline>(OnGoOffline);
@@ -133,6 +117,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         _replica.Leadership = Leadership.None;
         _host.Directory.Remove(_replica);
         _pending.FailAll(ErrorCode.NotLeaderOrFollower);
+        _movingStart?.Undelivered();
         WakeAll();
         _replica.End();
         base.PostStop();
@@ -180,6 +165,10 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
                 LeaveInSync();
             }
         }
+        else if (!current.IsLeader && IsNewInUnknownDirectory(registration))
+        {
+            WaitToLead(registration);
+        }
         else if (HasPerhapsLostRecords(registration))
         {
             AskStore(assign);
@@ -193,6 +182,23 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         {
             AdoptWhileLeading(registration, assign.MinInSyncReplicas);
         }
+    }
+
+    /// <summary>
+    /// Whether the log is empty, and the metadata does not say yet in which directory it lies. Were that disk missing at the next start, the
+    /// replica would pass for a new one and lead without its records. The controller's decision comes as another <see cref="Assign"/>.
+    /// </summary>
+    private bool IsNewInUnknownDirectory(PartitionRegistration registration) =>
+        _replica.Log.LogEndOffset == 0
+        && _host.Moves.Find(_replica.TopicPartition) is null
+        && registration.DirectoryOf(_replica.Id.BrokerId) != _host.LogDirectories.Of(_replica.Log).Identity.DirectoryId;
+
+    /// <summary>The replica has a role, and so can be ended, but serves nothing. Producers' batches wait for a moment.</summary>
+    private void WaitToLead(PartitionRegistration registration)
+    {
+        StopLeadingAndFollowing();
+        _replica.Leadership = new Leadership(PartitionRegistration.NoLeader, registration.LeaderEpoch, IsLeader: false, IsOffline: false);
+        _host.Directory.Add(_replica);
     }
 
     private void OnAppend(Append append)
@@ -274,89 +280,6 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         _ => ErrorCode.None,
     };
 
-    private void OnMoveLogStart(MoveLogStart move)
-    {
-        if (!_replica.Leadership.IsLeader)
-        {
-            move.Reply.SetResult((_replica.CheckLeader(-1), -1));
-            return;
-        }
-
-        var offset = move.Offset == -1 ? _replica.HighWatermark : move.Offset;
-        if (offset < 0 || offset > _replica.HighWatermark)
-        {
-            move.Reply.SetResult((ErrorCode.OffsetOutOfRange, -1));
-            return;
-        }
-
-        if (offset <= _replica.Log.LogStartOffset)
-        {
-            move.Reply.SetResult((ErrorCode.None, _replica.Log.LogStartOffset));
-            return;
-        }
-
-        Persist(new ReplicaFact.LogStartMoved(offset), _ =>
-        {
-            ScheduleFileDeletion();
-            WakeAll();
-            move.Reply.SetResult((ErrorCode.None, _replica.Log.LogStartOffset));
-        });
-    }
-
-    private void OnApplyRetention()
-    {
-        if (_replica.Leadership.IsOffline)
-        {
-            return;
-        }
-
-        if (_replica.WaitsForRoom)
-        {
-            AskForStart();
-        }
-
-        try
-        {
-            var deleted = _replica.Log.DeleteExpiredSegments(_replica.ExpendableTo);
-            _replica.Log.ExpireProducers();
-            if (deleted > 0)
-            {
-                ScheduleFileDeletion();
-                WakeAll();
-                _logger.Info("{0}: retention deleted {1} segments, the log starts at {2}", _replica.TopicPartition, deleted, _replica.Log.LogStartOffset);
-            }
-        }
-        catch (LogIOException e)
-        {
-            _logger.Error(e, "{0}: retention failed", _replica.TopicPartition);
-            GiveUpDisk();
-        }
-    }
-
-    private void OnDeleteFilesDue()
-    {
-        try
-        {
-            if (!_replica.Leadership.IsOffline)
-            {
-                _replica.Log.DeleteFilesDue();
-            }
-        }
-        catch (LogIOException e)
-        {
-            _logger.Error(e, "{0}: old segments cannot be deleted", _replica.TopicPartition);
-            GiveUpDisk();
-        }
-    }
-
-    /// <summary>Readers may still come for a segment that left the log, so its file goes later.</summary>
-    private void ScheduleFileDeletion()
-    {
-        var delayMs = Math.Min(_replica.Log.Settings.FileDeleteDelayMs, MaxTimerMs);
-        // A key of its own for each: a later deletion must not put off an earlier one.
-        Timers!.StartSingleTimer(new object(), new DeleteFilesDue(), TimeSpan.FromMilliseconds(delayMs + 1));
-    }
-
     /// <summary>The replica may have moved away from there meanwhile.</summary>
     private void OnGoOffline(GoOffline failed)
     {
@@ -386,7 +309,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
     {
         StopLeadingAndFollowing();
         _replica.Leadership = _replica.Leadership with { IsLeader = false, IsOffline = true };
-        _host.Directory.Announce(_replica);
+        _host.Directory.Add(_replica);
         // The controller lets another replica lead only when it knows that this one lies in the directory that failed.
         _host.Moves.TellDirectory(_replica);
         _pending.FailAll(ErrorCode.KafkaStorageError);
@@ -421,10 +344,17 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         _replica.AppendWaiters.Wake();
     }
 
-    protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr)
+    protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
-        // Akka stops the actor after this: what it leads is no longer served here.
         _logger.Error(cause, "{0} cannot record {1}", _replica.TopicPartition, @event);
+        if (cause is not LogIOException)
+        {
+            // Its log was deleted or moved just then. Where the replica is still wanted, another actor begins with the log that there is.
+            Context.Stop(Self);
+            return;
+        }
+
+        _movingStart?.Reply.TrySetResult((ErrorCode.KafkaStorageError, -1));
         GiveUpDisk();
     }
 }

@@ -59,8 +59,6 @@ public sealed class ReplicaDirectory
         LeadershipChanged?.Invoke(replica);
     }
 
-    internal void Announce(Replica replica) => LeadershipChanged?.Invoke(replica);
-
     internal void Remove(Replica replica)
     {
         if (_replicas.TryRemove(KeyValuePair.Create(KeyOf(replica), replica)))

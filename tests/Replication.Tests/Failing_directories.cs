@@ -52,6 +52,33 @@ public sealed class Failing_directories
         Assert.All(stays, partition => Assert.Contains(1, cluster.Controller.Find(partition).Isr));
     }
 
+    /// <summary>All replicas of a broker record their leader epochs in one journal.</summary>
+    [Fact]
+    public async Task Replicas_that_cannot_record_their_epochs_keep_no_other_replica_from_leading()
+    {
+        const int partitions = 30;
+        await using var cluster = TestCluster.Start(partitions);
+        var all = Enumerable.Range(0, partitions).Select(index => new TopicPartition(TestCluster.Topic, index)).ToList();
+        await Task.WhenAll(all.Select(cluster.SyncedAsync));
+        var (node, well) = (cluster.Nodes[1], all[^1]);
+        var wellFolder = node.Find(well)!.Log.Folder;
+        // Without a descriptor the operation fails and the directory stays online, so that each replica meets the error by itself.
+        cluster.DiskOf(1).Fault = (_, path) =>
+        {
+            if (path.Contains(LogFiles.LeaderEpochs, StringComparison.Ordinal) && Path.GetDirectoryName(path) != wellFolder)
+            {
+                throw new LogIOException("Too many open files.", new IOException());
+            }
+        };
+        var failing = all[..^1].ConvertAll(partition => node.Find(partition)!);
+        all[..^1].ForEach(partition => cluster.Controller.Elect(partition, 1));
+        await TestCluster.UntilAsync("they have given up", () => failing.TrueForAll(one => one.Leadership.IsOffline || one.Ended.IsCompleted));
+        var replica = node.Find(well)!;
+        cluster.Controller.Elect(well, 1);
+        await TestCluster.UntilAsync("it leads or has ended", () => replica.Leadership.IsLeader || replica.Ended.IsCompleted);
+        Assert.True(replica.Leadership.IsLeader);
+    }
+
     [Fact]
     public async Task A_replica_fails_before_the_controller_knows_where_it_lies()
     {

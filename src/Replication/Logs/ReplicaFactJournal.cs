@@ -45,18 +45,12 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
     public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
         Task.FromResult((long)FactsOf(ReplicaId.Parse(persistenceId)).Count);
 
-    protected override Task<IImmutableList<Exception>?> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
-    {
-        foreach (var write in messages)
-        {
-            foreach (var message in (IEnumerable<IPersistentRepresentation>)write.Payload)
-            {
-                Record(ReplicaId.Parse(message.PersistenceId), (ReplicaFact)message.Payload);
-            }
-        }
-
-        return Task.FromResult<IImmutableList<Exception>?>(null);
-    }
+    /// <remarks>
+    /// A write that fails is rejected, and the call succeeds. Akka counts failed calls in one circuit breaker for the whole journal: the
+    /// replicas of one bad disk would open it for those of all other disks.
+    /// </remarks>
+    protected override Task<IImmutableList<Exception?>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
+        Task.FromResult<IImmutableList<Exception?>>(messages.Select(TryRecord).ToImmutableList());
 
     /// <summary>Facts leave with what they describe (truncation, retention), never by request.</summary>
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
@@ -72,6 +66,24 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
 
         var facts = log.LeaderEpochs.Starts.Select(ReplicaFact (start) => new ReplicaFact.EpochStarted(start.Epoch, start.StartOffset));
         return [.. log.LogStartOffset > 0 ? facts.Append(new ReplicaFact.LogStartMoved(log.LogStartOffset)) : facts];
+    }
+
+    /// <returns>Why the write is rejected; null when it is done.</returns>
+    private Exception? TryRecord(AtomicWrite write)
+    {
+        try
+        {
+            foreach (var message in (IEnumerable<IPersistentRepresentation>)write.Payload)
+            {
+                Record(ReplicaId.Parse(message.PersistenceId), (ReplicaFact)message.Payload);
+            }
+
+            return null;
+        }
+        catch (Exception e) when (e is LogIOException or InvalidOperationException)
+        {
+            return e;
+        }
     }
 
     /// <summary>Writes a fact to its file. Blocks for the disk.</summary>

@@ -1,0 +1,170 @@
+using Akka.Actor;
+using Akka.Event;
+using Milena.Model;
+using Milena.Storage;
+
+namespace Milena.Replication;
+
+/// <content>The start of the log moves: by request, as the leader says, or by retention.</content>
+public sealed partial class ReplicaActor
+{
+    /// <summary>Delete the records below an offset, -1 for all below the high watermark (DeleteRecords).</summary>
+    public sealed record MoveLogStart(long Offset, TaskCompletionSource<(ErrorCode Error, long LogStartOffset)> Reply)
+        : INoSerializationVerificationNeeded, IAwaited
+    {
+        /// <summary>All that the log held when the request came is durable.</summary>
+        internal bool IsFlushed { get; init; }
+
+        public void Undelivered() => Reply.TrySetResult((ErrorCode.NotLeaderOrFollower, -1));
+    }
+
+    /// <summary>Drop the segments that retention no longer keeps.</summary>
+    public sealed record ApplyRetention : INoSerializationVerificationNeeded
+    {
+        public static ApplyRetention Instance { get; } = new();
+    }
+
+    /// <summary>The leader of that epoch starts at the offset, and all that this log held when it heard so is durable.</summary>
+    private sealed record FlushedForStart(long Offset, int LeaderEpoch) : INoSerializationVerificationNeeded;
+
+    /// <summary>Delete the files of segments whose <c>file.delete.delay.ms</c> is over.</summary>
+    private sealed record DeleteFilesDue : INoSerializationVerificationNeeded;
+
+    private const long MaxTimerMs = int.MaxValue - 1;
+
+    /// <summary>The request whose fact is being written.</summary>
+    private MoveLogStart? _movingStart;
+    private bool _flushesForStart;
+
+    /// <summary>
+    /// A coordinator deletes records when later ones in the same log stand for them. A new start is durable at once, so those have to be
+    /// durable first: a power cut would leave neither.
+    /// </summary>
+    private bool FlushesBeforeStartMoves => TopicNames.IsInternal(_replica.TopicPartition.Topic);
+
+    private void OnMoveLogStart(MoveLogStart move)
+    {
+        var offset = move.Offset == -1 ? _replica.HighWatermark : move.Offset;
+        if (!_replica.Leadership.IsLeader)
+        {
+            move.Reply.SetResult((_replica.CheckLeader(-1), -1));
+        }
+        else if (offset < 0 || offset > _replica.HighWatermark)
+        {
+            move.Reply.SetResult((ErrorCode.OffsetOutOfRange, -1));
+        }
+        else if (offset <= _replica.Log.LogStartOffset)
+        {
+            move.Reply.SetResult((ErrorCode.None, _replica.Log.LogStartOffset));
+        }
+        else if (FlushesBeforeStartMoves && !move.IsFlushed)
+        {
+            AfterFlush(move with { Offset = offset, IsFlushed = true });
+        }
+        else
+        {
+            _movingStart = move;
+            Persist(new ReplicaFact.LogStartMoved(offset), _ =>
+            {
+                _movingStart = null;
+                ScheduleFileDeletion();
+                WakeAll();
+                move.Reply.SetResult((ErrorCode.None, _replica.Log.LogStartOffset));
+            });
+        }
+    }
+
+    /// <summary>Sends this actor a message when its log is flushed. A log whose flush failed refuses every change afterwards.</summary>
+    private void AfterFlush(object message) => _host.Logs.FlushAsync(_replica.Log).PipeTo(Self, success: () => message);
+
+    private void FollowLogStart(long logStartOffset)
+    {
+        if (logStartOffset <= _replica.Log.LogStartOffset || _flushesForStart)
+        {
+            return;
+        }
+
+        if (FlushesBeforeStartMoves)
+        {
+            _flushesForStart = true;
+            AfterFlush(new FlushedForStart(logStartOffset, _replica.Leadership.Epoch));
+            return;
+        }
+
+        StartAsLeaderDoes(logStartOffset);
+    }
+
+    private void OnFlushedForStart(FlushedForStart flushed)
+    {
+        _flushesForStart = false;
+        if (_replica.Leadership is { IsLeader: false, IsOffline: false } leadership && leadership.Epoch == flushed.LeaderEpoch)
+        {
+            WithDisk("its start cannot be moved", () => StartAsLeaderDoes(Math.Min(flushed.Offset, _replica.HighWatermark)));
+        }
+    }
+
+    private void StartAsLeaderDoes(long logStartOffset)
+    {
+        var log = _replica.Log;
+        if (log.AdvanceLogStartOffset(logStartOffset) != ErrorCode.None)
+        {
+            return;
+        }
+
+        ScheduleFileDeletion();
+        if (log.KeptStartOffset >= logStartOffset)
+        {
+            _host.Fetchers.TellStart(_replica);
+            return;
+        }
+
+        // The leader is told when no crash brings back what was deleted. Until then everything else goes on.
+        PersistAsync(new ReplicaFact.LogStartMoved(logStartOffset, IsDone: true), _ => _host.Fetchers.TellStart(_replica));
+    }
+
+    private void OnApplyRetention() => WithDisk("retention failed", () =>
+    {
+        if (_replica.WaitsForRoom)
+        {
+            AskForStart();
+        }
+
+        var deleted = _replica.Log.DeleteExpiredSegments(_replica.ExpendableTo);
+        _replica.Log.ExpireProducers();
+        if (deleted > 0)
+        {
+            ScheduleFileDeletion();
+            WakeAll();
+            _logger.Info("{0}: retention deleted {1} segments, the log starts at {2}", _replica.TopicPartition, deleted, _replica.Log.LogStartOffset);
+        }
+    });
+
+    private void OnDeleteFilesDue() => WithDisk("old segments cannot be deleted", () => _replica.Log.DeleteFilesDue());
+
+    /// <summary>Does nothing while the replica is offline, and takes it offline when the disk refuses.</summary>
+    private void WithDisk(string failure, Action action)
+    {
+        if (_replica.Leadership.IsOffline)
+        {
+            return;
+        }
+
+        try
+        {
+            action();
+        }
+        catch (LogIOException e)
+        {
+            _logger.Error(e, "{0}: {1}", _replica.TopicPartition, failure);
+            GiveUpDisk();
+        }
+    }
+
+    /// <summary>Readers may still come for a segment that left the log, so its file goes later.</summary>
+    private void ScheduleFileDeletion()
+    {
+        var delayMs = Math.Min(_replica.Log.Settings.FileDeleteDelayMs, MaxTimerMs);
+        // A key of its own for each: a later deletion must not put off an earlier one.
+        Timers!.StartSingleTimer(new object(), new DeleteFilesDue(), TimeSpan.FromMilliseconds(delayMs + 1));
+    }
+}
