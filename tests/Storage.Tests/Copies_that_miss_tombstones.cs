@@ -37,6 +37,24 @@ public sealed class Copies_that_miss_tombstones
         Assert.Equal(["bob", "filler"], CompactedLog.StateOf(_copy.Read(committedOnly: true)).Keys);
     }
 
+    /// <summary>A marker stays as long as a record of its transaction does, so it may go long after later tombstones.</summary>
+    [Fact]
+    public void A_copy_begins_anew_when_a_marker_goes_below_the_offset_that_it_has_adopted()
+    {
+        _source.Transact(7, commit: true, ("alice", "old"));
+        _source.Put("bob", null);
+        Purge();
+        while (_copy.Log.LogEndOffset == 0) new LogCopy(_source.Log, _copy.Log).Step(maxBytes: 1);
+        Assert.Equal(0, _copy.Log.FirstUnstableOffset);
+        _source.Put("alice", "new");
+        _source.Fixture.Time.AdvanceMs(_source.Log.Settings.ProducerIdExpirationMs);
+        _source.Log.ExpireProducers();
+        Purge();
+        Copy();
+        _copy.Log.OnHighWatermark(_copy.Log.LogEndOffset);
+        Assert.Null(_copy.Log.FirstUnstableOffset);
+    }
+
     [Fact]
     public void A_copy_that_has_the_tombstone_goes_on()
     {

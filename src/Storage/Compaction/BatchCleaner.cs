@@ -11,8 +11,10 @@ namespace Milena.Storage;
 /// start within that time hears of every deletion.
 /// </remarks>
 /// <param name="purgesBelow">From this offset on, tombstones and markers stay however old they are.</param>
+/// <param name="purgedBefore">The log's <see cref="Log.PurgedOffset"/> when the pass began.</param>
 internal sealed class BatchCleaner(
-    OffsetMap map, CleanerTransactions transactions, LastBatches lastBatches, long nowMs, long deleteRetentionMs, long purgesBelow) : IDisposable
+    OffsetMap map, CleanerTransactions transactions, LastBatches lastBatches, long nowMs, long deleteRetentionMs, long purgesBelow,
+    long purgedBefore) : IDisposable
 {
     private readonly PooledBytes _records = new(64 << 10);
     private readonly PooledBytes _output = new(64 << 10);
@@ -57,9 +59,11 @@ internal sealed class BatchCleaner(
         abortion = null;
         if (!EndTransactionMarker.TryRead(batch, out _)) return batch;
         if (transactions.OnMarker(header, out abortion) || lastBatches.Contains(header)) return batch;
-        if (MayPurge(header))
+        // A marker may outlive later tombstones, and a copy that has adopted their offset may hold records of its transaction. That copy
+        // notices the removal only when the offset rises.
+        if (MayPurge(header) && purgedBefore < purgesBelow)
         {
-            PurgedOffset = header.NextOffset;
+            PurgedOffset = Math.Max(header.NextOffset, purgedBefore + 1);
             return WithoutRecords(header, keepsPlace);
         }
         if (header.HasDeleteHorizon) return batch;
@@ -80,7 +84,7 @@ internal sealed class BatchCleaner(
             var isMapped = offset <= map.LatestOffset;
             // Records without a key have no place here: they are older than the topic's cleanup policy.
             var stays = !isMapped || (record.HasKey && offset >= map.OffsetOf(record.Key));
-            if (stays && isMapped && !record.HasValue && !tombstonesStay) (stays, PurgedOffset) = (false, offset + 1);
+            if (stays && isMapped && !record.HasValue && !tombstonesStay) (stays, PurgedOffset) = (false, Math.Max(PurgedOffset, offset + 1));
             if (stays)
             {
                 kept++;

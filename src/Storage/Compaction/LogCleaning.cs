@@ -41,7 +41,8 @@ internal sealed class LogCleaning(
         var until = map.LatestOffset + 1;
         // A tombstone outlives what it deletes by a pass at least, so that no copy that begins during a pass gets the one without the other.
         var purgesBelow = Math.Min(cleanable.DirtyFrom, copiedOffset);
-        using var cleaner = new BatchCleaner(map, transactions, lastBatches, log.Environment.NowMs, log.Settings.DeleteRetentionMs, purgesBelow);
+        using var cleaner = new BatchCleaner(
+            map, transactions, lastBatches, log.Environment.NowMs, log.Settings.DeleteRetentionMs, purgesBelow, log.PurgedOffset);
         ReadOnlySpan<Segment> left = log.SealedSegmentsBelow(until);
         while (left.Length > 0)
         {
