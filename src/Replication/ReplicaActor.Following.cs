@@ -310,7 +310,9 @@ public sealed partial class ReplicaActor
             return;
         }
 
-        await _host.Logs.TruncateAsync(log, one => one.TruncateTo(offset));
+        // Records below the cut may have been removed for newer ones above it, which the leader has lost. Only the leader has them now.
+        var copiesAnew = log.LogStartOffset < offset && offset < log.CleanedOffset;
+        await _host.Logs.TruncateAsync(log, copiesAnew ? one => one.TruncateFullyAndStartAt(one.LogStartOffset) : one => one.TruncateTo(offset));
         if (log.LogEndOffset < end)
         {
             ScheduleFileDeletion();

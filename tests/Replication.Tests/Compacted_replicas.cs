@@ -48,6 +48,26 @@ public sealed class Compacted_replicas
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(["bob", "filler"], StateOf(node.Find(single)!.Log).Keys));
     }
 
+    [Fact]
+    public async Task A_follower_gets_a_record_back_that_it_had_removed_for_one_that_an_unclean_election_takes_away()
+    {
+        await using var cluster = Start();
+        await cluster.AppendAsync(Orders, Batch("alice", "old"));
+        await cluster.AppendAsync(Orders, Batch("bob", "here"));
+        await cluster.SyncedAsync(Orders);
+        cluster.Network.Isolate(3, [1, 2]);
+        var newer = await cluster.AppendAsync(Orders, Batch("alice", "new"));
+        await TestCluster.UntilAsync("the old record is removed", async () =>
+        {
+            await cluster.AppendAsync(Orders, Batch("filler", "any"));
+            return cluster.Nodes.Values.Count(node => node.Find(Orders)!.Log.CleanedOffset > newer.BaseOffset) == 2;
+        });
+        cluster.Controller.Elect(Orders, 3, unclean: true);
+        cluster.Network.HealAll();
+        await cluster.SyncedAsync(Orders);
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal([("alice", "old"), ("bob", "here")], Read(node.Find(Orders)!.Log)));
+    }
+
     internal static TestCluster Start(int seed = 1) => TestCluster.Start(seed: seed, settings:
     [
         ("log.cleanup.policy", "compact"), ("log.cleaner.delete.retention.ms", "0"), ("log.cleaner.min.cleanable.ratio", "0"),
