@@ -12,8 +12,8 @@ public sealed partial class ReplicaActor
     public sealed record MoveLogStart(long Offset, TaskCompletionSource<(ErrorCode Error, long LogStartOffset)> Reply)
         : INoSerializationVerificationNeeded, IAwaited
     {
-        /// <summary>All that the log held when the request came is durable.</summary>
-        internal bool IsFlushed { get; init; }
+        /// <summary>Where the log ended when it was to be flushed for this request; null before that.</summary>
+        internal long? FlushedEnd { get; init; }
 
         public void Undelivered() => Reply.TrySetResult((ErrorCode.NotLeaderOrFollower, -1));
     }
@@ -24,8 +24,8 @@ public sealed partial class ReplicaActor
         public static ApplyRetention Instance { get; } = new();
     }
 
-    /// <summary>The leader of that epoch starts at the offset, and all that this log held when it heard so is durable.</summary>
-    private sealed record FlushedForStart(long Offset, int LeaderEpoch) : INoSerializationVerificationNeeded;
+    /// <summary>The leader of that epoch starts at the offset, and this log was to be flushed up to the end that it had then.</summary>
+    private sealed record FlushedForStart(long Offset, int LeaderEpoch, long FlushedEnd) : INoSerializationVerificationNeeded;
 
     /// <summary>Delete the files of segments whose <c>file.delete.delay.ms</c> is over.</summary>
     private sealed record DeleteFilesDue : INoSerializationVerificationNeeded;
@@ -57,9 +57,13 @@ public sealed partial class ReplicaActor
         {
             move.Reply.SetResult((ErrorCode.None, _replica.Log.LogStartOffset));
         }
-        else if (FlushesBeforeStartMoves && !move.IsFlushed)
+        else if (FlushesBeforeStartMoves && move.FlushedEnd is null)
         {
-            AfterFlush(move with { Offset = offset, IsFlushed = true });
+            AfterFlush(move with { Offset = offset, FlushedEnd = _replica.Log.LogEndOffset });
+        }
+        else if (_replica.Log.RecoveryPoint < move.FlushedEnd)
+        {
+            move.Reply.SetResult((ErrorCode.KafkaStorageError, -1));
         }
         else
         {
@@ -74,7 +78,7 @@ public sealed partial class ReplicaActor
         }
     }
 
-    /// <summary>Sends this actor a message when its log is flushed. A log whose flush failed refuses every change afterwards.</summary>
+    /// <summary>Sends this actor a message when the flush of its log has ended. The recovery point tells whether it succeeded.</summary>
     private void AfterFlush(object message) => _host.Logs.FlushAsync(_replica.Log).PipeTo(Self, success: () => message);
 
     private void FollowLogStart(long logStartOffset)
@@ -87,7 +91,7 @@ public sealed partial class ReplicaActor
         if (FlushesBeforeStartMoves)
         {
             _flushesForStart = true;
-            AfterFlush(new FlushedForStart(logStartOffset, _replica.Leadership.Epoch));
+            AfterFlush(new FlushedForStart(logStartOffset, _replica.Leadership.Epoch, _replica.Log.LogEndOffset));
             return;
         }
 
@@ -97,7 +101,8 @@ public sealed partial class ReplicaActor
     private void OnFlushedForStart(FlushedForStart flushed)
     {
         _flushesForStart = false;
-        if (_replica.Leadership is { IsLeader: false, IsOffline: false } leadership && leadership.Epoch == flushed.LeaderEpoch)
+        if (_replica.Leadership is { IsLeader: false, IsOffline: false } leadership && leadership.Epoch == flushed.LeaderEpoch
+            && _replica.Log.RecoveryPoint >= flushed.FlushedEnd)
         {
             WithDisk("its start cannot be moved", () => StartAsLeaderDoes(Math.Min(flushed.Offset, _replica.HighWatermark)));
         }

@@ -347,9 +347,10 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
         _logger.Error(cause, "{0} cannot record {1}", _replica.TopicPartition, @event);
-        if (cause is not LogIOException)
+        if (_replica.Log.Failure is null && !_host.LogDirectories.IsOffline(Path.GetDirectoryName(_replica.Log.Folder)!))
         {
-            // Its log was deleted or moved just then. Where the replica is still wanted, another actor begins with the log that there is.
+            // Its log was deleted or moved just then, or no file descriptor was left. The controller replaces no replica whose directory
+            // works: where this one is still wanted, another actor begins with the log that there is.
             Context.Stop(Self);
             return;
         }

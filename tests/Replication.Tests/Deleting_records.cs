@@ -1,5 +1,6 @@
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Storage;
 using Milena.Support;
 
 namespace Milena.Replication.Tests;
@@ -61,6 +62,55 @@ public sealed class Deleting_records
         cluster.StartNode(2);
         await TestCluster.UntilAsync("the replica is back", () => cluster.Nodes[2].Find(Orders) is not null);
         Assert.Equal(2, cluster.Nodes[2].Find(Orders)!.Log.LogStartOffset);
+    }
+
+    [Fact]
+    public async Task A_leader_that_has_no_file_descriptor_for_a_moment_goes_on()
+    {
+        await using var cluster = await WithThreeRecordsAsync();
+        var replica = cluster.Nodes[1].Find(Orders)!;
+        cluster.DiskOf(1).Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Open && path.Contains(OffsetCheckpoint.LogStartOffsets, StringComparison.Ordinal))
+            {
+                throw new LogIOException("No file descriptor is left.", new IOException("Too many open files."));
+            }
+        };
+        Assert.NotEqual(ErrorCode.None, (await DeleteAsync(cluster, below: 2)).Error);
+        await TestCluster.UntilAsync("the replica has given up", () => !replica.Leadership.IsLeader);
+        cluster.DiskOf(1).Fault = null;
+        Assert.Equal(3, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
+    }
+
+    /// <summary>Such a flush ends neither the log nor its directory.</summary>
+    [Fact]
+    public async Task The_log_of_a_coordinator_keeps_its_start_when_no_file_descriptor_is_left_for_its_flush()
+    {
+        await using var cluster = TestCluster.Start();
+        var states = new TopicPartition(TopicNames.ShareGroupState, 0);
+        cluster.Controller.CreateTopic(states.Topic, 1, [1]);
+        await cluster.AppendAsync(states, Batches.Plain());
+        await cluster.AppendAsync(states, Batches.Plain());
+        var replica = cluster.Nodes[1].Find(states)!;
+        cluster.DiskOf(1).Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Sync && path.StartsWith(replica.Log.Folder, StringComparison.Ordinal))
+            {
+                throw new LogIOException("No file descriptor is left.", new IOException("Too many open files."));
+            }
+        };
+        async Task<(ErrorCode, long)> MoveStartAsync()
+        {
+            var move = new ReplicaActor.MoveLogStart(1, new(TaskCreationOptions.RunContinuationsAsynchronously));
+            replica.Actor.Tell(move, Akka.Actor.ActorRefs.NoSender);
+            return await move.Reply.Task.WaitAsync(TimeSpan.FromMinutes(1));
+        }
+
+        var refused = await MoveStartAsync();
+        cluster.DiskOf(1).Fault = null;
+        Assert.Equal((ErrorCode.KafkaStorageError, -1), refused);
+        Assert.Equal(0, replica.Log.LogStartOffset);
+        Assert.Equal((ErrorCode.None, 1), await MoveStartAsync());
     }
 
     private static async Task<TestCluster> WithThreeRecordsAsync(int directories = 1)
