@@ -42,6 +42,12 @@ internal sealed class ShareGroup : AssignedGroup<ShareMember>
     /// <summary>Partitions whose state the share coordinator has.</summary>
     public PartitionSet Initialized { get; set; } = PartitionSet.Empty;
 
+    /// <summary>
+    /// Partitions whose state was made before this coordinator loaded the group. The states lie in another log, and a power cut may have taken
+    /// one away that the group's own log knows of: members would get nothing of that partition for ever.
+    /// </summary>
+    public PartitionSet Unchecked { get; set; } = PartitionSet.Empty;
+
     /// <summary>Partitions whose state is being made.</summary>
     public PartitionSet Initializing { get; set; } = PartitionSet.Empty;
 

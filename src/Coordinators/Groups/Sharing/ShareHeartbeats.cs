@@ -44,6 +44,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     {
         foreach (var group in groups.All.OfType<ShareGroup>())
         {
+            group.Unchecked = group.Initialized;
             foreach (var member in group.Members)
             {
                 HeardOf(group, member, step);
@@ -210,6 +211,12 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             group.Initializing = missing;
             step.Effects.Append(ShareGroupRecords.OfStates(group, cluster));
             work.Begin(new ShareStateCall(group.Id, ShareStateAction.Begin, group.Epoch, [.. missing.Select(partition => (partition, StartOf(group, partition)))]), step);
+        }
+        else if (group.Unchecked.Count > 0)
+        {
+            var doubtful = group.Unchecked.Intersect(group.Initialized).Where(partition => cluster.FindTopic(partition.Topic) is not null);
+            group.Unchecked = PartitionSet.Empty;
+            work.Begin(new ShareStateCall(group.Id, ShareStateAction.Restore, group.Epoch, [.. doubtful.Select(one => (one, -1L))]), step);
         }
     }
 

@@ -111,7 +111,12 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
     /// <summary>What was wanted of the share coordinators is done.</summary>
     public void Returned(ShareStateCall call, in Step step)
     {
-        if (groups.TryGet(call.GroupId, out ShareGroup? group))
+        if (groups.TryGet(call.GroupId, out ShareGroup? group) && call.Action == ShareStateAction.Restore)
+        {
+            // What failed is looked at again with the next heartbeat of a member.
+            group.Unchecked = PartitionSet.Of(call.Errors.Keys);
+        }
+        else if (group is not null)
         {
             if (call.Action == ShareStateAction.Delete)
             {

@@ -11,6 +11,9 @@ internal enum ShareStateAction
     /// <summary>Makes the state of a partition that the group is about to consume, unless there is one.</summary>
     Begin,
 
+    /// <summary>Makes a state again that was made before and is missing. The group's settings decide where it begins.</summary>
+    Restore,
+
     /// <summary>Sets a state anew, from an offset on.</summary>
     Reset,
 
@@ -113,7 +116,10 @@ public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICo
             new ReadShareGroupStateSummaryRequest { GroupId = id.Group, Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition }] }] },
             response => (former = response.Results[0].Partitions[0]).ErrorCode,
             dropped).ConfigureAwait(false);
-        if (error != ErrorCode.None || (work.Action == ShareStateAction.Begin && former!.StartOffset >= 0))
+        // The epochs of states begin above 0, which is the answer for a missing one.
+        if (error != ErrorCode.None
+            || (work.Action != ShareStateAction.Reset && former!.StartOffset >= 0)
+            || (work.Action == ShareStateAction.Restore && former!.StateEpoch > 0))
         {
             return error;
         }
