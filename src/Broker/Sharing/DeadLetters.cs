@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using Microsoft.Extensions.Logging;
@@ -15,8 +16,11 @@ namespace Milena.Broker.Sharing;
 /// <param name="IsRejected">A consumer did; else they were delivered as often as the group allows.</param>
 public readonly record struct DeadLetter(long First, long Last, short Deliveries, bool IsRejected);
 
-/// <summary>Writes what share groups give up to their dead-letter topics (KIP-1191), before the records count as done with: a crash in between writes them twice, and loses none.</summary>
-/// <remarks>The topic has to allow it, or a group could write to any topic of the cluster. What cannot be written is given up all the same, with a warning.</remarks>
+/// <summary>Writes what share groups give up to their dead-letter topics (KIP-1191).</summary>
+/// <remarks>
+/// The topic has to allow it, or a group could write to any topic of the cluster. What cannot be written stays with the group, and a warning says
+/// why.
+/// </remarks>
 public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests others)
 {
     public const string TopicSetting = "errors.deadletterqueue.topic.name";
@@ -29,44 +33,75 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     private const string HeaderPrefix = "__dlq.errors.";
     private const short AllInSync = -1;
 
-    /// <summary>A batch is sent when it has so many bytes. Of a record that is larger itself, the topic decides.</summary>
+    /// <summary>The most that is read or sent at once. Of a record that is larger itself, the topic decides.</summary>
     private const int BatchBytes = 512 << 10;
+
+    /// <summary>More than the format adds to the bytes of a record's key, value and headers, and to a batch.</summary>
+    private const int FramingBytes = 128;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>Enough for a change of the topic's leader. All answers to the group's acknowledgements in the partition wait meanwhile.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
+
     private readonly ILogger _logger = broker.Logs.CreateLogger<DeadLetters>();
 
-    /// <summary>Completes when the records are written, or cannot be.</summary>
-    internal async Task WriteAsync(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters)
+    /// <summary>The groups whose last letters were not written, and when the log said so.</summary>
+    private readonly ConcurrentDictionary<string, long> _warned = new();
+
+    private sealed record Letter(long Offset, byte[]? Key, byte[]? Value, List<KeyValuePair<string, byte[]?>> Headers)
     {
+        public int MaxBytes =>
+            (Key?.Length ?? 0) + (Value?.Length ?? 0) + Headers.Sum(header => header.Key.Length + header.Value!.Length) + FramingBytes;
+    }
+
+    /// <param name="letters">In order.</param>
+    /// <returns>
+    /// The offset below which the letters are written, or need not be: the group has no dead-letter topic any more, or the log no such record.
+    /// </returns>
+    internal async Task<long> WriteAsync(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters)
+    {
+        var (writtenEndOffset, endOffset) = (letters[0].First, letters[^1].Last + 1);
         var own = broker.Image.ConfigOf(new ConfigResource(ConfigResourceType.Group, id.Group));
         if (own.GetValueOrDefault(TopicSetting) is not { Length: > 0 } name)
         {
-            return;
+            return endOffset;
         }
 
         var problem = Refusal(name);
-        if (problem is null)
+        try
         {
             var copies = own.GetValueOrDefault(CopySetting) == "true";
-            try
+            foreach (var batch in problem is null ? Batches(name, Read(id, source, letters, copies)) : [])
             {
-                foreach (var batch in Batches(id, source, letters, copies))
+                if ((problem = await SendAsync(name, id.Partition, Build(batch))) is not null)
                 {
-                    problem ??= await SendAsync(name, id.Partition, batch);
+                    break;
                 }
+
+                writtenEndOffset = batch[^1].Offset + 1;
             }
-            catch (LogIOException e)
-            {
-                problem = e.Message;
-            }
+        }
+        catch (Exception e) when (e is LogIOException or InvalidDataException)
+        {
+            problem = e.Message;
         }
 
-        if (problem is not null)
+        if (problem is null)
         {
-            NotWritten(_logger, id.Group, source.TopicPartition, letters[0].First, letters[^1].Last, name, problem);
+            _warned.TryRemove(id.Group, out _);
+            return endOffset;
         }
+
+        if (!_warned.TryGetValue(id.Group, out var last) || broker.Replicas.Time.GetElapsedTime(last) > WarningInterval)
+        {
+            _warned[id.Group] = broker.Replicas.Time.GetTimestamp();
+            NotWritten(_logger, id.Group, source.TopicPartition, writtenEndOffset, name, problem);
+        }
+
+        return writtenEndOffset;
     }
 
     private string? Refusal(string name) =>
@@ -75,61 +110,84 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         : broker.Configs.TopicValue(broker.Image, name, AllowSetting) != "true" ? $"the topic does not allow it; set its {AllowSetting} to true"
         : null;
 
-    private IEnumerable<byte[]> Batches(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters, bool copies)
+    /// <summary>No batch is too large for the topic unless its only record is.</summary>
+    private IEnumerable<List<Letter>> Batches(string name, IEnumerable<Letter> letters)
     {
-        var records = new List<(byte[]? Key, byte[]? Value, List<KeyValuePair<string, byte[]?>> Headers)>();
-        var bytes = 0;
+        var allowed = int.Parse(broker.Configs.TopicValue(broker.Image, name, "max.message.bytes")!, CultureInfo.InvariantCulture);
+        var limit = Math.Min(BatchBytes, allowed);
+        var (batch, bytes) = (new List<Letter>(), 0L);
         foreach (var letter in letters)
         {
-            foreach (var (offset, key, value) in Read(source.Log, letter, copies))
+            if (batch.Count > 0 && bytes + letter.MaxBytes > limit)
             {
-                records.Add((key, value, HeadersOf(id, source.TopicPartition, offset, letter)));
-                bytes += (key?.Length ?? 0) + (value?.Length ?? 0) + 256;
-                if (bytes >= BatchBytes)
-                {
-                    yield return Build(records);
-                    records.Clear();
-                    bytes = 0;
-                }
+                yield return batch;
+                (batch, bytes) = ([], 0);
             }
+
+            batch.Add(letter);
+            bytes += letter.MaxBytes;
         }
 
-        if (records.Count > 0)
+        if (batch.Count > 0)
         {
-            yield return Build(records);
+            yield return batch;
         }
     }
 
-    private byte[] Build(List<(byte[]? Key, byte[]? Value, List<KeyValuePair<string, byte[]?>> Headers)> records)
+    private byte[] Build(List<Letter> batch)
     {
         using var builder = new RecordBatchBuilder();
         var now = broker.Replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds();
-        foreach (var (key, value, headers) in records)
+        foreach (var letter in batch)
         {
-            builder.Add(now, key, value, headers);
+            builder.Add(now, letter.Key, letter.Value, letter.Headers);
         }
 
         return builder.Build();
     }
 
-    /// <summary>The records that there are of a range: compaction may have taken some.</summary>
-    private static List<(long Offset, byte[]? Key, byte[]? Value)> Read(Log log, DeadLetter letter, bool copies)
+    private static IEnumerable<Letter> Read(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters, bool copies) =>
+        from letter in letters
+        from record in Read(source, letter, copies)
+        select new Letter(record.Offset, record.Key, record.Value, HeadersOf(id, source.TopicPartition, record.Offset, letter));
+
+    /// <summary>
+    /// The records that there are of a range: compaction and retention may have taken some. Those of a damaged batch have neither key nor value.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The log cannot tell now.</exception>
+    private static List<(long Offset, byte[]? Key, byte[]? Value)> Read(Replica source, DeadLetter letter, bool copies)
     {
         var found = new List<(long, byte[]?, byte[]?)>();
         for (var next = letter.First; next <= letter.Last;)
         {
-            var from = next;
+            var (log, from) = (source.Log, next);
             // To the log's end, for a reader that stops within a batch is given nothing of it.
-            using var slice = log.Read(from, log.LogEndOffset, BatchBytes, atLeastOneBatch: true, out _);
+            using var slice = log.Read(from, log.LogEndOffset, BatchBytes, atLeastOneBatch: true, out var info);
+            if (info.Error != ErrorCode.None)
+            {
+                // A replica that has moved to another directory has the same records in another log.
+                next = source.Log != log || from < log.LogStartOffset
+                    ? Math.Max(from, log.LogStartOffset)
+                    : throw new InvalidDataException($"the record at offset {from} cannot be read ({info.Error})");
+                continue;
+            }
+
             foreach (var (header, position) in slice is null ? [] : BatchWalk.HeadersOf(slice).TakeWhile(one => one.Header.BaseOffset <= letter.Last))
             {
-                BatchRecords.TryVisit(slice!, position, header, (in RecordBatchHeader _, in RecordView record, long offset) =>
+                next = Math.Max(next, header.BaseOffset);
+                var isWhole = BatchRecords.TryVisit(slice!, position, header, (in RecordBatchHeader _, in RecordView record, long offset) =>
                 {
-                    if (offset >= from && offset <= letter.Last)
+                    if (offset >= next && offset <= letter.Last)
                     {
                         found.Add((offset, copies && record.HasKey ? record.Key.ToArray() : null, copies && record.HasValue ? record.Value.ToArray() : null));
+                        next = offset + 1;
                     }
                 });
+                for (; !isWhole && next <= Math.Min(header.LastOffset, letter.Last); next++)
+                {
+                    found.Add((next, null, null));
+                }
+
                 next = header.NextOffset;
             }
 
@@ -160,7 +218,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     /// <returns>Null when the batch is written.</returns>
     private async Task<string?> SendAsync(string name, int sourcePartition, byte[] batch)
     {
-        var started = broker.Time.GetTimestamp();
+        var started = broker.Replicas.Time.GetTimestamp();
         while (true)
         {
             var problem = "the partition has no leader";
@@ -193,15 +251,17 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
                 }
             }
 
-            if (broker.Time.GetElapsedTime(started) > Timeout)
+            if (broker.Replicas.Time.GetElapsedTime(started) > Patience)
             {
                 return problem;
             }
 
-            await Task.Delay(Pause, broker.Time);
+            await Task.Delay(Pause, broker.Replicas.Time);
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Share group {Group} gives up offsets {First} to {Last} of {Partition}, and they cannot be written to {Topic}: {Problem}")]
-    private static partial void NotWritten(ILogger logger, string group, TopicPartition partition, long first, long last, string topic, string problem);
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Share group {Group} keeps the records of {Partition} that it gave up from offset {First} on, until {Topic} takes them: {Problem}")]
+    private static partial void NotWritten(ILogger logger, string group, TopicPartition partition, long first, string topic, string problem);
 }

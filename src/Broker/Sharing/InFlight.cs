@@ -13,6 +13,9 @@ public enum DeliveryState : sbyte
 
     Acknowledged = DeliveryStates.Acknowledged,
 
+    /// <summary>Given up, and on their way to the group's dead-letter topic. Written down as available.</summary>
+    Archiving = 3,
+
     /// <summary>Given up, or no record for consumers.</summary>
     Archived = DeliveryStates.Archived,
 }

@@ -17,7 +17,7 @@ internal sealed class KeyOrder
         }
 
         _busy.Clear();
-        foreach (var range in flight.Where(range => range.State == DeliveryState.Acquired || (range.State == DeliveryState.Available && (range.First < from || !range.IsFree(nowMs)))))
+        foreach (var range in flight.Where(range => !range.IsDone && (range.First < from || !range.IsFree(nowMs))))
         {
             for (var offset = range.First; offset <= range.Last; offset++)
             {

@@ -52,8 +52,7 @@ public readonly record struct Acknowledgement(long First, long Last, IReadOnlyLi
 
 /// <summary>What the share coordinator is to write down.</summary>
 /// <param name="CompleteCount">How many records from the start offset on are done with.</param>
-/// <param name="DeadLetters">What the group has given up, to be written to its dead-letter topic before this change is.</param>
-public sealed record ShareChange(long StartOffset, int CompleteCount, IReadOnlyList<StateBatch> Batches, IReadOnlyList<DeadLetter> DeadLetters);
+public sealed record ShareChange(long StartOffset, int CompleteCount, IReadOnlyList<StateBatch> Batches);
 
 /// <summary>One partition as a share group consumes it, on the partition's leader: which records are in which consumer's hands, and what became of the others.</summary>
 /// <remarks>
@@ -64,6 +63,9 @@ public sealed class SharePartition
 {
     /// <summary>No window is longer than that, whatever batches there are: its state has to fit into one record.</summary>
     private const int MaxWindow = 20_000;
+
+    /// <summary>How long records are held back that the dead-letter topic has not taken.</summary>
+    private const int DeadLetterPauseMs = 1000;
 
     private readonly InFlightList _flight = new();
     private readonly KeyOrder _keys = new();
@@ -232,6 +234,44 @@ public sealed class SharePartition
         }
     }
 
+    /// <summary>
+    /// What the group has given up since the last call, in order. The records are not done with before <see cref="SettleDeadLetters"/> says so.
+    /// </summary>
+    public List<DeadLetter> TakeDeadLetters()
+    {
+        List<DeadLetter> letters = [.. _deadLetters.OrderBy(letter => letter.First)];
+        _deadLetters.Clear();
+        return letters;
+    }
+
+    /// <summary>
+    /// Archives the records that the dead-letter topic has. The others are delivered again; those that have had all their deliveries are given up
+    /// again.
+    /// </summary>
+    /// <param name="writtenEndOffset">The topic has the records below this offset.</param>
+    public void SettleDeadLetters(IReadOnlyList<DeadLetter> letters, long writtenEndOffset, long nowMs)
+    {
+        foreach (var letter in letters.Where(letter => letter.Last >= StartOffset))
+        {
+            _hasChanges = true;
+            _flight.Change(Math.Max(letter.First, StartOffset), letter.Last, (range, put) =>
+            {
+                var unwritten = Math.Clamp(writtenEndOffset, range.First, range.Last + 1);
+                if (unwritten > range.First)
+                {
+                    put(Done(range with { Last = unwritten - 1 }, DeliveryState.Archived));
+                }
+
+                if (unwritten <= range.Last)
+                {
+                    put(Done(range with { First = unwritten }, DeliveryState.Available) with { UntilMs = nowMs + DeadLetterPauseMs });
+                }
+            });
+        }
+
+        Tidy();
+    }
+
     /// <summary>What has changed since the last call; null where nothing has.</summary>
     public ShareChange? TakeChanges()
     {
@@ -254,9 +294,7 @@ public sealed class SharePartition
 
             return range with { IsUnwritten = false };
         });
-        IReadOnlyList<DeadLetter> letters = [.. _deadLetters];
-        _deadLetters.Clear();
-        return new ShareChange(StartOffset, (int)complete, batches, letters);
+        return new ShareChange(StartOffset, (int)complete, batches);
     }
 
     /// <summary>The state of each record in flight, for tests.</summary>
@@ -287,12 +325,13 @@ public sealed class SharePartition
 
     private InFlight GiveUp(InFlight range, bool isRejected)
     {
-        if (Limits.KeepsDeadLetters)
+        if (!Limits.KeepsDeadLetters)
         {
-            _deadLetters.Add(new(range.First, range.Last, range.Deliveries, isRejected));
+            return Done(range, DeliveryState.Archived);
         }
 
-        return Done(range, DeliveryState.Archived);
+        _deadLetters.Add(new(range.First, range.Last, range.Deliveries, isRejected));
+        return Done(range, DeliveryState.Archiving);
     }
 
     private void GiveBack(Func<InFlight, bool> isGivenBack, long nowMs)

@@ -8,7 +8,7 @@ namespace Milena.Broker.Sharing;
 /// <summary>Keeps the state of one share partition at its share coordinator. One write is under way at a time: what changes meanwhile goes out together in the next one.</summary>
 /// <remarks><see cref="Write"/> and <see cref="WhenIdle"/> are called with the owner's lock held.</remarks>
 /// <param name="take">What is to be written; null for nothing.</param>
-internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states, DeadLetters deadLetters, TimeProvider time, Func<ShareChange?> take)
+internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states, TimeProvider time, Func<Task<ShareChange?>> take)
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
@@ -113,20 +113,25 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
                 }
             }
 
-            var change = _failure == ErrorCode.None ? take() : null;
-            if (change?.DeadLetters.Count > 0)
+            if (_failure == ErrorCode.None && (_failure = await WriteChangesAsync()) != ErrorCode.None)
             {
-                await deadLetters.WriteAsync(owner.Id, owner.Replica, change.DeadLetters);
+                owner.End(_failure);
             }
 
-            var error = change is null ? _failure : await WriteAsync(change);
-            if (error != ErrorCode.None)
-            {
-                _failure = error;
-                owner.End(error);
-            }
+            written.SetResult(_failure);
+        }
+    }
 
-            written.SetResult(error);
+    private async Task<ErrorCode> WriteChangesAsync()
+    {
+        try
+        {
+            return await take() is { } change ? await WriteAsync(change) : ErrorCode.None;
+        }
+        catch (Exception e)
+        {
+            // Consumers wait for the outcome.
+            return owner.Report(e);
         }
     }
 

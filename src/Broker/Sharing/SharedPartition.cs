@@ -1,4 +1,5 @@
 using System.IO.Hashing;
+using Microsoft.Extensions.Logging;
 using Milena.Coordinators.Share;
 using Milena.Model;
 using Milena.Protocol;
@@ -16,11 +17,12 @@ internal readonly record struct ShareRead(Records Records, IReadOnlyList<Acquire
 /// Safe for several threads. It serves one epoch of leadership. When its state cannot be written down it is over, waiting consumers are told, and
 /// the next fetch makes another one, which begins with what is written.
 /// </remarks>
-internal sealed class SharedPartition : IDisposable
+internal sealed partial class SharedPartition : IDisposable
 {
     private readonly Lock _gate = new();
     private readonly BrokerContext _broker;
     private readonly ShareGroupSettings _settings;
+    private readonly DeadLetters _deadLetters;
     private readonly ShareStateWriter _writer;
     private readonly ITimer _timer;
     private SharePartition? _partition;
@@ -29,9 +31,9 @@ internal sealed class SharedPartition : IDisposable
 
     public SharedPartition(SharePartitionId id, Replica replica, int leaderEpoch, BrokerContext broker, ShareGroupSettings settings, ShareStates states, DeadLetters deadLetters)
     {
-        (Id, Replica, LeaderEpoch, _broker, _settings) = (id, replica, leaderEpoch, broker, settings);
+        (Id, Replica, LeaderEpoch, _broker, _settings, _deadLetters) = (id, replica, leaderEpoch, broker, settings, deadLetters);
         _timer = broker.Time.CreateTimer(_ => Expire(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        _writer = new ShareStateWriter(this, states, deadLetters, broker.Time, TakeChanges);
+        _writer = new ShareStateWriter(this, states, broker.Time, TakeChangesAsync);
         _ = Task.Run(LoadAsync);
     }
 
@@ -137,6 +139,14 @@ internal sealed class SharedPartition : IDisposable
         Waiters.Wake();
     }
 
+    /// <summary>Logs an exception that no step expects.</summary>
+    /// <returns>What consumers are told.</returns>
+    public ErrorCode Report(Exception exception)
+    {
+        Failed(_broker.Logs.CreateLogger<SharedPartition>(), exception, Id.Group, Replica.TopicPartition);
+        return ErrorCode.UnknownServerError;
+    }
+
     public void Dispose() => _timer.Dispose();
 
     private ShareRead? Acquire(SharePartition partition, string member, int maxRecords, int maxBytes, bool isStrict, bool committed)
@@ -200,20 +210,22 @@ internal sealed class SharedPartition : IDisposable
     /// <summary>After each change: has it written down, and sets the timer where it would come too late.</summary>
     private Task<ErrorCode> Follow()
     {
-        var now = NowMs;
         // A timer that comes too early sets itself again: only one that would be late is worth a look at all records in flight.
-        if (_partition is { RangeCount: > 0 } partition && (_timerDueMs == long.MaxValue || partition.Limits.ReleaseBackoffMs > 0) && partition.NextDueMs(now) is { } due && due < _timerDueMs)
+        if (_partition is { RangeCount: > 0 } partition && (_timerDueMs == long.MaxValue || partition.Limits.ReleaseBackoffMs > 0))
         {
-            SetTimer(due, now);
+            SetTimer(partition, NowMs);
         }
 
         return _partition?.HasChanges is true ? _writer.Write() : Task.FromResult(ErrorCode.None);
     }
 
-    private void SetTimer(long dueMs, long nowMs)
+    private void SetTimer(SharePartition partition, long nowMs)
     {
-        _timerDueMs = dueMs;
-        _timer.Change(TimeSpan.FromMilliseconds(Math.Max(1, dueMs - nowMs)), Timeout.InfiniteTimeSpan);
+        if (partition.NextDueMs(nowMs) is { } dueMs && dueMs < _timerDueMs)
+        {
+            _timerDueMs = dueMs;
+            _timer.Change(TimeSpan.FromMilliseconds(Math.Max(1, dueMs - nowMs)), Timeout.InfiniteTimeSpan);
+        }
     }
 
     private void Expire()
@@ -233,11 +245,31 @@ internal sealed class SharedPartition : IDisposable
         Waiters.Wake();
     }
 
-    private ShareChange? TakeChanges()
+    /// <summary>Dead letters are written before their records count as archived: a crash in between writes them twice, and loses none.</summary>
+    private async Task<ShareChange?> TakeChangesAsync()
     {
+        List<DeadLetter> letters;
         lock (_gate)
         {
-            return _partition?.TakeChanges();
+            letters = _partition!.TakeDeadLetters();
+        }
+
+        if (letters.Count > 0)
+        {
+            var writtenEndOffset = await _deadLetters.WriteAsync(Id, Replica, letters);
+            lock (_gate)
+            {
+                var now = NowMs;
+                _partition.SettleDeadLetters(letters, writtenEndOffset, now);
+                SetTimer(_partition, now);
+            }
+
+            Waiters.Wake();
+        }
+
+        lock (_gate)
+        {
+            return _partition.TakeChanges();
         }
     }
 
@@ -256,7 +288,7 @@ internal sealed class SharedPartition : IDisposable
             {
                 // The group's first fetch decides, and no later leader decides again.
                 start = FirstOffset();
-                error = await _writer.WriteAsync(new ShareChange(start, 0, [], []));
+                error = await _writer.WriteAsync(new ShareChange(start, 0, []));
             }
 
             if (error != ErrorCode.None)
@@ -282,6 +314,10 @@ internal sealed class SharedPartition : IDisposable
             // The log has moved to another directory.
             End(ErrorCode.NotLeaderOrFollower);
         }
+        catch (Exception e)
+        {
+            End(Report(e));
+        }
     }
 
     private long FirstOffset()
@@ -304,4 +340,9 @@ internal sealed class SharedPartition : IDisposable
 
         return Replica.HighWatermark;
     }
+
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        Message = "Share group {Group} has failed on {Partition}; its next fetch begins with the state that is written down")]
+    private static partial void Failed(ILogger logger, Exception exception, string group, TopicPartition partition);
 }

@@ -18,7 +18,7 @@ internal sealed class Taking(string member, int maxRecords, bool isStrict, long 
 
     public bool IsFull => _isAlone || Count >= maxRecords;
 
-    /// <summary>There were records that had been delivered too often, since the limit was lowered.</summary>
+    /// <summary>There were records that had been delivered too often: the limit was lowered, or the dead-letter topic has not taken them.</summary>
     public bool HasGivenUp { get; private set; }
 
     public void Take(InFlight range, Action<InFlight> put)

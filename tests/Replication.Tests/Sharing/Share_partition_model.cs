@@ -28,7 +28,13 @@ public sealed class Share_partition_model
     /// <summary>A log, consumers, and a share partition whose leader changes now and then.</summary>
     private sealed class Run(Random random)
     {
-        private readonly ShareLimits _limits = new(random.Next(20, 200), random.Next(2, 7), LockMs: 1_000) { ReleaseBackoffMs = random.Next(2) * 100, MaxReleaseBackoffMs = 500 };
+        private readonly ShareLimits _limits = new(random.Next(20, 200), random.Next(2, 7), LockMs: 1_000)
+        {
+            ReleaseBackoffMs = random.Next(2) * 100,
+            MaxReleaseBackoffMs = 500,
+            KeepsDeadLetters = random.Next(2) == 0,
+        };
+
         private readonly bool _isStrict = random.Next(2) == 0;
         private readonly List<LogBatch> _log = [];
 
@@ -37,6 +43,10 @@ public sealed class Share_partition_model
         private readonly Dictionary<long, int> _deliveries = [];
         private readonly HashSet<long> _accepted = [];
         private readonly HashSet<long> _rejected = [];
+        private readonly HashSet<long> _inQueue = [];
+
+        /// <summary>The dead letters that are on their way.</summary>
+        private List<DeadLetter> _letters = [];
         private SharePartition _partition = new(new(1, 1, 1), 0, []);
         private (long Start, List<StateBatch> Batches) _written = (0, []);
         private long _logStart;
@@ -105,7 +115,9 @@ public sealed class Share_partition_model
             foreach (var offset in _log.Where(batch => batch.HasRecords).SelectMany(batch => Offsets(batch.First, batch.Last)))
             {
                 Assert.True(
-                    _accepted.Contains(offset) || _rejected.Contains(offset) || offset < _logStart || _deliveries.GetValueOrDefault(offset) >= _limits.MaxDeliveries,
+                    _accepted.Contains(offset) || offset < _logStart || (_limits.KeepsDeadLetters
+                        ? _inQueue.Contains(offset)
+                        : _rejected.Contains(offset) || _deliveries.GetValueOrDefault(offset) >= _limits.MaxDeliveries),
                     $"Record {offset} is lost.");
             }
         }
@@ -137,7 +149,8 @@ public sealed class Share_partition_model
                 {
                     Assert.Contains(_log, batch => batch.HasRecords && batch.First <= offset && batch.Last >= offset);
                     Assert.False(_hands.TryGetValue(offset, out var hand) && hand.UntilMs > _nowMs, $"Record {offset} is in two hands.");
-                    Assert.False(_accepted.Contains(offset) || _rejected.Contains(offset), $"Record {offset} has returned.");
+                    var archived = _limits.KeepsDeadLetters ? _inQueue : _rejected;
+                    Assert.False(_accepted.Contains(offset) || archived.Contains(offset), $"Record {offset} has returned.");
                     _hands[offset] = (member, _nowMs + _limits.LockMs);
                     _deliveries[offset] = _deliveries.GetValueOrDefault(offset) + 1;
                     Assert.InRange(range.DeliveryCount, 1, _limits.MaxDeliveries);
@@ -208,9 +221,17 @@ public sealed class Share_partition_model
             }
         }
 
-        /// <summary>As the share coordinator does it.</summary>
+        /// <summary>As the share coordinator does it, and a dead-letter topic that takes a step to answer, and often stops short.</summary>
         private void Write()
         {
+            if (_letters.Count > 0)
+            {
+                var end = random.Next(2) == 0 ? long.MaxValue : random.NextInt64(_letters[0].First, _letters[^1].Last + 1);
+                _inQueue.UnionWith(_letters.SelectMany(letter => Offsets(letter.First, letter.Last)).Where(offset => offset < end));
+                _partition.SettleDeadLetters(_letters, end, _nowMs);
+            }
+
+            _letters = _partition.TakeDeadLetters();
             if (_partition.TakeChanges() is { } change)
             {
                 Assert.True(StateBatches.AreInOrder(change.Batches));
@@ -225,6 +246,7 @@ public sealed class Share_partition_model
             _partition = new SharePartition(_limits, _written.Start, _written.Batches);
             _partition.LogStartMoved(_logStart);
             _hands.Clear();
+            _letters = [];
         }
 
         private void Check()
