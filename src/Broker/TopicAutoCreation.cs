@@ -1,4 +1,5 @@
 using System.Globalization;
+using Microsoft.Extensions.Logging;
 using Milena.Metadata.Controller;
 using Milena.Model;
 using Milena.Protocol;
@@ -6,9 +7,12 @@ using Milena.Protocol;
 namespace Milena.Broker;
 
 /// <summary>Creates topics that clients ask for before anybody made them, and the internal topics at their first use.</summary>
-public sealed class TopicAutoCreation(BrokerContext broker)
+public sealed partial class TopicAutoCreation(BrokerContext broker)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>The last refusal that was logged: clients ask again many times a second.</summary>
+    private string? _refusal;
 
     /// <summary>Whether the broker makes a topic that a client names (<c>auto.create.topics.enable</c>). Internal topics are always made.</summary>
     public bool Enabled => broker.Settings.GetBool("auto.create.topics.enable");
@@ -20,6 +24,7 @@ public sealed class TopicAutoCreation(BrokerContext broker)
         try
         {
             var response = await broker.Controller.AskAsync<CreateTopicsResponse>(request, Timeout);
+            response.Topics.ForEach(WarnOfRefusal);
             await broker.WhenLeadingAsync(response.Topics.Where(topic => topic.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists).Select(topic => topic.Name));
             return response.Topics.ToDictionary(
                 topic => topic.Name,
@@ -30,6 +35,20 @@ public sealed class TopicAutoCreation(BrokerContext broker)
             return request.Topics.ToDictionary(topic => topic.Name, _ => ErrorCode.LeaderNotAvailable);
         }
     }
+
+    /// <summary>Clients hear only that there is no coordinator yet.</summary>
+    private void WarnOfRefusal(CreateTopicsResponse.CreatableTopicResult topic)
+    {
+        if (topic is { Name: TopicNames.ConsumerOffsets or TopicNames.TransactionState or TopicNames.ShareGroupState }
+            && topic.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists)
+            && Interlocked.Exchange(ref _refusal, topic.ErrorMessage) != topic.ErrorMessage)
+        {
+            NotMade(broker.Logs.CreateLogger<TopicAutoCreation>(), topic.Name, topic.ErrorMessage);
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The internal topic {Topic} cannot be made, and clients that need it wait: {Reason}")]
+    private static partial void NotMade(ILogger logger, string topic, string? reason);
 
     private CreateTopicsRequest.CreatableTopic Describe(string name) => name switch
     {
@@ -50,9 +69,10 @@ public sealed class TopicAutoCreation(BrokerContext broker)
             name,
             ("share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.segment.bytes"),
             broker.Settings.GetInt("share.coordinator.state.topic.min.isr"),
-            // Its coordinators delete what they need no longer: records there add to each other, and neither time nor compaction may take one.
+            // Its coordinators delete what they need no longer: records there add to each other, and neither time, size nor compaction may take one.
             ("cleanup.policy", "delete"),
-            ("retention.ms", "-1")),
+            ("retention.ms", "-1"),
+            ("retention.bytes", "-1")),
         _ => new() { Name = name, NumPartitions = -1, ReplicationFactor = -1 },
     };
 

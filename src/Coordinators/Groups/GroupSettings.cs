@@ -51,7 +51,7 @@ public sealed record GroupSettings
         OffsetMetadataMaxBytes = settings.GetInt("offset.metadata.max.bytes"),
         OffsetsRetention = TimeSpan.FromMinutes(settings.GetInt("offsets.retention.minutes")),
         OffsetsRetentionCheckInterval = settings.GetMs("offsets.retention.check.interval.ms"),
-        MaxBatchBytes = settings.GetInt("message.max.bytes"),
+        MaxBatchBytes = Math.Min(settings.GetInt("message.max.bytes"), settings.GetInt("offsets.topic.segment.bytes")),
         Consumer = ConsumerGroupSettings.From(settings),
         Share = ShareMembershipSettings.From(settings),
     };

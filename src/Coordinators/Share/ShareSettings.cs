@@ -17,6 +17,6 @@ public sealed record ShareSettings
     public static ShareSettings From(StaticSettings settings) => new()
     {
         UpdatesPerSnapshot = settings.GetInt("share.coordinator.snapshot.update.records.per.snapshot"),
-        MaxBatchBytes = settings.GetInt("message.max.bytes"),
+        MaxBatchBytes = Math.Min(settings.GetInt("message.max.bytes"), settings.GetInt("share.coordinator.state.topic.segment.bytes")),
     };
 }

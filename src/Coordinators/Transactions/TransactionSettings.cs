@@ -26,6 +26,6 @@ public sealed record TransactionSettings
         TimeoutCheckInterval = settings.GetMs("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
         IdExpiration = settings.GetMs("transactional.id.expiration.ms"),
         ExpiryCheckInterval = settings.GetMs("transaction.remove.expired.transaction.cleanup.interval.ms"),
-        MaxBatchBytes = settings.GetInt("message.max.bytes"),
+        MaxBatchBytes = Math.Min(settings.GetInt("message.max.bytes"), settings.GetInt("transaction.state.log.segment.bytes")),
     };
 }

@@ -35,6 +35,11 @@ internal static partial class IdleSettings
         {
             IsUnknown(logger, sentence);
         }
+
+        foreach (var sentence in configuration.Corrections)
+        {
+            IsCorrected(logger, sentence);
+        }
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The setting {Name} has no effect: {Reason}")]
@@ -45,4 +50,7 @@ internal static partial class IdleSettings
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "A setting of the configuration file is ignored. {Sentence}")]
     private static partial void IsUnknown(ILogger log, string sentence);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The setting {Sentence}")]
+    private static partial void IsCorrected(ILogger log, string sentence);
 }

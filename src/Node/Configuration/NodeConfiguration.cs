@@ -54,6 +54,9 @@ public sealed record NodeConfiguration(
     Config Akka,
     IReadOnlyList<string> Unknown)
 {
+    /// <summary>A sentence for each setting that has another value than the node was given.</summary>
+    internal IReadOnlyList<string> Corrections { get; init; } = [];
+
     /// <summary>The user that a cluster without any begins with.</summary>
     public FirstUser? FirstUser { get; init; }
 
@@ -195,6 +198,7 @@ public sealed record NodeConfiguration(
             }
         }
 
+        var corrections = InternalTopicSettings.Correct(kafka);
         if (kafka.TryGetValue("replica.selector.class", out var selector) && selector.Length > 0 && !selector.EndsWith(".RackAwareReplicaSelector", StringComparison.Ordinal))
         {
             throw new StartupException($"'{selector}' is no value for replica.selector.class: the one that is built in is org.apache.kafka.common.replica.RackAwareReplicaSelector.");
@@ -274,6 +278,7 @@ public sealed record NodeConfiguration(
             akkaConfig,
             unknown)
         {
+            Corrections = corrections,
             FirstUser = FirstUserOf(own.GetValueOrDefault(NodeKeys.AddScram)),
             LogFormat = own.GetValueOrDefault(NodeKeys.LogFormat) switch
             {
