@@ -101,6 +101,21 @@ public sealed class Coordinators_of_a_new_leader : IAsyncDisposable
         Assert.Equal(ErrorCode.NotCoordinator, (await second.WaitAsync(TimeSpan.FromMinutes(1))).Error);
     }
 
+    [Fact]
+    public async Task A_request_that_makes_it_throw_is_answered_and_so_are_those_that_it_had_parked()
+    {
+        await using var cluster = TestCluster.Start();
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.SyncedAsync(Orders);
+        Run(cluster.Nodes[1], leaderEpoch: 0);
+        await TestCluster.UntilAsync("the coordinator answers", async () => (await AskAsync()).Error == ErrorCode.None);
+        var parked = _directory.AskAsync(Orders, new JoinGroupRequest(), 9, "client", "host");
+        var fatal = _directory.AskAsync(Orders, new LeaveGroupRequest(), 5, "client", "host");
+        Assert.Equal(ErrorCode.UnknownServerError, (await fatal.WaitAsync(TimeSpan.FromMinutes(1))).Error);
+        Assert.Equal(ErrorCode.CoordinatorNotAvailable, (await parked.WaitAsync(TimeSpan.FromMinutes(1))).Error);
+        await TestCluster.UntilAsync("the coordinator answers again", async () => (await AskAsync()).Error == ErrorCode.None);
+    }
+
     public async ValueTask DisposeAsync() => await _system.Terminate();
 
     private IActorRef Run(TestNode node, int leaderEpoch = 1) => _system.ActorOf(CoordinatorActor.Props(
@@ -120,7 +135,9 @@ public sealed class Coordinators_of_a_new_leader : IAsyncDisposable
         return await _directory.AskAsync(Orders, new HeartbeatRequest(), 4, "client", "host");
     }
 
-    /// <summary>Answers every request, at once unless the test holds it up, and counts what it is replayed.</summary>
+    /// <summary>
+    /// Answers heartbeats, at once unless the test holds it up; loses JoinGroup, throws on LeaveGroup, and counts what it is replayed.
+    /// </summary>
     private sealed class Echo(Coordinators_of_a_new_leader test) : ICoordinator
     {
         public void Replay(byte[] key, byte[]? value, DateTimeOffset recordTime) => Interlocked.Increment(ref test._replayed);
@@ -131,6 +148,16 @@ public sealed class Coordinators_of_a_new_leader : IAsyncDisposable
 
         public void Handle(in CoordinatorRequest request, DateTimeOffset now, CoordinatorEffects effects)
         {
+            if (request.Request is JoinGroupRequest)
+            {
+                return;
+            }
+
+            if (request.Request is LeaveGroupRequest)
+            {
+                throw new InvalidOperationException("A bug.");
+            }
+
             if (!test._handled.IsSet)
             {
                 test._handling.TrySetResult();

@@ -10,7 +10,7 @@ namespace Milena.Coordinators.Runtime;
 /// <summary>Runs one coordinator while this broker leads its partition: replays the log, then feeds it requests and timers, and appends its records.</summary>
 /// <remarks>
 /// Answers leave when the records they rest on are committed. An append that fails drops the state machine, tells everybody who waits, and
-/// replays the log into a new one.
+/// replays the log into a new one. So does a step that throws, since it may have changed half of the state.
 /// </remarks>
 public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 {
@@ -64,7 +64,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     private readonly CoordinatorEffects _effects = new();
     private readonly PendingSteps _pending;
     private readonly CoordinatorTimers _timers;
-    private readonly List<Apply> _appliedWhileLoading = [];
+    private readonly Queue<Apply> _appliedWhileLoading = new();
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private ICoordinator? _coordinator;
     private CancellationTokenSource _calls = new();
@@ -98,6 +98,28 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     public static Props Props(Kind kind, Replica replica, int leaderEpoch, CoordinatorDirectory directory) =>
         Akka.Actor.Props.Create(() => new CoordinatorActor(kind, replica, leaderEpoch, directory));
 
+    /// <remarks>Akka's restart would forget what waits for the loading, and repeat a step that follows each loading without a pause.</remarks>
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        try
+        {
+            return base.AroundReceive(receive, message);
+        }
+        catch (Exception e)
+        {
+            _logger.Error(e, "{0}: the coordinator has failed on {1}; it reads its log again", _replica.TopicPartition, NameOf(message));
+            // No error after which the client asks again: each time would cost all groups of the partition their coordinator.
+            ((message as Serve)?.Request.ReplyTo as CoordinatorReply)?.Fail(ErrorCode.UnknownServerError);
+            // The state is not asked for the requests that it has parked: it may be broken.
+            _coordinator = null;
+            Drop(ErrorCode.CoordinatorNotAvailable);
+            Timers.StartSingleTimer(nameof(Load), new Load(), message is Serve ? TimeSpan.Zero : RetryLoadAfter);
+            return true;
+        }
+
+        static string NameOf(object message) => (message is Serve serve ? serve.Request.Request : message).GetType().Name;
+    }
+
     protected override void PreStart()
     {
         _directory.Add(_replica.TopicPartition, Self);
@@ -127,6 +149,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
 
         var asked = request;
+        _pending.Expect((CoordinatorReply)request.ReplyTo);
         Run((coordinator, now, effects) => coordinator.Handle(asked, now, effects));
     }
 
@@ -149,7 +172,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     {
         if (_coordinator is null)
         {
-            _appliedWhileLoading.Add(apply);
+            _appliedWhileLoading.Enqueue(apply);
             return;
         }
 
@@ -270,15 +293,20 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         _calls.Cancel();
         _calls.Dispose();
         _calls = new CancellationTokenSource();
-        if (_coordinator is { } coordinator)
+        try
         {
-            _coordinator = null;
-            _effects.Clear();
-            coordinator.Unload(Now, _effects);
-            PendingSteps.Answer(_effects.Replies);
+            if (_coordinator is { } coordinator)
+            {
+                _coordinator = null;
+                _effects.Clear();
+                coordinator.Unload(Now, _effects);
+                _pending.Answer(_effects.Replies);
+            }
         }
-
-        _pending.FailAll(error);
+        finally
+        {
+            _pending.FailAll(error);
+        }
     }
 
     private void StartLoading()
@@ -341,12 +369,10 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
 
         Run((coordinator, now, effects) => coordinator.Loaded(now, effects));
-        foreach (var apply in _appliedWhileLoading)
+        while (_appliedWhileLoading.TryDequeue(out var apply))
         {
             Run(apply.Change);
         }
-
-        _appliedWhileLoading.Clear();
     }
 
     private void OnLoadFailed(LoadFailed failed)

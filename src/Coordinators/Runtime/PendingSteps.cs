@@ -8,6 +8,9 @@ namespace Milena.Coordinators.Runtime;
 internal sealed class PendingSteps(Action<object> start)
 {
     private readonly Queue<Step> _waiting = new();
+
+    /// <summary>All requests without an answer, wherever they are: in a step, parked in the state machine, or lost there by an exception.</summary>
+    private readonly HashSet<CoordinatorReply> _unanswered = [];
     private long _lastNumber;
 
     private sealed class Step(long number, bool isCommitted, long? ended, (object ReplyTo, IResponseMessage Response)[] replies, object[] calls)
@@ -22,6 +25,9 @@ internal sealed class PendingSteps(Action<object> start)
     }
 
     public bool IsEmpty => _waiting.Count == 0;
+
+    /// <summary>A request goes to the state machine.</summary>
+    public void Expect(CoordinatorReply reply) => _unanswered.Add(reply);
 
     /// <summary>Whether a producer's transaction has ended with a marker that may not be in the log yet.</summary>
     public bool Ends(long producerId) => _waiting.Any(step => step.Ended == producerId);
@@ -63,20 +69,22 @@ internal sealed class PendingSteps(Action<object> start)
 
     public void FailAll(ErrorCode error)
     {
-        while (_waiting.TryDequeue(out var step))
+        _waiting.Clear();
+        foreach (var reply in _unanswered)
         {
-            foreach (var (replyTo, _) in step.Replies)
-            {
-                ((CoordinatorReply)replyTo).Fail(error);
-            }
+            reply.Fail(error);
         }
+
+        _unanswered.Clear();
     }
 
-    public static void Answer(IReadOnlyList<(object ReplyTo, IResponseMessage Response)> replies)
+    public void Answer(IReadOnlyList<(object ReplyTo, IResponseMessage Response)> replies)
     {
         foreach (var (replyTo, response) in replies)
         {
-            ((CoordinatorReply)replyTo).Complete(response);
+            var reply = (CoordinatorReply)replyTo;
+            reply.Complete(response);
+            _unanswered.Remove(reply);
         }
     }
 }
