@@ -186,7 +186,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         catch (Exception e)
         {
             _logger.Error(e, "Epoch {0}: cannot decide on {1}", _epoch, decide.Request.GetType().Name);
-            decide.Reply.SetException(e);
+            decide.Reply.SetException(new InvalidOperationException(e.Message, e));
             return null;
         }
     }

@@ -8,14 +8,17 @@ namespace Milena.Metadata.Controller;
 /// <summary>Where a broker asks the controller: directly while it runs on this node, else over the link to the node where it does.</summary>
 public sealed class ControllerClient
 {
-    private volatile IActorRef? _controller;
+    private volatile Local? _local;
     private volatile IActorRef? _link;
+
+    /// <param name="Ended">Akka drops the questions in the actor's mailbox then, and those that come later.</param>
+    private sealed record Local(IActorRef Actor, Task Ended);
 
     /// <summary>The controller, while it runs on this node.</summary>
     public IActorRef? Controller
     {
-        get => _controller;
-        set => _controller = value;
+        get => _local?.Actor;
+        set => _local = value is null ? null : new Local(value, value.WatchAsync());
     }
 
     /// <summary>This node's <see cref="ControllerLink"/>; null where there are no other nodes.</summary>
@@ -37,20 +40,26 @@ public sealed class ControllerClient
     public async Task<TResponse> AskAsync<TResponse>(IRequestMessage request, TimeSpan timeout)
         where TResponse : IResponseMessage
     {
-        var reply = new TaskCompletionSource<IResponseMessage>(TaskCreationOptions.RunContinuationsAsynchronously);
-        if (_controller is { } controller)
-        {
-            controller.Tell(new ControllerActor.Decide(request, reply), ActorRefs.NoSender);
-        }
-        else if (_link is { } link)
-        {
-            link.Tell(new ControllerLink.Ask(request, reply), ActorRefs.NoSender);
-        }
-        else
-        {
-            throw new NotControllerException("No controller is elected.");
-        }
+        var decision = DecideHere(request) ?? AskAnotherNode(request);
+        return (TResponse)await decision.WaitAsync(timeout);
+    }
 
-        return (TResponse)await reply.Task.WaitAsync(timeout);
+    /// <returns>Null where the controller does not run on this node. The task fails as <see cref="AskAsync"/> does, without a timeout.</returns>
+    internal Task<IResponseMessage>? DecideHere(IRequestMessage request) => _local is { } local ? DecideAsync(local, request) : null;
+
+    private static async Task<IResponseMessage> DecideAsync(Local local, IRequestMessage request)
+    {
+        var reply = new TaskCompletionSource<IResponseMessage>(TaskCreationOptions.RunContinuationsAsynchronously);
+        local.Actor.Tell(new ControllerActor.Decide(request, reply), ActorRefs.NoSender);
+        await Task.WhenAny(reply.Task, local.Ended);
+        return reply.Task.IsCompleted ? await reply.Task : throw new NotControllerException("The controller stopped.");
+    }
+
+    private Task<IResponseMessage> AskAnotherNode(IRequestMessage request)
+    {
+        var link = _link ?? throw new NotControllerException("No controller is elected.");
+        var reply = new TaskCompletionSource<IResponseMessage>(TaskCreationOptions.RunContinuationsAsynchronously);
+        link.Tell(new ControllerLink.Ask(request, reply), ActorRefs.NoSender);
+        return reply.Task;
     }
 }

@@ -77,6 +77,29 @@ public sealed class Asking_another_node : TestKit
         Assert.Contains("a bug", (await Assert.ThrowsAsync<InvalidOperationException>(() => answer)).Message);
     }
 
+    [Fact]
+    public async Task A_controller_that_ends_with_the_question_unread_is_none()
+    {
+        var ending = Sys.ActorOf(Akka.TestKit.TestActors.BlackHoleActor.Props);
+        _controllerThere.Controller = ending;
+        _link.Tell(new ControllerLink.ControllerAt(There));
+        ending.Tell(PoisonPill.Instance);
+        await Assert.ThrowsAsync<NotControllerException>(() => _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Patience));
+    }
+
+    [Fact]
+    public async Task A_request_that_cannot_be_sent_fails_alone()
+    {
+        _controllerThere.Controller = TestActor;
+        _link.Tell(new ControllerLink.ControllerAt(There));
+        var other = _askerHere.AskAsync<AllocateProducerIdsResponse>(Question, Patience);
+        var broken = new CreateTopicsRequest { Topics = [null!] };
+        await Assert.ThrowsAsync<InvalidOperationException>(() => _askerHere.AskAsync<CreateTopicsResponse>(broken, Patience));
+        _here.Apply([], lastOffset: 0, epoch: 1, isSnapshot: false);
+        (await ExpectMsgAsync<ControllerActor.Decide>(Patience)).Reply.SetResult(new AllocateProducerIdsResponse { ProducerIdLen = 1000 });
+        Assert.Equal(1000, (await other).ProducerIdLen);
+    }
+
     [Theory]
     [InlineData(67, 99)]
     [InlineData(999, 0)]

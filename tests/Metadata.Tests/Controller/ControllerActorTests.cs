@@ -99,7 +99,7 @@ public sealed class ControllerActorTests : TestKit
     [Fact]
     public async Task A_request_that_nobody_can_decide_fails_alone()
     {
-        await Assert.ThrowsAsync<ArgumentException>(() => Ask(new FetchRequest()).WaitAsync(Patience));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Ask(new FetchRequest()).WaitAsync(Patience));
         var reply = Ask(Create("a"));
         await IdentifyAsync();
         _controller.Tell(new ControllerActor.Applied(Commit()));
@@ -142,6 +142,14 @@ public sealed class ControllerActorTests : TestKit
         _controller.Tell(new ControllerActor.Applied(Commit()));
         Assert.Equal("a", Assert.Single((await response).Topics).Name);
         await Assert.ThrowsAsync<TimeoutException>(() => client.AskAsync<CreateTopicsResponse>(Create("b"), TimeSpan.FromMilliseconds(1)));
+    }
+
+    [Fact]
+    public async Task A_question_to_a_controller_that_has_ended_does_not_wait_for_its_timeout()
+    {
+        var client = new ControllerClient { Controller = _controller };
+        _controller.Tell(PoisonPill.Instance);
+        await Assert.ThrowsAsync<NotControllerException>(() => client.AskAsync<CreateTopicsResponse>(Create("a"), Patience));
     }
 
     [Fact]

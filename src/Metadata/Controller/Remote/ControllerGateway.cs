@@ -28,12 +28,6 @@ public sealed class ControllerGateway : ReceiveActor
 
     private void OnQuestion(ControllerQuestion question)
     {
-        if (_controller.Controller is not { } controller)
-        {
-            Sender.Tell(Refusal(question, ControllerOutcome.NotController, "This node does not lead the metadata quorum."));
-            return;
-        }
-
         if (ApiCatalog.Find(question.ApiKey) is not { } api
             || question.ApiVersion < api.MinVersion
             || question.ApiVersion > api.MaxVersion
@@ -44,9 +38,13 @@ public sealed class ControllerGateway : ReceiveActor
             return;
         }
 
-        var reply = new TaskCompletionSource<IResponseMessage>(TaskCreationOptions.RunContinuationsAsynchronously);
-        controller.Tell(new ControllerActor.Decide(request, reply), ActorRefs.NoSender);
-        AnswerAsync(question, reply.Task).PipeTo(Sender);
+        if (_controller.DecideHere(request) is not { } decision)
+        {
+            Sender.Tell(Refusal(question, ControllerOutcome.NotController, "This node does not lead the metadata quorum."));
+            return;
+        }
+
+        AnswerAsync(question, decision).PipeTo(Sender);
     }
 
     private async Task<ControllerAnswer> AnswerAsync(ControllerQuestion question, Task<IResponseMessage> decision)

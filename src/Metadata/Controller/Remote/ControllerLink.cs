@@ -63,7 +63,18 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
             return;
         }
 
-        var question = ControllerQuestion.Of(++_lastId, ask.Request);
+        ControllerQuestion question;
+        try
+        {
+            question = ControllerQuestion.Of(++_lastId, ask.Request);
+        }
+        catch (Exception e)
+        {
+            // A restart would fail the other questions, and give their numbers to new ones.
+            ask.Reply.SetException(new InvalidOperationException($"The request cannot be sent to the controller: {e.Message}", e));
+            return;
+        }
+
         if (question.Body.Length > MaxBodyBytes)
         {
             ask.Reply.SetException(new InvalidOperationException($"A request of {question.Body.Length} bytes is too large for the controller."));
@@ -117,9 +128,10 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
 
     private void OnForgetLate()
     {
-        foreach (var (id, _) in _waiting.Where(one => _time.GetElapsedTime(one.Value.AskedAt) > Longest).ToList())
+        foreach (var (id, waiting) in _waiting.Where(one => _time.GetElapsedTime(one.Value.AskedAt) > Longest).ToList())
         {
             _waiting.Remove(id);
+            waiting.Reply.TrySetException(new TimeoutException("The controller has not answered."));
         }
     }
 
