@@ -224,7 +224,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     private void Ask(Address address)
     {
         _asked.Add(address);
-        AskAsync(Context.System, address).PipeTo(Self);
+        AskAsync(Context.System, address).PipeOrLog(Self, _logger, otherwise: new Heard(address, null));
     }
 
     private static async Task<Heard> AskAsync(ActorSystem system, Address address) => new(address, await Greeter.AskAsync(system, address));
@@ -341,7 +341,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         {
             if (broker.Id != NodeId && !broker.Fenced && (_gone.Has(broker) || presence.Misses(broker)) && _fencing.Add(broker.Id))
             {
-                FenceAsync(broker).PipeTo(Self);
+                FenceAsync(broker).PipeOrLog(Self, _logger, otherwise: new Fenced(broker.Id));
             }
         }
 
@@ -353,9 +353,11 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     {
         if (BrokersAt(address).Any() && _probing.Add(address))
         {
-            GoneBrokers.IsRefusedAsync(address, _node.Time).PipeTo(Self, success: isRefused => new Probed(address, isRefused));
+            ProbeAsync(address).PipeOrLog(Self, _logger, otherwise: new Probed(address, IsGone: false));
         }
     }
+
+    private async Task<Probed> ProbeAsync(Address address) => new(address, await GoneBrokers.IsRefusedAsync(address, _node.Time));
 
     private void OnProbed(Probed probed)
     {

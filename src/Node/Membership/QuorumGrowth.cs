@@ -136,7 +136,7 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         if (observers.Count + replacements.Count > 0)
         {
             _isBusy = true;
-            AskAsync(Context.System, observers, replacements).PipeTo(Self);
+            AskAsync(Context.System, observers, replacements).PipeOrLog(Self, _logger, otherwise: new Answered(observers, []));
         }
     }
 
@@ -154,12 +154,13 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         if (QuorumGrowth.NextReplacement(status, _clusterId, answered.Answers.OfType<IAm>()) is { } replacement)
         {
             _isBusy = true;
-            RemoveAsync(status.Voters.Find(replacement.NodeId)!.Key, replacement).PipeTo(Self);
+            var old = status.Voters.Find(replacement.NodeId)!.Key;
+            RemoveAsync(old, replacement).PipeOrLog(Self, _logger, otherwise: new Removed(old, replacement, ErrorCode.UnknownServerError, null));
         }
         else if (QuorumGrowth.Next(status, answered.Observers, _clusterId, answered.Answers.OfType<IAm>()) is { } newcomer)
         {
             _isBusy = true;
-            AddAsync(newcomer).PipeTo(Self);
+            Add(newcomer);
         }
     }
 
@@ -183,7 +184,7 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         {
             _logger.Warning("Node {0} has a new directory: its old one, {1}, no longer votes on the metadata", removed.Old.Id, Uuid.ToText(removed.Old.DirectoryId));
             // At once, and whatever the number of voters is: the node takes its own place.
-            AddAsync(removed.Newcomer).PipeTo(Self);
+            Add(removed.Newcomer);
         }
         else
         {
@@ -191,6 +192,8 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
             _logger.Info("The vote of node {0}'s old directory cannot be removed yet: {1} {2}", removed.Old.Id, removed.Error, removed.Message);
         }
     }
+
+    private void Add(IAm newcomer) => AddAsync(newcomer).PipeOrLog(Self, _logger, otherwise: new Added(newcomer, ErrorCode.UnknownServerError, null));
 
     private async Task<Added> AddAsync(IAm newcomer)
     {
