@@ -26,6 +26,9 @@ public sealed record BrokerContext(
     /// <inheritdoc cref="Model.LeftTierStore"/>
     public Func<string?> LeftTierStore { get; init; } = () => null;
 
+    /// <inheritdoc cref="MetadataCatchUp.TryAsync"/>
+    public Func<Task<bool>> TryCatchUpAsync { get; init; } = () => Task.FromResult(true);
+
     public MetadataImage Image => Metadata.Current;
 
     /// <summary>How much clients may take. One object counts for all listeners.</summary>

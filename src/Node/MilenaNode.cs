@@ -76,6 +76,7 @@ public sealed class MilenaNode : IAsyncDisposable
         var broker = new BrokerContext(configuration.NodeId, ClusterId, configuration.Kafka, configs, _metadata.Store, _metadata.Controller, _replicas, recordTime, logs)
         {
             LeftTierStore = () => _tierStore?.Left,
+            TryCatchUpAsync = new MetadataCatchUp(_metadata.Controller, time).TryAsync,
         };
 
         var logDirectories = new LogDirectoriesService(directories, _replicas, _lifecycle, _ending);

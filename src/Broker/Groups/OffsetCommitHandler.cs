@@ -1,3 +1,4 @@
+using Milena.Coordinators.Runtime;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
@@ -6,6 +7,11 @@ using Milena.Security;
 namespace Milena.Broker.Groups;
 
 /// <summary>Commits offsets of the partitions that exist; the others are answered here.</summary>
+/// <remarks>
+/// A topic's name may belong to a new topic of which this broker has not heard yet, and the offset would be purged with the former one. So a commit
+/// by name from outside of the group is confirmed only with the controller's latest metadata. Members have fetched their offsets first, which
+/// brings the broker up to date.
+/// </remarks>
 public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routing) : GuardedApiHandler<OffsetCommitRequest>(
     ApiKey.OffsetCommit, new(2, 10), [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
@@ -34,7 +40,11 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
             RetentionTimeMs = request.RetentionTimeMs,
             Topics = known,
         };
-        var answer = await routing.AskAsync(context, request.GroupId, forwarded);
+        // The commit takes its place in the coordinator's mailbox before anything is awaited.
+        var asked = routing.AskAsync(context, request.GroupId, forwarded);
+        var isCurrent = context.ApiVersion >= TopicIdVersion || request.GenerationIdOrMemberEpoch >= 0 || await AreCurrentAsync(known);
+        var answer = await asked;
+        answer = isCurrent || answer.Response is null ? answer : CoordinatorAnswer.Failed(ErrorCode.CoordinatorNotAvailable);
         response.Topics.AddRange(answer.Response is OffsetCommitResponse committed ? committed.Topics : known.Select(topic => Answer(topic, _ => answer.Error)));
         response.Topics = Merge(response.Topics);
         return response;
@@ -44,6 +54,9 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
 
     protected override IResponseMessage Refuse(OffsetCommitRequest request, short version, ErrorCode error) =>
         new OffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => Answer(topic, _ => error)) };
+
+    private async Task<bool> AreCurrentAsync(List<OffsetCommitRequest.OffsetCommitRequestTopic> topics) =>
+        await broker.TryCatchUpAsync() && topics.TrueForAll(topic => broker.Image.FindTopic(topic.Name) is not { } now || now.Id == topic.TopicId);
 
     /// <summary>Fills in name and id of a topic that exists; what does not exist, or the client may not read, is answered at once.</summary>
     private void Sort(

@@ -34,9 +34,16 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
 
     private async Task<List<OffsetFetchResponse.OffsetFetchResponseGroup>> FetchAsync(RequestContext context, OffsetFetchRequest request)
     {
-        var image = broker.Image;
         var byId = context.ApiVersion >= TopicIdVersion;
-        var refused = context.TakeRefused(request.Groups, Operation.Describe, group => Resource.Group(group.GroupId));
+        var refused = context.TakeRefused(request.Groups, Operation.Describe, group => Resource.Group(group.GroupId))
+            .Select(group => Refuse(group, ErrorCode.GroupAuthorizationFailed)).ToList();
+        // With older metadata, a consumer of a topic that was just made again would be told the offset of the former one, and skip records.
+        if (!byId && request.Groups.Count > 0 && !await broker.TryCatchUpAsync())
+        {
+            return [.. request.Groups.Select(group => Refuse(group, ErrorCode.NotCoordinator)), .. refused];
+        }
+
+        var image = broker.Image;
         var unserved = new Dictionary<string, List<OffsetFetchResponse.OffsetFetchResponseTopics>>();
         var whole = request.Groups.Where(group => group.Topics is null).Select(group => group.GroupId).ToHashSet();
         foreach (var group in request.Groups)
@@ -61,7 +68,7 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             some => new OffsetFetchRequest { Groups = some, RequireStable = request.RequireStable },
             answer => answer.Groups,
             // A commit that failed in front of it is why the coordinator is not available. Older consumers throw that error, and ask again after the other.
-            (group, error) => new() { GroupId = group.GroupId, ErrorCode = error == ErrorCode.CoordinatorNotAvailable ? ErrorCode.NotCoordinator : error });
+            (group, error) => Refuse(group, error == ErrorCode.CoordinatorNotAvailable ? ErrorCode.NotCoordinator : error));
         foreach (var group in groups.Where(group => group.ErrorCode == ErrorCode.None))
         {
             if (whole.Contains(group.GroupId))
@@ -73,7 +80,7 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             group.Topics.AddRange(unserved[group.GroupId]);
         }
 
-        groups.AddRange(refused.Select(group => new OffsetFetchResponse.OffsetFetchResponseGroup { GroupId = group.GroupId, ErrorCode = ErrorCode.GroupAuthorizationFailed }));
+        groups.AddRange(refused);
         return groups;
     }
 
@@ -110,6 +117,9 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
                 Partitions = [.. same.SelectMany(topic => topic.Partitions)],
             })
     ];
+
+    private static OffsetFetchResponse.OffsetFetchResponseGroup Refuse(OffsetFetchRequest.OffsetFetchRequestGroup group, ErrorCode error) =>
+        new() { GroupId = group.GroupId, ErrorCode = error };
 
     private static OffsetFetchResponse.OffsetFetchResponseTopics Refuse(string name, Guid topicId, List<int> partitions, ErrorCode error) => new()
     {

@@ -26,6 +26,12 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
             return Answer(request, (_, _) => refusal);
         }
 
+        // As for OffsetCommit: a name may belong to a new topic by now.
+        if (request.GenerationId < 0 && !await broker.TryCatchUpAsync())
+        {
+            return Answer(request, (_, _) => ErrorCode.CoordinatorLoadInProgress);
+        }
+
         var errors = new Dictionary<TopicPartition, ErrorCode>();
         var known = Sort(context, request, errors);
         if (known.Count > 0)

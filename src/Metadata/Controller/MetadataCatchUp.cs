@@ -1,0 +1,56 @@
+using Milena.Protocol;
+
+namespace Milena.Metadata.Controller;
+
+/// <summary>
+/// Brings this node's image up to all that the controller has decided so far, for requests that an older image would answer wrongly.
+/// </summary>
+/// <remarks>
+/// Safe for several threads. One question to the controller is under way at a time; callers that come meanwhile share the next one.
+/// </remarks>
+public sealed class MetadataCatchUp(ControllerClient controller, TimeProvider time)
+{
+    /// <summary>Enough for the election of another controller.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+
+    private readonly Lock _gate = new();
+    private Task _asking = Task.CompletedTask;
+    private Task<bool>? _next;
+
+    /// <returns>Whether the image holds all decisions from before the call; false when no controller has answered in time.</returns>
+    public Task<bool> TryAsync()
+    {
+        lock (_gate)
+        {
+            return _next ??= AskAfterAsync(_asking);
+        }
+    }
+
+    private async Task<bool> AskAfterAsync(Task earlier)
+    {
+        await earlier.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.SuppressThrowing);
+        lock (_gate)
+        {
+            (_asking, _next) = (_next!, null);
+        }
+
+        var began = time.GetTimestamp();
+        while (Patience - time.GetElapsedTime(began) is var left && left > TimeSpan.Zero)
+        {
+            try
+            {
+                // Any answer comes when the decisions before it are applied here. This request decides nothing, and controllers of all versions
+                // take it.
+                await controller.AskAsync<CreateTopicsResponse>(new CreateTopicsRequest { ValidateOnly = true }, left);
+                return true;
+            }
+            catch (Exception e) when (ControllerClient.IsNoAnswer(e))
+            {
+                await Task.Delay(Pause, time);
+            }
+        }
+
+        return false;
+    }
+}
