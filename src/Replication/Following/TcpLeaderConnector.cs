@@ -59,7 +59,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         {
             await WithinAsync(timeout, cancellation, async () =>
             {
-                await _socket.ConnectAsync(endPoint.Host, endPoint.Port).ConfigureAwait(false);
+                await BrokerSockets.ConnectAsync(_socket, endPoint.Host, endPoint.Port, cancellation).ConfigureAwait(false);
                 _secured = _security is null ? null : await _security.SecureAsync(new NetworkStream(_socket), endPoint.Host, cancellation).ConfigureAwait(false);
             }).ConfigureAwait(false);
             var request = new ApiVersionsRequest { ClientSoftwareName = "milena", ClientSoftwareVersion = typeof(TcpLeaderConnector).Assembly.GetName().Version!.ToString(3) };
