@@ -202,7 +202,7 @@ public sealed class BrokerLifecycle : IAsyncDisposable
             OfflineLogDirs = [.. offline.Select(directory => directory.Identity.DirectoryId)],
             CordonedLogDirs = [.. cordoned],
         };
-        if (await TryAskAsync<BrokerHeartbeatResponse>(beat, left) is not { ErrorCode: ErrorCode.None, IsFenced: false })
+        if (await TryAskAsync<BrokerHeartbeatResponse>(beat, left).WaitAsync(_stopping.Token) is not { ErrorCode: ErrorCode.None, IsFenced: false })
         {
             await Task.Delay(Pause, _time, _stopping.Token);
             _changes.Writer.TryWrite(true);

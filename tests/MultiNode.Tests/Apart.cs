@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Remote;
 using Microsoft.Extensions.Time.Testing;
+using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
 using Milena.Model;
@@ -68,6 +69,44 @@ public sealed class Apart : IAsyncDisposable
         Assert.Contains("have downed this node", await _rejoins.Task.WaitAsync(Patience));
     }
 
+    /// <remarks>After a cut, its connection to the other node may be silent for long.</remarks>
+    [Fact]
+    public void A_node_that_is_shut_out_starts_again_when_one_other_has_quarantined_it()
+    {
+        _leader.ActorOf(Greeter.Props(new NodeSelf(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1))), Greeter.Name);
+        Quarantine(_third);
+        Watch(Following, (Leader, _leader), (Third, _third), (Follower, _follower));
+        Wait.Until(
+            () =>
+            {
+                _follower.ActorSelection(new RootActorPath(Cluster.Get(_third).SelfAddress) / "user").Tell(new Identify(null));
+                return _rejoins.Task.IsCompleted;
+            },
+            Patience,
+            () => "the node starts again");
+        Assert.True(_rejoins.Task is { IsCompletedSuccessfully: true, Result: "a node of the cluster has downed this node" });
+    }
+
+    /// <remarks>The follower's node leads the quorum here. Akka reaches neither of the others.</remarks>
+    [Fact]
+    public void A_broker_that_the_quorum_hears_is_not_downed_with_one_that_is_away()
+    {
+        var (self, heard, away) = (Cluster.Get(_follower), Cluster.Get(_leader), Cluster.Get(_third));
+        self.Join(self.SelfAddress);
+        heard.Join(self.SelfAddress);
+        away.Join(self.SelfAddress);
+        Wait.Until(() => Has(self, heard) && Has(self, away), Patience, () => "the three are one cluster");
+        Silence(_leader);
+        Silence(_third);
+        Wait.Until(() => self.State.Unreachable.Count == 2, Patience, () => "both are out of reach");
+        var fetching = new ReplicaStatus(new ReplicaKey(Leader, Guid.Empty), IsVoter: true, 5, Following.AtMs, Following.AtMs);
+        Watch(Following with { Role = QuorumRole.Leader, LeaderId = Follower, Replicas = [fetching] }, (Leader, _leader), (Third, _third));
+        Wait.Until(() => !Has(self, away), Patience, () => "the one that is away is downed");
+        Assert.True(Has(self, heard));
+
+        static void Silence(ActorSystem system) => ((IRemoteActorRefProvider)((ExtendedActorSystem)system).Provider).Transport.Shutdown();
+    }
+
     [Fact]
     public void Half_of_the_others_are_not_most_of_them_and_what_they_said_is_forgotten()
     {
@@ -88,7 +127,9 @@ public sealed class Apart : IAsyncDisposable
 
     private static bool Has(Cluster cluster, Cluster other) => cluster.State.Members.Any(member => member.Address == other.SelfAddress && member.Status == MemberStatus.Up);
 
-    /// <summary>The follower's node sees the quorum like that, and others registered with their addresses.</summary>
+    /// <summary>
+    /// The follower's node sees the quorum like that, and others registered with their addresses. Where it is registered itself, it is shut out.
+    /// </summary>
     private void Watch(QuorumStatus status, params (int Id, ActorSystem System)[] others)
     {
         var metadata = new MetadataStore();
@@ -96,7 +137,8 @@ public sealed class Apart : IAsyncDisposable
         {
             var address = Cluster.Get(system).SelfAddress;
             var endPoint = new RegisterBrokerRecord.BrokerEndpoint { Name = BrokerEndPoint.ClusterListener, Host = address.Host!, Port = (ushort)address.Port! };
-            metadata.Apply([new RegisterBrokerRecord { BrokerId = id, BrokerEpoch = id, Fenced = false, EndPoints = [endPoint] }], metadata.Current.Offset + 1, epoch: 1, isSnapshot: false);
+            var registration = new RegisterBrokerRecord { BrokerId = id, BrokerEpoch = id, Fenced = id == Follower, EndPoints = [endPoint] };
+            metadata.Apply([registration], metadata.Current.Offset + 1, epoch: 1, isSnapshot: false);
         }
 
         var configuration = NodeConfiguration.Load(CommandLine.Parse(["start", "--node-id", $"{Follower}", "--data", "nowhere"]), []);
@@ -105,7 +147,7 @@ public sealed class Apart : IAsyncDisposable
             ClusterId: "",
             () => status,
             metadata,
-            Controller: null!,
+            new ControllerClient(),
             Link: ActorRefs.Nobody,
             new ControllerContact(TimeProvider.System),
             TimeProvider.System,

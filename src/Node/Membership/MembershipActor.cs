@@ -59,6 +59,9 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     /// <summary>Longer than an isolated leader of the quorum needs to find out: it must not down those who replace it.</summary>
     private static readonly TimeSpan DownAfter = TimeSpan.FromSeconds(4);
 
+    /// <summary>For a broker at work that the quorum hears: Akka's connection to it may be silent for long after a cut link has healed.</summary>
+    private static readonly TimeSpan DownHeardAfter = TimeSpan.FromSeconds(30);
+
     private const int StrangerAnswersToRejoin = 3;
 
     /// <summary>Word of a leader that has just come in may take that long to go round where the machines have too much to do.</summary>
@@ -123,6 +126,11 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
     private bool IsMember => _cluster.State.Members.Any(member => member.Address == _cluster.SelfAddress);
 
+    private bool IsShutOut => _node.Metadata.Current.Brokers.TryGetValue(NodeId, out var self) && self.Fenced;
+
+    private IEnumerable<Address> AddressesOfOthers(Func<BrokerRegistration, bool> which) =>
+        _node.Metadata.Current.Brokers.Values.Where(broker => broker.Id != NodeId && which(broker)).Select(NodeAddress.Of).OfType<Address>();
+
     private void OnTick()
     {
         var status = _node.Quorum();
@@ -143,6 +151,11 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         {
             _unreachableSince.Clear();
             Follow(status.LeaderId);
+            // One refusal is enough for a broker that is shut out: it serves nothing that a restart would interrupt.
+            if (status.HearsLeader && IsShutOut && _quarantinedBy.IsAny(AddressesOfOthers(broker => !broker.Fenced)))
+            {
+                _node.Rejoin("a node of the cluster has downed this node");
+            }
         }
     }
 
@@ -264,8 +277,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     private void OnQuarantined(Address by)
     {
         _quarantinedBy.Add(by);
-        var others = _node.Metadata.Current.Brokers.Values.Where(broker => broker.Id != NodeId).Select(NodeAddress.Of).OfType<Address>().ToList();
-        if (_quarantinedBy.AreMost(others))
+        if (_quarantinedBy.AreMost([.. AddressesOfOthers(_ => true)]))
         {
             _node.Rejoin("most of the others have downed this node");
         }
@@ -314,8 +326,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
             return false;
         }
 
-        var isShutOut = _node.Metadata.Current.Brokers.TryGetValue(NodeId, out var self) && self.Fenced;
-        return heard.Answer is { } answer ? answer.IsMember && !answer.KnowsAsker : isShutOut;
+        return heard.Answer is { } answer ? answer.IsMember && !answer.KnowsAsker : IsShutOut;
     }
 
     /// <summary>
@@ -345,7 +356,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
             }
         }
 
-        DownThoseAway(presence.Unreachable);
+        DownThoseAway(presence);
     }
 
     /// <summary>A node that was killed breaks its connections at once; whether its process is gone, its machine says.</summary>
@@ -397,8 +408,9 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>A member that is only unreachable keeps others from joining, so it goes; when it is back it starts its actor system anew.</summary>
-    private void DownThoseAway(IReadOnlySet<Address> unreachable)
+    private void DownThoseAway(Presence presence)
     {
+        var unreachable = presence.Unreachable;
         foreach (var back in _unreachableSince.Keys.Where(address => !unreachable.Contains(address)).ToList())
         {
             _unreachableSince.Remove(back);
@@ -411,10 +423,11 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
                 continue;
             }
 
-            if (_node.Time.GetElapsedTime(_unreachableSince[address]) > DownAfter)
+            var patience = BrokersAt(address).Any(broker => !broker.Fenced && !presence.Misses(broker)) ? DownHeardAfter : DownAfter;
+            if (_node.Time.GetElapsedTime(_unreachableSince[address]) > patience)
             {
                 _unreachableSince.Remove(address);
-                _logger.Warning("The node at {0} has been away for {1}: the cluster goes on without it", address, DownAfter);
+                _logger.Warning("The node at {0} has been away for {1}: the cluster goes on without it", address, patience);
                 _cluster.Down(address);
             }
         }

@@ -15,5 +15,8 @@ internal sealed class QuarantinedBy(TimeProvider time)
     /// <summary>Whether more than half of them have refused it lately.</summary>
     public bool AreMost(IReadOnlyCollection<Address> others) => 2 * others.Count(Refused) > others.Count;
 
+    /// <summary>Whether one of them has refused it lately.</summary>
+    public bool IsAny(IEnumerable<Address> others) => others.Any(Refused);
+
     private bool Refused(Address other) => _refused.TryGetValue(other, out var at) && time.GetElapsedTime(at) < BelieveFor;
 }

@@ -31,6 +31,13 @@ internal sealed class ActorSystemService(ActorSystem system, NodeEnding ending) 
         }
 
         _isStopping = true;
+        if (ending.Ended is { IsCompletedSuccessfully: true, Result.StartAgain: true })
+        {
+            // The cluster has gone on without this node: each phase of a farewell to it would wait for its timeout.
+            await CoordinatedShutdown.Get(system)
+                .Run(CoordinatedShutdown.ClusterDowningReason.Instance, CoordinatedShutdown.PhaseBeforeActorSystemTerminate);
+        }
+
         await system.Terminate();
     }
 
