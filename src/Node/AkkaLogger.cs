@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
-using Akka.Dispatch;
 using Akka.Event;
 using Microsoft.Extensions.Logging;
 using Milena.Storage;
@@ -19,8 +18,9 @@ public sealed class NodeLogsSetup(ILoggerFactory logs) : Setup
 /// <remarks>
 /// What Akka's remoting says of a node that is away it says several times a second, for as long as it is away; the node says itself that
 /// a broker is away, so that much is for who looks closely.
+/// It has an ordinary mailbox: Akka's mailbox for loggers prints what it still holds at the end on standard output, which is for the greeting.
 /// </remarks>
-public sealed class AkkaLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
+public sealed class AkkaLogger : ReceiveActor
 {
     private readonly ILoggerFactory _logs;
 
