@@ -29,6 +29,7 @@ internal sealed partial class Sender : IAsyncDisposable
     private int _hurrying;
     private volatile bool _needsRefresh;
     private Task? _refreshing;
+    private long? _refreshedAt;
     private volatile bool _hasEnded;
     private ClientException? _postFailure;
     private readonly TransactionalId? _transactions;
@@ -172,14 +173,22 @@ internal sealed partial class Sender : IAsyncDisposable
     }
 
     /// <summary>Asks for the leaders anew. Beside the sending, because a broker that does not answer must hold up no other.</summary>
+    /// <remarks>An answer without a leader is a reason to ask again, so <see cref="ClientOptions.RetryBackoff"/> lies between two requests.</remarks>
     private async Task RefreshAsync()
     {
+        var time = _cluster.Options.Time;
         try
         {
+            if (_refreshedAt is { } last && _cluster.Options.RetryBackoff - time.GetElapsedTime(last) is { Ticks: > 0 } left)
+            {
+                await Task.Delay(left, time, _stopping.Token).ConfigureAwait(false);
+            }
+
             await _cluster.RefreshAsync(_stopping.Token).ConfigureAwait(false);
         }
         finally
         {
+            _refreshedAt = time.GetTimestamp();
             Signal();
         }
     }

@@ -1,0 +1,76 @@
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
+
+namespace Milena.Architecture.Tests;
+
+/// <summary>Finds loops that run in the background without <c>SupervisedLoop</c>.</summary>
+/// <remarks>
+/// Work is in the background if it gets a thread, or if its task is dropped or kept in a field or property. It is a loop if its method, or one that
+/// it only hands on to, repeats a wait until a condition ends it. A pass over a list is none.
+/// </remarks>
+public static class BareLoops
+{
+    /// <param name="sources">The files of one room.</param>
+    /// <returns>The methods with such loops, as <c>Type.Method</c>.</returns>
+    public static IEnumerable<string> In(IEnumerable<string> sources)
+    {
+        var room = CSharpCompilation.Create("Room", sources.Select(source => CSharpSyntaxTree.ParseText(source)));
+        return room.SyntaxTrees.SelectMany(file => file.GetRoot().DescendantNodes()).SelectMany(node => LoopsStartedBy(node, room)).Select(NameOf).Distinct();
+    }
+
+    private static IEnumerable<SyntaxNode> LoopsStartedBy(SyntaxNode node, Compilation room) => node switch
+    {
+        ObjectCreationExpressionSyntax { Type: IdentifierNameSyntax { Identifier.Text: "Thread" }, ArgumentList.Arguments: [var body, ..] } =>
+            LoopsOf(body.Expression, room, blocks: true),
+        InvocationExpressionSyntax call when IsLeftAlone(call) => call.Expression.ToString() switch
+        {
+            var start when start.EndsWith("Task.Run", StringComparison.Ordinal) => LoopsOf(call.ArgumentList.Arguments[0].Expression, room, blocks: false),
+            "Task.Factory.StartNew" => LoopsOf(call.ArgumentList.Arguments[0].Expression, room, blocks: true),
+            _ => LoopsOf(call, room, blocks: false),
+        },
+        MethodDeclarationSyntax { ReturnType: PredefinedTypeSyntax } asyncVoid when asyncVoid.Modifiers.Any(SyntaxKind.AsyncKeyword) =>
+            LoopsOf(asyncVoid, room, blocks: false),
+        _ => [],
+    };
+
+    private static bool IsLeftAlone(SyntaxNode task) => task.Parent switch
+    {
+        AssignmentExpressionSyntax assignment => assignment.Right == task && assignment.Left.ToString()[0] is '_' or (>= 'A' and <= 'Z'),
+        EqualsValueClauseSyntax { Parent: PropertyDeclarationSyntax or VariableDeclaratorSyntax { Parent.Parent: FieldDeclarationSyntax } } => true,
+        ConditionalExpressionSyntax or ParenthesizedExpressionSyntax or ExpressionElementSyntax or CollectionExpressionSyntax => IsLeftAlone(task.Parent),
+        ArgumentSyntax { Parent.Parent: InvocationExpressionSyntax all } when all.Expression.ToString() == "Task.WhenAll" => IsLeftAlone(all),
+        _ => false,
+    };
+
+    /// <param name="blocks">Whether the work has a thread, where a loop waits without <c>await</c>.</param>
+    private static IEnumerable<SyntaxNode> LoopsOf(SyntaxNode work, Compilation room, bool blocks) => work switch
+    {
+        LambdaExpressionSyntax lambda => LoopsOf(lambda.Body, room, blocks),
+        MethodDeclarationSyntax method => LoopsOf(method.Body ?? method.ExpressionBody?.Expression ?? (SyntaxNode)method.ReturnType, room, blocks),
+        LocalFunctionStatementSyntax function => LoopsOf(function.Body ?? (SyntaxNode)function.ExpressionBody!.Expression, room, blocks),
+        AwaitExpressionSyntax awaiting => LoopsOf(awaiting.Expression, room, blocks),
+        InvocationExpressionSyntax call => LoopsOf(call.Expression, room, blocks),
+        IdentifierNameSyntax or MemberAccessExpressionSyntax => MethodsNamedBy(work, room).SelectMany(method => LoopsOf(method, room, blocks)),
+        BlockSyntax body => body.DescendantNodes(node => node is not (LambdaExpressionSyntax or LocalFunctionStatementSyntax))
+            .Where(node => IsLoop(node, blocks)),
+        _ => [],
+    };
+
+    /// <summary>The room is compiled without its references, so a call has only candidates.</summary>
+    private static IEnumerable<SyntaxNode> MethodsNamedBy(SyntaxNode name, Compilation room) => room.GetSemanticModel(name.SyntaxTree).GetMemberGroup(name)
+        .Where(method => method.ContainingType.Name != "SupervisedLoop")
+        .SelectMany(method => method.DeclaringSyntaxReferences).Select(declaration => declaration.GetSyntax())
+        .Where(method => !method.Contains(name));
+
+    private static bool IsLoop(SyntaxNode node, bool blocks) => node switch
+    {
+        CommonForEachStatementSyntax each => blocks || each.AwaitKeyword.IsKind(SyntaxKind.AwaitKeyword),
+        WhileStatementSyntax or DoStatementSyntax or ForStatementSyntax { Condition: null } =>
+            blocks || node.DescendantNodes().OfType<AwaitExpressionSyntax>().Any(),
+        _ => false,
+    };
+
+    private static string NameOf(SyntaxNode loop) =>
+        $"{loop.FirstAncestorOrSelf<TypeDeclarationSyntax>()!.Identifier}.{loop.FirstAncestorOrSelf<MethodDeclarationSyntax>()?.Identifier.Text ?? "ctor"}";
+}
