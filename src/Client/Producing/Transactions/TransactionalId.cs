@@ -21,6 +21,9 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     /// <summary>Whether the end of a transaction could not be told, so that the next one begins with taking the id over.</summary>
     private bool _isUncertain;
 
+    /// <summary>The ends that were asked for the open transaction: true for a commit. A call that was given up may have had its effect.</summary>
+    private readonly HashSet<bool> _endsAsked = [];
+
     /// <summary>Why the open transaction can only be aborted.</summary>
     private ClientException? _failure;
 
@@ -88,6 +91,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             await producer.DropAllAsync(cancellation).ConfigureAwait(false);
             // Before anything can be sent: what leaves with the last transaction's epoch is refused.
             producer.EndSequences();
+            _endsAsked.Clear();
             lock (_lock)
             {
                 (_failure, _hasContent, _isEnding, _isDropping) = (null, false, false, false);
@@ -171,8 +175,13 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     {
         lock (_lock)
         {
+            if (_open != transaction)
+            {
+                return;
+            }
+
             // The next one takes the id over again, which aborts what is left; the coordinator refuses if another producer has it meanwhile.
-            (_open, _isUncertain) = (_open == transaction ? null : _open, true);
+            (_open, _isUncertain) = (null, true);
         }
 
         NotAborted(_logger, name, reason.Message);
@@ -231,13 +240,19 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             }
 
             // What the coordinator has not heard of it need not end.
-            var next = hasContent ? await TellEndAsync(identity, commit, cancellation).ConfigureAwait(false) : identity;
+            var (next, isCommitted) = hasContent ? await SettleAsync(identity, commit, cancellation).ConfigureAwait(false) : (identity, commit);
             lock (_lock)
             {
                 (_identity, _open, _isDropping) = (next, null, true);
             }
+
+            if (isCommitted != commit)
+            {
+                var end = isCommitted ? "committed" : "aborted";
+                throw new ClientException(ErrorCode.InvalidTxnState, $"The transaction of '{name}' was {end} by an earlier call that got no answer.");
+            }
         }
-        catch (ClientException e) when (IsTakenOver(e.Code))
+        catch (ClientException e) when (IsTakenOver(e.Code) && IsOpen(transaction))
         {
             lock (_lock)
             {
@@ -306,6 +321,22 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                     : throw new ClientException(answer.Message.ErrorCode, $"The transactional id '{name}' cannot be used: {answer.Message.ErrorCode}.");
             },
             cancellation).ConfigureAwait(false);
+    }
+
+    /// <returns>The producer id and epoch for the next transaction, and how this one has ended.</returns>
+    private async Task<((long Id, short Epoch) Next, bool IsCommitted)> SettleAsync(
+        (long Id, short Epoch) identity, bool commit, CancellationToken cancellation)
+    {
+        _endsAsked.Add(commit);
+        try
+        {
+            return (await TellEndAsync(identity, commit, cancellation).ConfigureAwait(false), commit);
+        }
+        catch (ClientException e) when (IsTakenOver(e.Code) && _endsAsked.Contains(!commit))
+        {
+            // The coordinator refuses in the same way when it has carried out the other end. It then answers that request again.
+            return (await TellEndAsync(identity, !commit, cancellation).ConfigureAwait(false), !commit);
+        }
     }
 
     /// <returns>The producer id and epoch for the next transaction.</returns>
