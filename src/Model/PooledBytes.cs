@@ -1,16 +1,11 @@
-using System.Buffers;
-
 namespace Milena.Model;
 
-/// <summary>A growable byte buffer from the shared pool. Whoever holds it last disposes it, once.</summary>
+/// <summary>A growable byte buffer from a pool. Whoever holds it last disposes it, once.</summary>
 public sealed class PooledBytes : IDisposable
 {
-    /// <summary>Larger arrays are left to the garbage collector: the pool would keep one for each thread that ever needed it.</summary>
-    private const int MaxPooled = 16 << 20;
-
     private byte[] _array;
 
-    public PooledBytes(int capacity) => _array = Rent(Math.Max(capacity, 16));
+    public PooledBytes(int capacity) => _array = BytePool.Rent(Math.Max(capacity, 16));
 
     public int Length { get; private set; }
     public int Capacity => _array.Length;
@@ -44,22 +39,15 @@ public sealed class PooledBytes : IDisposable
         var array = _array;
         _array = [];
         Length = 0;
-        Return(array);
-    }
-
-    private static byte[] Rent(int bytes) => bytes <= MaxPooled ? ArrayPool<byte>.Shared.Rent(bytes) : GC.AllocateUninitializedArray<byte>(bytes);
-
-    private static void Return(byte[] array)
-    {
-        if (array.Length is > 0 and <= MaxPooled) ArrayPool<byte>.Shared.Return(array);
+        BytePool.Return(array);
     }
 
     private void Reserve(int bytes)
     {
         if (_array.Length - Length >= bytes) return;
-        var larger = Rent((int)Math.Min(Array.MaxLength, Math.Max((long)_array.Length * 2, (long)Length + bytes)));
+        var larger = BytePool.Rent((int)Math.Min(Array.MaxLength, Math.Max((long)_array.Length * 2, (long)Length + bytes)));
         _array.AsSpan(0, Length).CopyTo(larger);
-        Return(_array);
+        BytePool.Return(_array);
         _array = larger;
     }
 }

@@ -1,4 +1,4 @@
-using System.Buffers;
+using Milena.Model;
 
 namespace Milena.Network;
 
@@ -76,8 +76,9 @@ internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget m
             }
         }
 
-        _array = ArrayPool<byte>.Shared.Rent(first);
+        // First, so that the budget gets it back also where there is no memory for the array.
         _taken = first;
+        _array = BytePool.Rent(first);
     }
 
     private async ValueTask GrowAsync()
@@ -95,7 +96,7 @@ internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget m
         }
 
         _taken += more;
-        var larger = ArrayPool<byte>.Shared.Rent(_taken);
+        var larger = BytePool.Rent(_taken);
         _array.AsSpan(0, _filled).CopyTo(larger);
         Return(_array);
         _array = larger;
@@ -105,7 +106,7 @@ internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget m
     {
         if (array.Length > 0)
         {
-            ArrayPool<byte>.Shared.Return(array);
+            BytePool.Return(array);
         }
     }
 }

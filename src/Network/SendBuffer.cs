@@ -1,4 +1,4 @@
-using System.Buffers;
+using Milena.Model;
 
 namespace Milena.Network;
 
@@ -23,7 +23,7 @@ internal sealed class SendBuffer(IClientSocket socket) : IDisposable
     {
         if (_array.Length - Count < size)
         {
-            var larger = ArrayPool<byte>.Shared.Rent(Math.Max(Count + size, 2 * Count));
+            var larger = BytePool.Rent(Math.Max(Count + size, 2 * Count));
             _array.AsSpan(0, Count).CopyTo(larger);
             Release();
             _array = larger;
@@ -49,7 +49,7 @@ internal sealed class SendBuffer(IClientSocket socket) : IDisposable
     {
         if (_array.Length > 0)
         {
-            ArrayPool<byte>.Shared.Return(_array);
+            BytePool.Return(_array);
         }
 
         _array = [];

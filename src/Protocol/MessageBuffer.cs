@@ -1,4 +1,4 @@
-using System.Buffers;
+using Milena.Model;
 
 namespace Milena.Protocol;
 
@@ -10,7 +10,7 @@ public sealed class MessageBuffer : IDisposable
 {
     private const int InitialBytes = 512;
 
-    private byte[] _array = ArrayPool<byte>.Shared.Rent(InitialBytes);
+    private byte[] _array = BytePool.Rent(InitialBytes);
     private List<Attachment>? _attachments;
     private int _attachedBytes;
 
@@ -30,7 +30,7 @@ public sealed class MessageBuffer : IDisposable
         _array = [];
         if (array.Length > 0)
         {
-            ArrayPool<byte>.Shared.Return(array);
+            BytePool.Return(array);
         }
     }
 
@@ -56,9 +56,9 @@ public sealed class MessageBuffer : IDisposable
     {
         if (_array.Length - Position < bytes)
         {
-            var larger = ArrayPool<byte>.Shared.Rent(Math.Max(Position + bytes, 2 * _array.Length));
+            var larger = BytePool.Rent(Math.Max(Position + bytes, 2 * _array.Length));
             _array.AsSpan(0, Position).CopyTo(larger);
-            ArrayPool<byte>.Shared.Return(_array);
+            BytePool.Return(_array);
             _array = larger;
         }
 

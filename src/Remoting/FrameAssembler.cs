@@ -1,5 +1,5 @@
-using System.Buffers;
 using System.Buffers.Binary;
+using Milena.Model;
 using Milena.Wire;
 
 namespace Milena.Remoting;
@@ -40,7 +40,7 @@ internal sealed class FrameAssembler(Action<byte[], int> completed)
             }
 
             (_sizeFilled, _filled) = (0, 0);
-            _frame = ArrayPool<byte>.Shared.Rent(Math.Min(_length, TrustedBytes));
+            _frame = BytePool.Rent(Math.Min(_length, TrustedBytes));
         }
 
         return bytes[part..];
@@ -51,9 +51,9 @@ internal sealed class FrameAssembler(Action<byte[], int> completed)
         var part = Math.Min(bytes.Length, _length - _filled);
         if (_filled + part > frame.Length)
         {
-            var larger = ArrayPool<byte>.Shared.Rent((int)Math.Min(_length, Math.Max(_filled + part, 4L * frame.Length)));
+            var larger = BytePool.Rent((int)Math.Min(_length, Math.Max(_filled + part, 4L * frame.Length)));
             frame.AsSpan(0, _filled).CopyTo(larger);
-            ArrayPool<byte>.Shared.Return(frame);
+            BytePool.Return(frame);
             _frame = frame = larger;
         }
 

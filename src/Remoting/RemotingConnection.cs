@@ -1,7 +1,7 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Milena.Model;
 using Milena.Protocol;
 using Milena.Wire;
 
@@ -186,7 +186,7 @@ internal sealed class RemotingConnection : IBrokerConnection
     {
         if (!_pending.TryRemove(BinaryPrimitives.ReadInt32BigEndian(frame), out var pending) || !pending.TrySetResult((frame, length)))
         {
-            ArrayPool<byte>.Shared.Return(frame);
+            BytePool.Return(frame);
         }
     }
 

@@ -1,4 +1,4 @@
-using System.Buffers;
+using Milena.Model;
 
 namespace Milena.Wire;
 
@@ -12,7 +12,7 @@ public readonly struct Answer<T>(T message, byte[]? buffer = null) : IDisposable
     {
         if (buffer is not null)
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            BytePool.Return(buffer);
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Net.Sockets;
 using Milena.Model;
@@ -269,15 +268,15 @@ public sealed class WireConnection : IBrokerConnection
     /// <summary>A frame in an array of its own, which grows with what arrives and not with what is announced.</summary>
     private async Task<byte[]> FillAsync(ReadOnlyMemory<byte> beginning, int length)
     {
-        var frame = ArrayPool<byte>.Shared.Rent(Math.Min(length, Math.Max(ReceiveBytes, beginning.Length)));
+        var frame = BytePool.Rent(Math.Min(length, Math.Max(ReceiveBytes, beginning.Length)));
         beginning.CopyTo(frame);
         for (var filled = beginning.Length; filled < length;)
         {
             if (filled == frame.Length)
             {
-                var larger = ArrayPool<byte>.Shared.Rent((int)Math.Min(length, 4L * filled));
+                var larger = BytePool.Rent((int)Math.Min(length, 4L * filled));
                 frame.AsSpan(0, filled).CopyTo(larger);
-                ArrayPool<byte>.Shared.Return(frame);
+                BytePool.Return(frame);
                 frame = larger;
             }
 

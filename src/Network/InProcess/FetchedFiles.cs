@@ -1,4 +1,4 @@
-using System.Buffers;
+using Milena.Model;
 using Milena.Protocol;
 
 namespace Milena.Network;
@@ -16,7 +16,7 @@ internal static class FetchedFiles
             return null;
         }
 
-        var buffer = ArrayPool<byte>.Shared.Rent(inFiles.Sum(one => one.Records.Length));
+        var buffer = BytePool.Rent(inFiles.Sum(one => one.Records.Length));
         try
         {
             var position = 0;
@@ -40,7 +40,7 @@ internal static class FetchedFiles
         catch
         {
             inFiles.ForEach(one => one.Records.Dispose());
-            ArrayPool<byte>.Shared.Return(buffer);
+            BytePool.Return(buffer);
             throw;
         }
     }

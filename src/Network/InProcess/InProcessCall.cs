@@ -1,4 +1,4 @@
-using System.Buffers;
+using Milena.Model;
 using Milena.Protocol;
 
 namespace Milena.Network;
@@ -49,7 +49,7 @@ internal readonly record struct InProcessAnswer(IResponseMessage? Message, byte[
     {
         if (Buffer is not null)
         {
-            ArrayPool<byte>.Shared.Return(Buffer);
+            BytePool.Return(Buffer);
         }
     }
 }

@@ -1,4 +1,4 @@
-using System.Buffers;
+using Milena.Model;
 
 namespace Milena.Network;
 
@@ -66,7 +66,7 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
                 return Begin(buffer, await ReceiveAsync(buffer, cancellationToken));
             }
 
-            _ahead = ArrayPool<byte>.Shared.Rent(MaxBytes);
+            _ahead = BytePool.Rent(MaxBytes);
             (_from, _to) = (0, Begin(_ahead, await socket.ReceiveAsync(_ahead)));
         }
 
@@ -154,7 +154,7 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
 
     private void Grow(int bytes)
     {
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(bytes, Math.Min(2 * _gathered.Length, MaxBytes)));
+        var larger = BytePool.Rent(Math.Max(bytes, Math.Min(2 * _gathered.Length, MaxBytes)));
         _gathered.AsSpan(0, _gatheredBytes).CopyTo(larger);
         Return(ref _gathered);
         _gathered = larger;
@@ -164,7 +164,7 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
     {
         if (array.Length > 0)
         {
-            ArrayPool<byte>.Shared.Return(array);
+            BytePool.Return(array);
             array = [];
         }
     }

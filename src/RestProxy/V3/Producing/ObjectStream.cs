@@ -1,5 +1,5 @@
-using System.Buffers;
 using Milena.Http;
+using Milena.Model;
 
 namespace Milena.RestProxy.V3.Producing;
 
@@ -14,7 +14,7 @@ internal sealed class ObjectStream(Stream body) : IDisposable
 
     private static ReadOnlySpan<byte> ByteOrderMark => [0xEF, 0xBB, 0xBF];
 
-    private byte[] _buffer = ArrayPool<byte>.Shared.Rent(FirstBufferBytes);
+    private byte[] _buffer = BytePool.Rent(FirstBufferBytes);
     private ObjectScanner _scanner;
     private int _start;
     private int _scanned;
@@ -72,7 +72,7 @@ internal sealed class ObjectStream(Stream body) : IDisposable
 
     public void Dispose()
     {
-        ArrayPool<byte>.Shared.Return(_buffer);
+        BytePool.Return(_buffer);
         _buffer = [];
     }
 
@@ -117,11 +117,11 @@ internal sealed class ObjectStream(Stream body) : IDisposable
         else if (_end == _buffer.Length)
         {
             // An object that fills half of the buffer needs a larger one; of a smaller one the rest is moved to the front.
-            var target = _end - _start > _buffer.Length / 2 ? ArrayPool<byte>.Shared.Rent(_buffer.Length * 2) : _buffer;
+            var target = _end - _start > _buffer.Length / 2 ? BytePool.Rent(_buffer.Length * 2) : _buffer;
             _buffer.AsSpan(_start.._end).CopyTo(target);
             if (target != _buffer)
             {
-                ArrayPool<byte>.Shared.Return(_buffer);
+                BytePool.Return(_buffer);
                 _buffer = target;
             }
 

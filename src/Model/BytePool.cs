@@ -1,0 +1,57 @@
+using System.Buffers;
+
+namespace Milena.Model;
+
+/// <summary>The pool for buffers whose size a peer decides: requests, answers and record batches.</summary>
+/// <remarks>
+/// .NET's shared pool keeps dozens of arrays of each size for up to a minute, also while an allocation fails for want of that memory. So only
+/// arrays of up to <see cref="MaxSharedBytes"/> go there. Of larger ones, at most <see cref="MostLarge"/> wait for their next use, and only
+/// until the garbage collector wants their memory.
+/// </remarks>
+internal static class BytePool
+{
+    private const int MaxSharedBytes = 1 << 20;
+    private const int MostLarge = 32;
+
+    private static readonly Lock Gate = new();
+    private static readonly WeakReference<byte[]?>[] Large = [.. Enumerable.Range(0, MostLarge).Select(_ => new WeakReference<byte[]?>(null))];
+
+    public static byte[] Rent(int minimumLength)
+    {
+        if (minimumLength <= MaxSharedBytes)
+        {
+            return ArrayPool<byte>.Shared.Rent(minimumLength);
+        }
+
+        lock (Gate)
+        {
+            foreach (var place in Large)
+            {
+                // A much larger one would hold memory that the limits of its user do not count.
+                if (place.TryGetTarget(out var array) && array.Length >= minimumLength && array.Length / 2 <= minimumLength)
+                {
+                    place.SetTarget(null);
+                    return array;
+                }
+            }
+        }
+
+        // In whole steps, so that it fits the next message of about this size.
+        var steps = ((long)minimumLength + MaxSharedBytes - 1) / MaxSharedBytes;
+        return GC.AllocateUninitializedArray<byte>((int)Math.Max(minimumLength, Math.Min(Array.MaxLength, steps * MaxSharedBytes)));
+    }
+
+    public static void Return(byte[] array)
+    {
+        if (array.Length <= MaxSharedBytes)
+        {
+            ArrayPool<byte>.Shared.Return(array);
+            return;
+        }
+
+        lock (Gate)
+        {
+            Array.Find(Large, static place => !place.TryGetTarget(out _))?.SetTarget(array);
+        }
+    }
+}
