@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
+using Milena.Model;
 
 namespace Milena.Network;
 
@@ -99,7 +100,8 @@ public sealed class KafkaListener : IAsyncDisposable
     }
 
     /// <summary>Begins to take connections. Those that came since the address was bound wait in the system's queue, and are not told half a truth.</summary>
-    public void Open() => _accepting = AcceptAsync();
+    public void Open() => _accepting = SupervisedLoop.GoesOn((error, pause) => NetworkLog.AcceptFailed(_log, error, _name, pause))
+        .Pausing(AcceptRetryInterval, AcceptRetryInterval, _time).RunAsync(AcceptAsync, _stopping.Token);
 
     /// <summary>Stops taking connections, closes those there are, and returns when the last request is done with; or, after a while, logs which are not.</summary>
     public async ValueTask DisposeAsync()
@@ -147,10 +149,6 @@ public sealed class KafkaListener : IAsyncDisposable
                 {
                     socket.Dispose();
                 }
-            }
-            catch (OperationCanceledException)
-            {
-                return;
             }
             catch (SocketException e) when (e.SocketErrorCode is SocketError.TooManyOpenSockets or SocketError.NoBufferSpaceAvailable)
             {

@@ -26,6 +26,9 @@ internal static partial class NetworkLog
     [LoggerMessage(Level = LogLevel.Error, Message = "Listener {Listener} cannot take a connection for now: {Reason}")]
     public static partial void CannotAccept(ILogger log, string listener, string reason);
 
+    [LoggerMessage(Level = LogLevel.Error, Message = "Listener {Listener} has failed to take a connection, and goes on in {Pause}")]
+    public static partial void AcceptFailed(ILogger log, Exception e, string listener, TimeSpan pause);
+
     [LoggerMessage(Level = LogLevel.Information, Message = "Closing a connection: {Reason}")]
     public static partial void Refusing(ILogger log, string reason);
 

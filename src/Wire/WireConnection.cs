@@ -28,7 +28,7 @@ public sealed class WireConnection : IBrokerConnection
     private WireConnection(Stream stream, string? clientId, ClientSecurity? security)
     {
         (_stream, _clientId, _security) = (stream, clientId, security);
-        _receiving = ReceiveAsync();
+        _receiving = SupervisedLoop.Ends(error => End(error)).RunAsync(ReceiveAsync, CancellationToken.None);
     }
 
     private sealed class Pending(int correlationId) : TaskCompletionSource<(byte[] Buffer, int Length)>(TaskCreationOptions.RunContinuationsAsynchronously)
@@ -232,36 +232,29 @@ public sealed class WireConnection : IBrokerConnection
         // Most answers are small, and several may come at once.
         var buffer = new byte[ReceiveBytes];
         var (start, end) = (0, 0);
-        try
+        while (true)
         {
-            while (true)
+            while (end - start < sizeof(int))
             {
-                while (end - start < sizeof(int))
-                {
-                    (start, end) = MoveToFront(buffer, start, end);
-                    end += await ReadSomeAsync(buffer.AsMemory(end)).ConfigureAwait(false);
-                }
-
-                var length = BinaryPrimitives.ReadInt32BigEndian(buffer.AsSpan(start));
-                start += sizeof(int);
-                if (_answers == 0 && length >> 16 == TlsAlert)
-                {
-                    throw new InvalidDataException("The broker expects TLS (security.protocol=SSL or SASL_SSL).");
-                }
-
-                if (length is < 0 or > Frames.MaxBytes)
-                {
-                    throw new InvalidDataException($"The broker announces an answer of {length} bytes.");
-                }
-
-                var frame = await FillAsync(buffer.AsMemory(start, Math.Min(length, end - start)), length).ConfigureAwait(false);
-                start += Math.Min(length, end - start);
-                Answered(frame, length);
+                (start, end) = MoveToFront(buffer, start, end);
+                end += await ReadSomeAsync(buffer.AsMemory(end)).ConfigureAwait(false);
             }
-        }
-        catch (Exception e) when (e is IOException or ObjectDisposedException or InvalidDataException)
-        {
-            End(e);
+
+            var length = BinaryPrimitives.ReadInt32BigEndian(buffer.AsSpan(start));
+            start += sizeof(int);
+            if (_answers == 0 && length >> 16 == TlsAlert)
+            {
+                throw new InvalidDataException("The broker expects TLS (security.protocol=SSL or SASL_SSL).");
+            }
+
+            if (length is < 0 or > Frames.MaxBytes)
+            {
+                throw new InvalidDataException($"The broker announces an answer of {length} bytes.");
+            }
+
+            var frame = await FillAsync(buffer.AsMemory(start, Math.Min(length, end - start)), length).ConfigureAwait(false);
+            start += Math.Min(length, end - start);
+            Answered(frame, length);
         }
     }
 

@@ -63,7 +63,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         lock (_starting)
         {
             (_decider, _log, _opened, _stop) = (attributes.GetDecider(), log, opened, stop);
-            _reading = Task.Run(ReadAsync);
+            _reading = SupervisedLoop.Ends(Fail).Start(ReadAsync, _stopping.Token);
             if (_isStopped)
             {
                 stop(null);
@@ -127,32 +127,30 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
 
     private async Task ReadAsync()
     {
-        try
+        await SubscribeAsync().ConfigureAwait(false);
+        while (true)
         {
-            await SubscribeAsync().ConfigureAwait(false);
-            while (true)
+            try
             {
-                try
+                await DeliverAsync(await _consumer.NextBatchAsync(_stopping.Token).ConfigureAwait(false)).ConfigureAwait(false);
+            }
+            catch (UnreadableRecordException e) when (_decider(e) != Directive.Stop)
+            {
+                _log.Warning("A record is left out: {0}", e.Message);
+                if (e.Code == ErrorCode.CorruptMessage)
                 {
-                    await DeliverAsync(await _consumer.NextBatchAsync(_stopping.Token).ConfigureAwait(false)).ConfigureAwait(false);
-                }
-                catch (UnreadableRecordException e) when (_decider(e) != Directive.Stop)
-                {
-                    _log.Warning("A record is left out: {0}", e.Message);
-                    if (e.Code == ErrorCode.CorruptMessage)
-                    {
-                        _consumer.Seek(e.Partition, e.NextOffset);
-                    }
+                    _consumer.Seek(e.Partition, e.NextOffset);
                 }
             }
         }
-        catch (Exception) when (_stopping.IsCancellationRequested)
+    }
+
+    private void Fail(Exception error)
+    {
+        // Otherwise the source has ended.
+        if (!_stopping.IsCancellationRequested)
         {
-            // The source has ended.
-        }
-        catch (Exception e)
-        {
-            _stop(e);
+            _stop(error);
         }
     }
 

@@ -39,7 +39,7 @@ internal sealed partial class Sender : IAsyncDisposable
     {
         (_cluster, _options, _memory, _transactions) = (cluster, options, memory, transactions);
         _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Producer");
-        _running = Task.Run(RunAsync);
+        _running = SupervisedLoop.GoesOn((error, pause) => Failed(_logger, error, pause)).Start(RunAsync, _stopping.Token);
     }
 
     /// <summary>Whether what is not written yet is to be dropped, because its transaction ends without it.</summary>
@@ -107,27 +107,20 @@ internal sealed partial class Sender : IAsyncDisposable
 
     private async Task RunAsync()
     {
-        try
+        while (!_stopping.IsCancellationRequested)
         {
-            while (!_stopping.IsCancellationRequested)
+            Volatile.Write(ref _signalled, 0);
+            while (_woken.TryDequeue(out var woken))
             {
-                Volatile.Write(ref _signalled, 0);
-                while (_woken.TryDequeue(out var woken))
+                if (!woken.IsActive)
                 {
-                    if (!woken.IsActive)
-                    {
-                        woken.IsActive = true;
-                        _active.Add(woken);
-                    }
+                    _active.Add(woken);
+                    woken.IsActive = true;
                 }
-
-                var wait = await PrepareAsync().ConfigureAwait(false) ? SendDue() : _cluster.Options.RetryBackoff;
-                await _signal.WaitAsync(wait, _stopping.Token).ConfigureAwait(false);
             }
-        }
-        catch (OperationCanceledException)
-        {
-            // The producer was disposed.
+
+            var wait = await PrepareAsync().ConfigureAwait(false) ? SendDue() : _cluster.Options.RetryBackoff;
+            await _signal.WaitAsync(wait, _stopping.Token).ConfigureAwait(false);
         }
     }
 
@@ -238,8 +231,35 @@ internal sealed partial class Sender : IAsyncDisposable
     /// <returns>How long nothing more is due, if no signal comes.</returns>
     private TimeSpan SendDue()
     {
-        var wait = _active.Count > 0 ? LookAgainAfter : Timeout.InfiniteTimeSpan;
         var requests = new Dictionary<int, List<(PartitionQueue Queue, ProducerBatch Batch)>>();
+        TimeSpan wait;
+        try
+        {
+            wait = TakeDue(requests);
+        }
+        finally
+        {
+            // A batch that was taken counts as under way, and only an answer ends that.
+            foreach (var (leader, batches) in requests)
+            {
+                Send(leader, batches);
+            }
+        }
+
+        _active.RemoveAll(queue =>
+        {
+            queue.IsActive = !queue.IsEmpty;
+            return !queue.IsActive;
+        });
+        // There may be more of the same partitions.
+        return requests.Count > 0 ? TimeSpan.Zero : wait;
+    }
+
+    /// <param name="requests">Gets the batches that may leave now, by their leaders.</param>
+    /// <returns>How long until another one may.</returns>
+    private TimeSpan TakeDue(Dictionary<int, List<(PartitionQueue Queue, ProducerBatch Batch)>> requests)
+    {
+        var wait = _active.Count > 0 ? LookAgainAfter : Timeout.InfiniteTimeSpan;
         foreach (var queue in _active)
         {
             if (_cluster.View.Topics.GetValueOrDefault(queue.Partition.Topic)?.Find(queue.Partition.Partition) is not { Leader: >= 0 } partition
@@ -270,18 +290,6 @@ internal sealed partial class Sender : IAsyncDisposable
             }
         }
 
-        foreach (var (leader, batches) in requests)
-        {
-            // There may be more of the same partitions.
-            wait = TimeSpan.Zero;
-            Send(leader, batches);
-        }
-
-        _active.RemoveAll(queue =>
-        {
-            queue.IsActive = !queue.IsEmpty;
-            return !queue.IsActive;
-        });
         return wait;
     }
 
@@ -533,6 +541,9 @@ internal sealed partial class Sender : IAsyncDisposable
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "{Partition}: sent again after {Code}")]
     private static partial void SentAgain(ILogger logger, TopicPartition partition, ErrorCode code);
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "Sending has failed, and goes on in {Pause}")]
+    private static partial void Failed(ILogger logger, Exception error, TimeSpan pause);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Records wait: {Reason}")]
     private static partial void NotReady(ILogger logger, string reason);

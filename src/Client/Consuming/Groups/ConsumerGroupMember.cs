@@ -42,7 +42,7 @@ internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoor
         (_mustJoin, _isLost, _topics, _owned) = (false, false, topics, owned);
         if (_heartbeats.IsCompleted)
         {
-            _heartbeats = BeatAsync();
+            _heartbeats = SupervisedLoop.Ends(Fail).RunAsync(BeatAsync, _leaving.Token);
         }
         else
         {
@@ -138,21 +138,18 @@ internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoor
                 Retried(_logger, coordinator.Group, e.Message);
                 (told, every) = (default, cluster.Backoff.After(++attempt));
             }
-            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
-            {
-                return;
-            }
-            catch (Exception e)
-            {
-                Lose();
-                _target.TrySetException(e is NotSupportedException
-                    ? new NotSupportedException($"This cluster does not serve groups of the newer protocol (KIP-848). Leave {nameof(ConsumerOptions.GroupProtocol)} at {GroupProtocol.Classic}.", e)
-                    : e);
-                return;
-            }
 
             await ((Task)_due.WaitAsync(every, stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    private void Fail(Exception error)
+    {
+        Lose();
+        var advice = $"Leave {nameof(ConsumerOptions.GroupProtocol)} at {GroupProtocol.Classic}.";
+        _target.TrySetException(error is NotSupportedException
+            ? new NotSupportedException($"This cluster does not serve groups of the newer protocol (KIP-848). {advice}", error)
+            : error);
     }
 
     private readonly record struct Told(IReadOnlyCollection<string>? Topics, IReadOnlyCollection<TopicPartition>? Owned);

@@ -238,20 +238,26 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
         }
     }
 
-    private async Task BeatAsync(GroupPlace place, CancellationToken stopping)
+    private Task BeatAsync(GroupPlace place, CancellationToken stopping)
     {
         var (reads, readAt) = (pulse.Reads, cluster.Options.Time.GetTimestamp());
         var pause = options.HeartbeatInterval;
-        while (true)
-        {
-            await Task.Delay(pause, cluster.Options.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (stopping.IsCancellationRequested)
-            {
-                return;
-            }
+        var retry = cluster.Options.RetryBackoffMax < pause ? cluster.Options.RetryBackoffMax : pause;
+        // Whatever fails, the session goes on only with heartbeats.
+        return SupervisedLoop.GoesOn(Retry).Pausing(retry, retry, cluster.Options.Time).RunAsync(RepeatAsync, stopping);
 
-            try
+        void Retry(Exception error, TimeSpan _)
+        {
+            pause = TimeSpan.Zero;
+            coordinator.Forget();
+            Retried(_logger, coordinator.Group, error.Message);
+        }
+
+        async Task RepeatAsync()
+        {
+            while (true)
             {
+                await Task.Delay(pause, cluster.Options.Time, stopping).ConfigureAwait(false);
                 if (pulse.IsWaiting || Volatile.Read(ref pulse.Reads) != reads)
                 {
                     (reads, readAt) = (Volatile.Read(ref pulse.Reads), cluster.Options.Time.GetTimestamp());
@@ -274,17 +280,6 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
                 }
 
                 pause = options.HeartbeatInterval;
-            }
-            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
-            {
-                return;
-            }
-            catch (Exception e)
-            {
-                // Whatever it is, the session goes on only with heartbeats.
-                coordinator.Forget();
-                Retried(_logger, coordinator.Group, e.Message);
-                pause = cluster.Options.RetryBackoffMax < options.HeartbeatInterval ? cluster.Options.RetryBackoffMax : options.HeartbeatInterval;
             }
         }
     }

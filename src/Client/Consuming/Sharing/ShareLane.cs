@@ -55,7 +55,7 @@ internal sealed partial class ShareLane(
             _wanted = [.. partitions];
             if (_running.IsCompleted)
             {
-                _running = Task.Run(RunAsync);
+                _running = SupervisedLoop.Ends(failed).Start(RunAsync, stopping);
             }
         }
 
@@ -186,8 +186,7 @@ internal sealed partial class ShareLane(
             catch (Exception e)
             {
                 Restart(answers, (e as ClientException)?.Code ?? ErrorCode.UnknownServerError);
-                failed(e);
-                return;
+                throw;
             }
         }
     }

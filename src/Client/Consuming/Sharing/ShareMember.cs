@@ -28,7 +28,7 @@ internal sealed partial class ShareMember(
         _topics = topics;
         if (_heartbeats.IsCompleted)
         {
-            _heartbeats = Task.Run(BeatAsync);
+            _heartbeats = SupervisedLoop.Ends(Fail).Start(BeatAsync, _leaving.Token);
         }
 
         _due.Release();
@@ -107,20 +107,16 @@ internal sealed partial class ShareMember(
                 Retried(_logger, coordinator.Group, e.Message);
                 (told, every) = (null, cluster.Backoff.After(++attempt));
             }
-            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
-            {
-                return;
-            }
-            catch (Exception e)
-            {
-                // A cluster without share groups would refuse the goodbye in the same way.
-                _mayBelong = e is not NotSupportedException;
-                failed(e is NotSupportedException ? new NotSupportedException("This cluster does not serve share groups (KIP-932).", e) : e);
-                return;
-            }
 
             await ((Task)_due.WaitAsync(every, stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    private void Fail(Exception error)
+    {
+        // A cluster without share groups would refuse the goodbye in the same way.
+        _mayBelong = error is not NotSupportedException;
+        failed(error is NotSupportedException ? new NotSupportedException("This cluster does not serve share groups (KIP-932).", error) : error);
     }
 
     /// <returns>False when the coordinator knows a topic that this client does not know yet.</returns>
