@@ -28,13 +28,17 @@ internal sealed partial class CompactedTopic(
     private readonly Consumer<string, byte[]> _ends = client.CreateConsumer<string, byte[]>();
     private readonly Lock _turning = new();
     private CancellationTokenSource? _turn;
+
+    /// <summary>The batch that was read last, and how many of its records are applied. It outlives a failure of the reader.</summary>
+    private (IReadOnlyList<ConsumedRecord<string, byte[]>> Records, int Done) _read = ([], 0);
     private Task _following = Task.CompletedTask;
 
     /// <summary>Creates the topic where it is missing, and reads all that lies in it. Does not give up while the cluster does not answer.</summary>
     public async Task OpenAsync(CancellationToken cancellation)
     {
         await PersistAsync(async () => _consumer.Assign((await FindOrCreateAsync(cancellation)).ToDictionary(partition => partition, _ => 0L)), cancellation);
-        _following = Task.Run(FollowAsync, CancellationToken.None);
+        _following = SupervisedLoop.GoesOn((error, _) => NotOpen(logger, topic, error.Message))
+            .Pausing(RetryPause, RetryPause).Start(FollowAsync, _stopping.Token);
         // Not for transactions that are open: the task that was killed in one ends it when it begins anew, and that waits for this.
         await PersistAsync(() => CatchUpAsync(_consumer, cancellation), cancellation);
     }
@@ -119,37 +123,9 @@ internal sealed partial class CompactedTopic(
     {
         while (!_stopping.IsCancellationRequested)
         {
-            using var turn = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-            lock (_turning)
+            for (; _read.Done < _read.Records.Count; _read.Done++)
             {
-                _turn = turn;
-            }
-
-            IReadOnlyList<ConsumedRecord<string, byte[]>> records = [];
-            try
-            {
-                records = await _consumer.NextBatchAsync(turn.Token);
-            }
-            catch (OperationCanceledException)
-            {
-                // A caller waits to hear how far the reader has come.
-            }
-            catch (ClientException e)
-            {
-                NotOpen(logger, topic, e.Message);
-                await Task.Delay(RetryPause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-            finally
-            {
-                lock (_turning)
-                {
-                    _turn = null;
-                }
-            }
-
-            foreach (var record in records)
-            {
-                Apply(record);
+                Apply(_read.Records[_read.Done]);
             }
 
             foreach (var partition in _consumer.Assignment)
@@ -157,9 +133,38 @@ internal sealed partial class CompactedTopic(
                 _applied[partition] = _consumer.Position(partition) ?? 0;
             }
 
-            if (records.Count > 0)
+            if (_read.Done > 0)
             {
                 changed?.Invoke();
+            }
+
+            _read = ([], 0);
+            _read = (await ReadAsync(), 0);
+        }
+    }
+
+    private async Task<IReadOnlyList<ConsumedRecord<string, byte[]>>> ReadAsync()
+    {
+        using var turn = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        lock (_turning)
+        {
+            _turn = turn;
+        }
+
+        try
+        {
+            return await _consumer.NextBatchAsync(turn.Token);
+        }
+        catch (OperationCanceledException) when (turn.IsCancellationRequested)
+        {
+            // A caller waits to hear how far the reader has come.
+            return [];
+        }
+        finally
+        {
+            lock (_turning)
+            {
+                _turn = null;
             }
         }
     }

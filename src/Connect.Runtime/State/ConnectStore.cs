@@ -111,12 +111,12 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         _stopping.Dispose();
     }
 
-    /// <summary>Opened by the first caller, for all: a caller that gives up does not take them from the others.</summary>
+    /// <summary>Opened by the first caller, for all: a caller that gives up does not take them from the others. After a failure, by the next one.</summary>
     private Task<Topics> TopicsAsync()
     {
         lock (_gate)
         {
-            return _opening ??= Task.Run(OpenTopicsAsync);
+            return _opening is null or { IsFaulted: true } ? _opening = Task.Run(OpenTopicsAsync) : _opening;
         }
     }
 

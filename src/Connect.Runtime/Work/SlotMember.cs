@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
@@ -14,7 +15,8 @@ internal sealed partial class SlotMember(MilenaClient client, ConnectOptions opt
     private readonly CancellationTokenSource _stopping = new();
     private Task _running = Task.CompletedTask;
 
-    public void Start() => _running = Task.Run(RunAsync);
+    public void Start() => _running = SupervisedLoop.GoesOn((error, pause) => Failed(logger, error, options.Group, pause))
+        .Pausing(RetryPause, SessionTimeout).Start(RunAsync, _stopping.Token);
 
     /// <summary>Leaves the group, when all slots are released.</summary>
     public async ValueTask DisposeAsync()
@@ -41,12 +43,9 @@ internal sealed partial class SlotMember(MilenaClient client, ConnectOptions opt
             {
                 await consumer.NextBatchAsync(_stopping.Token);
             }
-            catch (OperationCanceledException)
-            {
-                // The worker ends.
-            }
             catch (ClientException e)
             {
+                // The consumer stays, and with it the slots that it has.
                 NotShared(logger, options.Group, e.Message);
                 await Task.Delay(RetryPause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -55,4 +54,7 @@ internal sealed partial class SlotMember(MilenaClient client, ConnectOptions opt
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "This worker has no place in the group {Group}, and tries again: {Reason}")]
     private static partial void NotShared(ILogger log, string group, string reason);
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "This worker has failed as a member of the group {Group}, and joins again in {Pause}")]
+    private static partial void Failed(ILogger log, Exception error, string group, TimeSpan pause);
 }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
-using Milena.Client;
 
 namespace Milena.Connect.Runtime;
 
@@ -112,11 +111,11 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
                 records.ForEach(record => _waiting.TryRemove(KeyValuePair.Create(record.Key, record)));
             }
         }
-        catch (OperationCanceledException)
+        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
             // The worker ends.
         }
-        catch (ClientException e)
+        catch (Exception e)
         {
             NotWritten(logger, e.Message);
             await Task.Delay(RetryPause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -3,6 +3,7 @@ using Akka;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Model;
 using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
@@ -29,6 +30,7 @@ internal sealed partial class Worker : IAsyncDisposable
     private SlotMember? _member;
     private IActorRef? _actor;
     private Task? _leaving;
+    private (string? Reason, int Times) _failure;
 
     /// <param name="address">Of this worker, as statuses name it: host and port of its REST interface.</param>
     public Worker(MilenaClient client, ISchemaRegistry schemas, ActorSystem system, string address, ConnectOptions options, ILoggerFactory logs, TimeProvider time)
@@ -64,7 +66,7 @@ internal sealed partial class Worker : IAsyncDisposable
     public StatusBoard Board => _board;
 
     /// <summary>Reads the topics where there are any, and takes part in the work.</summary>
-    public void Start() => _opening = Task.Run(OpenAsync);
+    public void Start() => _opening = SupervisedLoop.GoesOn(NoteFailure).Pausing(RetryPause, RetryPause).Start(OpenAsync, _stopping.Token);
 
     /// <summary>Completes when the topics are read, or it is known that there are none.</summary>
     /// <exception cref="TimeoutException">They were not within <see cref="ConnectOptions.RequestTimeout"/>.</exception>
@@ -96,14 +98,14 @@ internal sealed partial class Worker : IAsyncDisposable
     private async Task EndWorkAsync()
     {
         await _stopping.CancelAsync();
-        await _opening.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _opening;
         await (_member?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _board.FlushAsync();
     }
 
     private async Task OpenAsync()
     {
-        while (!await HasTopicsAsync())
+        while (!await Store.TryOpenAsync(_stopping.Token))
         {
             _opened.TrySetResult();
             await Task.WhenAny(_created.Task, Task.Delay(LookEvery, _stopping.Token));
@@ -114,25 +116,13 @@ internal sealed partial class Worker : IAsyncDisposable
         _opened.TrySetResult();
     }
 
-    /// <summary>Looks until the cluster answers.</summary>
-    private async Task<bool> HasTopicsAsync()
+    private void NoteFailure(Exception error, TimeSpan pause)
     {
-        for (var tries = 1; ; tries++)
+        // A right that is missing stays so until it is given: each line comes after twice as many tries as the one before.
+        _failure = (error.Message, _failure.Reason == error.Message ? _failure.Times + 1 : 1);
+        if (BitOperations.IsPow2(_failure.Times))
         {
-            try
-            {
-                return await Store.TryOpenAsync(_stopping.Token);
-            }
-            catch (ClientException e)
-            {
-                // A right that is missing stays so until it is given: each line comes after twice as many tries as the one before.
-                if (BitOperations.IsPow2(tries))
-                {
-                    LooksAgain(_logger, e.Message);
-                }
-
-                await Task.Delay(RetryPause, _stopping.Token);
-            }
+            NotStarted(_logger, error is ClientException ? null : error, error.Message);
         }
     }
 
@@ -170,6 +160,6 @@ internal sealed partial class Worker : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "It is not known whether there are connectors, and looked for again: {Reason}")]
-    private static partial void LooksAgain(ILogger log, string reason);
+    [LoggerMessage(Level = LogLevel.Warning, Message = "This worker cannot begin to run connectors, and tries again: {Reason}")]
+    private static partial void NotStarted(ILogger log, Exception? unexpected, string reason);
 }

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Milena.Connect.Api;
+using Milena.Model;
 
 namespace Milena.Connectors.Jdbc;
 
@@ -18,7 +19,7 @@ internal sealed class TableWatch(Database database, TableFilter filter, IConnect
     public async Task<IReadOnlyList<TableTopic>> LookAsync(CancellationToken cancellation)
     {
         _known = await FindAsync(cancellation) ?? _known;
-        _watching ??= Task.Run(WatchAsync, CancellationToken.None);
+        _watching ??= SupervisedLoop.Ends(context.Fail).Start(WatchAsync, _stopping.Token);
         return _known;
     }
 
@@ -31,25 +32,14 @@ internal sealed class TableWatch(Database database, TableFilter filter, IConnect
 
     private async Task WatchAsync()
     {
-        try
+        while (true)
         {
-            while (true)
+            await Task.Delay(_isAway && WhileAway < interval ? WhileAway : interval, _stopping.Token);
+            if (await FindAsync(_stopping.Token) is { } tables && !tables.SequenceEqual(_known))
             {
-                await Task.Delay(_isAway && WhileAway < interval ? WhileAway : interval, _stopping.Token);
-                if (await FindAsync(_stopping.Token) is { } tables && !tables.SequenceEqual(_known))
-                {
-                    _known = tables;
-                    context.RequestNewTasks();
-                }
+                _known = tables;
+                context.RequestNewTasks();
             }
-        }
-        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
-        {
-            // The connector ends.
-        }
-        catch (Exception e)
-        {
-            context.Fail(e);
         }
     }
 

@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using Milena.Connect.Api;
+using Milena.Model;
 using MQTTnet;
 using MQTTnet.Packets;
 using MQTTnet.Protocol;
@@ -12,50 +12,26 @@ namespace Milena.Connectors.Mqtt;
 /// <param name="tell">Called with what is waited for; with null when there is a connection.</param>
 internal sealed class Subscriber(Broker broker, IReadOnlyList<string> wanted, IReadOnlyList<string> subscribed, int qos, Inbox inbox, Action<string?> tell) : IAsyncDisposable
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
-
-    /// <summary>A connection that has lasted so long was a good one.</summary>
-    private static readonly TimeSpan Long = TimeSpan.FromMinutes(1);
-
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _ending = new();
     private readonly InboxAdapterFactory _adapters = new(inbox);
     private IReadOnlyList<string> _subscribed = subscribed;
     private Task _running = Task.CompletedTask;
+    private volatile Exception? _failure;
 
-    public void Start() => _running = Task.Run(RunAsync);
+    public void Start() => _running = SupervisedLoop.GoesOn((error, _) => tell($"Waits for {broker.Name}: {error.Message}"))
+        .Unless(error => error is not RetriableException, error => _failure = error)
+        .Start(async () => throw new RetriableException(await StayAsync()), _ending.Token);
 
     /// <exception cref="ConnectException">The broker refuses.</exception>
-    public Task CheckAsync() => _running.IsFaulted ? _running : Task.CompletedTask;
+    public Task CheckAsync() => _failure is { } failure ? Task.FromException(failure) : Task.CompletedTask;
 
     public async ValueTask DisposeAsync()
     {
         await _ending.CancelAsync();
-        await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _running;
         _ending.Dispose();
-    }
-
-    private async Task RunAsync()
-    {
-        var pause = FirstPause;
-        while (!_ending.IsCancellationRequested)
-        {
-            var began = Stopwatch.GetTimestamp();
-            try
-            {
-                tell($"Waits for {broker.Name}: {await StayAsync()}");
-            }
-            catch (RetriableException e)
-            {
-                tell($"Waits for {broker.Name}: {e.Message}");
-            }
-
-            pause = Stopwatch.GetElapsedTime(began) > Long ? FirstPause : pause;
-            await Task.Delay(pause, _ending.Token);
-            pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
-        }
     }
 
     /// <returns>Why the connection has ended.</returns>

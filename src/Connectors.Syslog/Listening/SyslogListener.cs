@@ -7,6 +7,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Microsoft.Extensions.Logging;
 using Milena.Connect.Api;
+using Milena.Model;
 
 namespace Milena.Connectors.Syslog;
 
@@ -28,6 +29,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
     private readonly ILogger _log;
     private readonly Socket _socket;
     private readonly Task _listening;
+    private volatile Exception? _failure;
 
     /// <param name="isStream">TCP rather than UDP.</param>
     /// <param name="tls">Null for plain text.</param>
@@ -54,17 +56,17 @@ internal sealed partial class SyslogListener : IAsyncDisposable
             throw new ConnectException($"The connector cannot listen on {address} ({(isStream ? "TCP" : "UDP")}): {e.Message}", e);
         }
 
-        _listening = Task.Run(isStream ? AcceptAsync : ReceiveAsync);
+        _listening = SupervisedLoop.Ends(error => _failure = error).Start(isStream ? AcceptAsync : ReceiveAsync, _ending.Token);
     }
 
     /// <exception cref="SocketException">The listener has ended.</exception>
-    public Task CheckAsync() => _listening.IsFaulted ? _listening : Task.CompletedTask;
+    public Task CheckAsync() => _failure is { } failure ? Task.FromException(failure) : Task.CompletedTask;
 
     public async ValueTask DisposeAsync()
     {
         await _ending.CancelAsync();
         _socket.Dispose();
-        await _listening.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _listening;
         await Task.WhenAll(_connections.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _ending.Dispose();
     }
