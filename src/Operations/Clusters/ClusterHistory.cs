@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Model;
 
 namespace Milena.Operations.Clusters;
 
@@ -35,7 +36,8 @@ public sealed class ClusterHistory : IAsyncDisposable
     internal ClusterHistory(Func<ClusterSurvey?, CancellationToken, Task<ClusterSurvey>> look, TimeProvider time)
     {
         (_look, _time) = (look, time);
-        _repeating = RepeatAsync();
+        // After a failure, the next page surveys the cluster itself, and is told what is wrong.
+        _repeating = SupervisedLoop.GoesOn((_, _) => _isChanged = true).Pausing(Step, Step, time).RunAsync(RepeatAsync, _stopping.Token);
     }
 
     /// <summary>The last survey, however old; null while there is none.</summary>
@@ -139,15 +141,7 @@ public sealed class ClusterHistory : IAsyncDisposable
         var stopping = _stopping.Token;
         while (!stopping.IsCancellationRequested)
         {
-            try
-            {
-                await SurveyAsync(stopping).ConfigureAwait(false);
-            }
-            catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException)
-            {
-                // The cluster does not answer now. A page that asks meanwhile is told why.
-            }
-
+            await SurveyAsync(stopping).ConfigureAwait(false);
             await Task.Delay(Step, _time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

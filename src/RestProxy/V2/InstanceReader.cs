@@ -180,32 +180,23 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         _consumer.CommittedAsync(partitions, cancellation);
 
     /// <summary>Works for the group while no request does.</summary>
-    public async Task IdleAsync(CancellationToken stop)
-    {
-        try
-        {
-            if (!IsJoining)
-            {
-                var left = Patience - _time.GetElapsedTime(_readAt);
-                await Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero, _time, stop);
-                await CommitProcessedAsync(stop);
-            }
+    /// <remarks>The next request for records tells of a failure.</remarks>
+    public Task IdleAsync(CancellationToken stop) => SupervisedLoop.Ends(error => _problem = error).RunAsync(() => FollowGroupAsync(stop), stop);
 
-            while (_isSubscribed)
-            {
-                // A paused consumer still follows its group. What it has at hand is enough.
-                SetPaused(Progress.HasReady);
-                Progress.Fetched(await _consumer.NextBatchAsync(stop));
-            }
-        }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+    private async Task FollowGroupAsync(CancellationToken stop)
+    {
+        if (!IsJoining)
         {
-            // A request came.
+            var left = Patience - _time.GetElapsedTime(_readAt);
+            await Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero, _time, stop);
+            await CommitProcessedAsync(stop);
         }
-        catch (Exception e)
+
+        while (_isSubscribed)
         {
-            // The next request for records tells.
-            _problem = e;
+            // A paused consumer still follows its group. What it has at hand is enough.
+            SetPaused(Progress.HasReady);
+            Progress.Fetched(await _consumer.NextBatchAsync(stop));
         }
     }
 

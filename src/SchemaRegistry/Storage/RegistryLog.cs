@@ -33,6 +33,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     private readonly Opening _opening = new();
     private MilenaClient? _client;
     private Task _watching = Task.CompletedTask;
+    private bool _createsTopic;
     private Task _retired = Task.CompletedTask;
     private volatile Source _source = new(null, null);
     private volatile TaskCompletionSource _woken = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -50,7 +51,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     public void Open(MilenaClient client, bool createTopic)
     {
         _client = client;
-        _watching = Task.Run(() => WatchAsync(createTopic));
+        _createsTopic = createTopic;
+        _watching = SupervisedLoop.GoesOn((error, pause) => WatchFailed(Logger, error, _options.Topic, pause)).Start(WatchAsync, _stopping.Token);
     }
 
     /// <returns>The id of the cluster that holds the topic.</returns>
@@ -132,6 +134,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     {
         await _stopping.CancelAsync();
         await _watching;
+        _opening.Cancel();
         await _retired;
         await (_source.Reader?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
@@ -272,24 +275,18 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     private static bool Reads(TopicReader? reader, Guid? topic) => topic == reader?.TopicId && reader?.Ended.IsCompleted != true;
 
     /// <summary>Opens the registry, and then looks after its topic: also when no request comes, and at once when a read was not answered.</summary>
-    private async Task WatchAsync(bool createTopic)
+    private async Task WatchAsync()
     {
         var retry = FirstRetryPause;
-        try
+        while (true)
         {
-            while (true)
-            {
-                _woken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                var isWell = await TryCatchUpAsync(createTopic, retry);
-                (createTopic, retry) = (createTopic && !isWell, isWell ? FirstRetryPause : retry * 2 < MaxRetryPause ? retry * 2 : MaxRetryPause);
-                var pause = Task.Delay(isWell ? WatchEvery : retry, _stopping.Token);
-                await Task.WhenAny(pause, _woken.Task, isWell && _source.Reader is { } reader ? reader.Ended : pause);
-                _stopping.Token.ThrowIfCancellationRequested();
-            }
-        }
-        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
-        {
-            _opening.Cancel();
+            _woken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            var isWell = await TryCatchUpAsync(_createsTopic, retry);
+            _createsTopic &= !isWell;
+            retry = isWell ? FirstRetryPause : retry * 2 < MaxRetryPause ? retry * 2 : MaxRetryPause;
+            var pause = Task.Delay(isWell ? WatchEvery : retry, _stopping.Token);
+            await Task.WhenAny(pause, _woken.Task, isWell && _source.Reader is { } reader ? reader.Ended : pause);
+            _stopping.Token.ThrowIfCancellationRequested();
         }
     }
 
@@ -362,6 +359,9 @@ internal sealed partial class RegistryLog : IAsyncDisposable
 
         public RegistryState State => Lost ?? Reader?.State ?? Nothing;
     }
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "The schema registry has failed to look at the topic {Topic}, and goes on in {Pause}")]
+    private static partial void WatchFailed(ILogger log, Exception error, string topic, TimeSpan pause);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "The schema registry has read the topic {Topic}: {Subjects} subjects, up to offset {Offset}")]
     private static partial void Loaded(ILogger log, string topic, int subjects, long offset);

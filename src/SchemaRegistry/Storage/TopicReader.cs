@@ -34,12 +34,12 @@ internal sealed partial class TopicReader : IAsyncDisposable
         _producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero, MaxRequestBytes = options.MaxRecordBytes, DeliveryTimeout = options.WriteTimeout });
         _consumer = client.CreateConsumer<byte[], byte[]>();
         _consumer.Assign(new Dictionary<TopicPartition, long> { [_partition] = 0 });
-        Ended = Task.Run(FollowAsync);
+        Ended = SupervisedLoop.Ends(error => Failed(_logger, error, _partition)).Start(FollowAsync, _stopping.Token);
     }
 
     public Guid TopicId { get; }
 
-    /// <summary>Ends when records come from another topic of the same name.</summary>
+    /// <summary>Ends when records come from another topic of the same name, or reading fails: a new reader then begins anew.</summary>
     public Task Ended { get; }
 
     /// <summary>As far as the topic is read.</summary>
@@ -154,10 +154,6 @@ internal sealed partial class TopicReader : IAsyncDisposable
                 }
             }
         }
-        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
-        {
-            // The registry ends, or goes on with another topic.
-        }
         finally
         {
             await _ended.CancelAsync();
@@ -188,4 +184,7 @@ internal sealed partial class TopicReader : IAsyncDisposable
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The schema registry cannot read {Partition}, and tries again: {Problem}")]
     private static partial void CannotRead(ILogger log, TopicPartition partition, string problem);
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "The schema registry has failed to read {Partition}, and reads it again from its beginning")]
+    private static partial void Failed(ILogger log, Exception error, TopicPartition partition);
 }
