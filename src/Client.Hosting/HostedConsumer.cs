@@ -28,7 +28,9 @@ internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<
     private readonly MilenaClient _client = ClientServices.ClientOf(services, registration.Options.ClientKey);
     private readonly TimeProvider _time = services.GetService<TimeProvider>() ?? TimeProvider.System;
     private readonly ILogger _logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("Milena.Client.Hosting.Consumer");
-    private readonly Dictionary<TopicPartition, (long Offset, int Attempts)> _failures = [];
+
+    /// <summary>The record that has failed last in each partition. Its faults are the attempts that did not fail for a lack of memory.</summary>
+    private readonly Dictionary<TopicPartition, (long Offset, int Attempts, int Faults)> _failures = [];
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -70,7 +72,7 @@ internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<
             {
                 return null;
             }
-            catch (ClientException e) when (e.IsRetriable)
+            catch (Exception e) when (e is ClientException { IsRetriable: true } || Shortage.IsOfMemory(e))
             {
                 NotRead(_logger, registration.Topic, registration.Group, e.Message);
                 await Task.Delay(_options.RetryBackoff, _time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -106,9 +108,11 @@ internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<
     private async Task<bool> TrySetAsideAsync(ConsumedRecord<byte[], byte[]> record, Exception error, CancellationToken stopping)
     {
         var before = _failures.GetValueOrDefault(record.TopicPartition);
-        var attempts = before.Offset == record.Offset ? before.Attempts + 1 : 1;
-        _failures[record.TopicPartition] = (record.Offset, attempts);
-        if (_options.DeadLetterTopic is not { } topic || attempts < _options.MaxAttempts)
+        before = before.Offset == record.Offset ? before : default;
+        var isFault = !Shortage.IsOfMemory(error);
+        var (attempts, faults) = (before.Attempts + 1, before.Faults + (isFault ? 1 : 0));
+        _failures[record.TopicPartition] = (record.Offset, attempts, faults);
+        if (_options.DeadLetterTopic is not { } topic || !isFault || faults < _options.MaxAttempts)
         {
             return false;
         }
@@ -128,7 +132,7 @@ internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<
             _failures.Remove(record.TopicPartition);
             return true;
         }
-        catch (Exception e) when (e is ClientException or OperationCanceledException)
+        catch (Exception e) when (e is ClientException or OperationCanceledException || Shortage.IsOfMemory(e))
         {
             NotSetAside(_logger, record.TopicPartition, record.Offset, topic, e.Message);
             return false;

@@ -119,7 +119,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         try
         {
             // Told now, that a partition cannot be read on would take away records of others, which count as processed with the next call.
-            while (batch.Count < _options.MaxBatchRecords && TryNext(out var record, isFirst: false))
+            while (batch.TryMakeRoom(_options.MaxBatchRecords) && TryNext(out var record, isFirst: false))
             {
                 batch.Add(record);
             }
@@ -129,6 +129,10 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
             // First what could be read: the next call tells. Until then, no commit may pass over the record.
             _unreadable = (e, _current?.Position ?? _core.Fetcher.Find(e.Partition));
             _current?.Position.ReturnedOffset = e.Offset;
+        }
+        catch (Exception e) when (Shortage.IsOfMemory(e))
+        {
+            // The batch ends here, and the next call tries the same record again.
         }
 
         return batch;

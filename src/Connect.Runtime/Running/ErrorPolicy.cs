@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Connect.Api;
+using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
@@ -91,9 +92,14 @@ internal sealed partial class ErrorPolicy
     }
 
     /// <param name="mayPass">False where the record is not to blame, as when a schema registry does not answer, and the user has not said how long to wait: it is read again later.</param>
-    /// <exception cref="ConnectException">The user wants the task to end.</exception>
+    /// <exception cref="ConnectException">The user wants the task to end, or memory has run out.</exception>
     public void ThrowIfNotTolerated(RecordFailure failure, bool mayPass = true)
     {
+        if (Shortage.IsOfMemory(failure.Cause))
+        {
+            throw new ConnectException($"Memory has run out in stage '{failure.Stage}'. The task reads the record again.", failure.Cause);
+        }
+
         ConnectMetrics.NoteFailed(_task.Setup, IsTolerant && mayPass);
         if (!IsTolerant || !mayPass)
         {

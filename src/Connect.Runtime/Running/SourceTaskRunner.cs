@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Connect.Api;
+using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
@@ -99,8 +100,9 @@ internal sealed partial class SourceTaskRunner : SourceRunner
     /// <summary>Decides about a record that the cluster did not take.</summary>
     private bool MayPassOver(SourceRecord record, Exception cause)
     {
-        // One that the cluster did not answer for is as good as any other: it is read again when the task begins anew.
-        if (Errors.IsTolerant && cause is not ClientException { IsRetriable: true })
+        // A record is as good as any other if the cluster did not answer, or the client or a broker failed: the task reads it again.
+        var isRefused = cause is not ClientException { IsRetriable: true } and not ClientException { Code: ErrorCode.UnknownServerError };
+        if (Errors.IsTolerant && isRefused && !Shortage.IsOfMemory(cause))
         {
             Errors.Log(new RecordFailure(ErrorStage.Produce, JavaNames.Of(cause), cause), () => Describe(record));
             return true;

@@ -33,6 +33,7 @@ internal sealed class FetchedRecords(
     public int LeaderEpoch { get; private set; } = -1;
 
     /// <summary>Gives the next record to <paramref name="read"/>, which must not keep its bytes.</summary>
+    /// <remarks>After any other exception, such as a lack of memory, the next call begins with the same record.</remarks>
     /// <returns>False at the end.</returns>
     /// <exception cref="UnreadableRecordException">The batch is damaged; or what <paramref name="read"/> throws, and the next call goes on behind that record.</exception>
     public bool TryRead<T>(RecordFunc<T> read, out T result)
@@ -52,8 +53,16 @@ internal sealed class FetchedRecords(
 
                 NextOffset = offset + 1;
                 _read++;
-                result = read(_header, record, offset);
-                return true;
+                try
+                {
+                    result = read(_header, record, offset);
+                    return true;
+                }
+                catch (Exception e) when (e is not UnreadableRecordException)
+                {
+                    StepBack();
+                    throw;
+                }
             }
 
             if (reader.Failed)
@@ -112,8 +121,22 @@ internal sealed class FetchedRecords(
             return false;
         }
 
-        var batch = _left[.._header.SizeInBytes];
+        try
+        {
+            Open(_left[.._header.SizeInBytes]);
+        }
+        catch (Exception e) when (e is not UnreadableRecordException)
+        {
+            (_header, _records) = (default, default);
+            throw;
+        }
+
         _left = _left[_header.SizeInBytes..];
+        return true;
+    }
+
+    private void Open(ReadOnlyMemory<byte> batch)
+    {
         if (checkCrcs && RecordBatchHeader.ComputeCrc(batch.Span) != _header.Crc)
         {
             throw Damaged("the batch has a wrong CRC.");
@@ -122,7 +145,7 @@ internal sealed class FetchedRecords(
         LeaderEpoch = _header.LeaderEpoch;
         if (IsHidden(batch.Span))
         {
-            return true;
+            return;
         }
 
         _records = batch[RecordBatchHeader.Size..];
@@ -132,8 +155,6 @@ internal sealed class FetchedRecords(
                 ? _unpacked!.Memory
                 : throw Damaged($"the batch cannot be unpacked: {reason}");
         }
-
-        return true;
     }
 
     private UnreadableRecordException Damaged(string problem) =>

@@ -59,7 +59,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         var batch = new List<ConsumedRecord<TKey, TValue>> { await NextAsync(cancellation).ConfigureAwait(false) };
         try
         {
-            while (batch.Count < _options.MaxBatchRecords && TryNext(out var record))
+            while (batch.TryMakeRoom(_options.MaxBatchRecords) && TryNext(out var record))
             {
                 batch.Add(record);
             }
@@ -68,6 +68,10 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         {
             // First what could be read: thrown now, it would take away records that count as accepted with the next call.
             _unreadable = e;
+        }
+        catch (Exception e) when (Shortage.IsOfMemory(e))
+        {
+            // The batch ends here, and the next call tries the same record again.
         }
 
         return batch;
