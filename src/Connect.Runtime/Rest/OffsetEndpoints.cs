@@ -15,6 +15,9 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     private const string Partition = "kafka_partition";
     private const string Offset = "kafka_offset";
 
+    /// <summary>Begins the keys that connectors add to offsets of Kafka's form. They describe the position read, and fit none that a user sets.</summary>
+    private const string Hidden = "milena_";
+
     private static readonly TimeSpan EndOfTasks = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(50);
 
@@ -34,7 +37,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
                 json.WritePropertyName("partition");
                 SourceMap.Write(json, partition);
                 json.WritePropertyName("offset");
-                SourceMap.Write(json, offset);
+                SourceMap.Write(json, offset.Where(part => !part.Key.StartsWith(Hidden, StringComparison.Ordinal)).ToDictionary());
                 json.WriteEndObject();
             }
 
