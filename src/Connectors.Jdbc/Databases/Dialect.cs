@@ -39,6 +39,12 @@ internal abstract class Dialect
     /// <summary>Gives the parts of <see cref="Column"/>, for the parameters catalog, schema, name and whole.</summary>
     protected abstract string ColumnsSql { get; }
 
+    /// <summary>
+    /// Gives a text that changes when a table is made again, for the parameters of <see cref="ColumnsSql"/>. It may also change when the table is
+    /// altered, rebuilt or restored.
+    /// </summary>
+    protected abstract string IncarnationSql { get; }
+
     /// <param name="ignored">Takes the names of properties that mean nothing here.</param>
     public abstract DbConnectionStringBuilder BuildConnection(JdbcUrl url, ICollection<string> ignored);
 
@@ -89,18 +95,7 @@ internal abstract class Dialect
     /// <returns>Empty where there is no such table.</returns>
     public async Task<IReadOnlyList<Column>> ListColumnsAsync(DbConnection connection, TableName table, CancellationToken cancellation)
     {
-        await using var command = connection.CreateCommand();
-        command.CommandText = ColumnsSql;
-        foreach (var (name, value) in new[] { ("catalog", table.Catalog), ("schema", table.Schema), ("name", table.Name), ("whole", Quote(table)) })
-        {
-            if (ColumnsSql.Contains("@" + name, StringComparison.Ordinal))
-            {
-                var parameter = command.CreateParameter();
-                (parameter.ParameterName, parameter.DbType, parameter.Value) = (name, DbType.String, value ?? (object)DBNull.Value);
-                command.Parameters.Add(parameter);
-            }
-        }
-
+        await using var command = CommandAbout(table, connection, ColumnsSql);
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         var columns = new List<Column>();
         while (await reader.ReadAsync(cancellation))
@@ -109,6 +104,14 @@ internal abstract class Dialect
         }
 
         return columns;
+    }
+
+    /// <inheritdoc cref="IncarnationSql"/>
+    public async Task<string> FindIncarnationAsync(DbConnection connection, TableName table, CancellationToken cancellation)
+    {
+        // It names the table, so that it waits for a transaction that replaces the table, as the query for the rows would.
+        await using var command = CommandAbout(table, connection, $"SELECT ({IncarnationSql}), (SELECT COUNT(*) FROM {Quote(table)} WHERE 1 = 0)");
+        return Convert.ToString(await command.ExecuteScalarAsync(cancellation), CultureInfo.InvariantCulture) ?? "";
     }
 
     /// <summary>The type of a query's column, written as <see cref="Column.Type"/>.</summary>
@@ -219,6 +222,23 @@ internal abstract class Dialect
 
         parts.Add(part.ToString());
         return parts.Any(one => one.Length == 0) ? [] : parts;
+    }
+
+    private DbCommand CommandAbout(TableName table, DbConnection connection, string sql)
+    {
+        var command = connection.CreateCommand();
+        command.CommandText = sql;
+        foreach (var (name, value) in new[] { ("catalog", table.Catalog), ("schema", table.Schema), ("name", table.Name), ("whole", Quote(table)) })
+        {
+            if (sql.Contains("@" + name, StringComparison.Ordinal))
+            {
+                var parameter = command.CreateParameter();
+                (parameter.ParameterName, parameter.DbType, parameter.Value) = (name, DbType.String, value ?? (object)DBNull.Value);
+                command.Parameters.Add(parameter);
+            }
+        }
+
+        return command;
     }
 
     private static bool IsPlain(string name) => name.Length > 0 && !char.IsAsciiDigit(name[0]) && name.All(c => c == '_' || char.IsAsciiLetterOrDigit(c));

@@ -33,6 +33,12 @@ internal sealed class MySqlDialect : Dialect
         ORDER BY TABLE_SCHEMA, TABLE_NAME
         """;
 
+    protected override string IncarnationSql =>
+        """
+        SELECT UNIX_TIMESTAMP(MAX(CREATE_TIME)) FROM information_schema.TABLES
+        WHERE TABLE_SCHEMA = COALESCE(@catalog, @schema, DATABASE()) AND TABLE_NAME = @name
+        """;
+
     protected override string ColumnsSql =>
         """
         SELECT COLUMN_NAME, COLUMN_TYPE, IS_NULLABLE = 'YES', COLUMN_KEY = 'PRI', EXTRA LIKE '%auto_increment%', EXTRA LIKE '%on update%'

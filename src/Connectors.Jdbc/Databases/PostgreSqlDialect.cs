@@ -24,6 +24,9 @@ internal sealed class PostgreSqlDialect : Dialect
         ORDER BY n.nspname, c.relname
         """;
 
+    /// <remarks>The file's number also changes with TRUNCATE.</remarks>
+    protected override string IncarnationSql => "SELECT concat(to_regclass(@whole)::oid, '.', pg_relation_filenode(to_regclass(@whole)))";
+
     protected override string ColumnsSql =>
         """
         SELECT a.attname::text, format_type(COALESCE(NULLIF(t.typbasetype, 0), a.atttypid), COALESCE(NULLIF(a.atttypmod, -1), t.typtypmod)), NOT a.attnotnull, COALESCE(i.indisprimary, false),

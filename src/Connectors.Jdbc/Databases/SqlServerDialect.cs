@@ -32,6 +32,8 @@ internal sealed class SqlServerDialect : Dialect
         ORDER BY s.name, o.name
         """;
 
+    protected override string IncarnationSql => "SELECT OBJECT_ID(@whole)";
+
     protected override string ColumnsSql =>
         """
         SELECT c.name, CASE WHEN t.name IN ('decimal', 'numeric') THEN CONCAT(t.name, '(', c.precision, ',', c.scale, ')') ELSE t.name END,

@@ -25,6 +25,9 @@ internal sealed class SqliteDialect : Dialect
     protected override string TablesSql => @"SELECT NULL, NULL, name, upper(type), 0 FROM sqlite_master WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name";
 
     // A single INTEGER key is the row's own number, which SQLite gives out by itself.
+    /// <remarks>SQLite only counts the changes of all tables together.</remarks>
+    protected override string IncarnationSql => "SELECT schema_version FROM pragma_schema_version";
+
     protected override string ColumnsSql =>
         """
         SELECT name, type, "notnull" = 0 AND NOT (pk = 1 AND upper(type) = 'INTEGER'), pk > 0,

@@ -84,12 +84,6 @@ internal sealed class JdbcSourceTask : SourceTask
             await WaitForDatabaseAsync(e, cancellation);
             return [];
         }
-        catch (Exception e) when (e is MissingTableException || (e is DbException error && _database.Dialect.IsMissingTable(error)))
-        {
-            _context.Tell($"mode of {next!.Name}", $"{next.Name} is not there any more.");
-            _tables.Remove(next);
-            return [];
-        }
         catch (DbException e)
         {
             throw new ConnectException($"{next!.Name} cannot be read from {_database.Where}: {Reasons.Of(e)}", e);

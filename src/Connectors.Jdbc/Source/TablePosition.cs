@@ -18,7 +18,16 @@ internal sealed record TablePosition(DateTime? Time, long? Counter)
     private const string NanosKey = "timestamp_nanos";
     private const int NanosPerTick = 100;
 
+    private const string IncarnationKey = "milena_table";
+    private const string RowKey = "milena_row";
+
     public static readonly TablePosition Start = new(null, null);
+
+    /// <summary>What the database said of the table when the counter was read. Null where unknown, as in offsets that a user has set.</summary>
+    public string? Incarnation { get; init; }
+
+    /// <summary>The <see cref="RowPrint"/> of the row that had the counter. Null where unknown.</summary>
+    public long? Row { get; init; }
 
     /// <exception cref="ConnectException">A part is no number.</exception>
     public static TablePosition From(IReadOnlyDictionary<string, object?>? offset)
@@ -35,7 +44,11 @@ internal sealed record TablePosition(DateTime? Time, long? Counter)
             time = NumberOf(offset, NanosKey) is { } nanos ? moment.AddTicks(-(moment.Ticks % TimeSpan.TicksPerSecond) + (nanos / NanosPerTick)) : moment;
         }
 
-        return new TablePosition(time, NumberOf(offset, CounterKey));
+        return new TablePosition(time, NumberOf(offset, CounterKey))
+        {
+            Incarnation = offset.GetValueOrDefault(IncarnationKey) as string,
+            Row = NumberOf(offset, RowKey),
+        };
     }
 
     public IReadOnlyDictionary<string, object?> ToOffset()
@@ -50,6 +63,11 @@ internal sealed record TablePosition(DateTime? Time, long? Counter)
         {
             offset[TimeKey] = new DateTimeOffset(time).ToUnixTimeMilliseconds();
             offset[NanosKey] = time.Ticks % TimeSpan.TicksPerSecond * NanosPerTick;
+        }
+
+        if (Incarnation is not null)
+        {
+            (offset[IncarnationKey], offset[RowKey]) = (Incarnation, Row);
         }
 
         return offset;

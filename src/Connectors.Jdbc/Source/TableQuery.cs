@@ -66,4 +66,18 @@ internal static class TableQuery
             return parameter;
         }
     }
+
+    /// <summary>Writes the query for the row with a counter. Where there is none, it gives another row, unless the table is empty.</summary>
+    public static DbCommand CreateLookup(DbConnection connection, Dialect dialect, string from, IReadOnlyList<Column> columns, Column counter, long value)
+    {
+        var command = connection.CreateCommand();
+        var (names, name) = (string.Join(", ", columns.Select(column => dialect.Quote(column.Name))), dialect.Quote(counter.Name));
+        var wanted = $"COALESCE((SELECT MAX({name}) FROM {from} WHERE {name} = {Counter}), (SELECT MAX({name}) FROM {from}))";
+        command.CommandText = $"SELECT {names} FROM {from} WHERE {name} = {wanted}";
+        var parameter = command.CreateParameter();
+        (parameter.ParameterName, parameter.Value) = (Counter, value);
+        command.Parameters.Add(parameter);
+        dialect.Expect(command, columns);
+        return command;
+    }
 }

@@ -9,6 +9,9 @@ namespace Milena.Connectors.Jdbc;
 /// <summary>Reads one table, or the result of a query, again and again. The rows come one by one from the server and are never held as a whole.</summary>
 internal sealed class TableReader(Database database, SourceSettings settings, TableName? table, string topic, IReadOnlyDictionary<string, object?> partition, TablePosition start, ISourceTaskContext context) : IAsyncDisposable
 {
+    /// <summary>In place of a <see cref="TablePosition.Incarnation"/>: whatever table comes next is another one.</summary>
+    private const string Gone = "gone";
+
     /// <summary>Where neither a mode nor a pause was asked for, whole tables are not repeated every few seconds.</summary>
     private static readonly TimeSpan PauseOfChosenBulk = TimeSpan.FromHours(1);
 
@@ -22,6 +25,8 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
     private Schema _schema = Schema.OfStruct(null);
     private int _counterAt;
     private int _countOfPage;
+    private RowPrint _print;
+    private bool _isMissing;
 
     /// <summary>The last row, where only the next one tells whether its time is complete.</summary>
     private (Struct Value, DateTime? Time)? _waiting;
@@ -37,16 +42,16 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
     /// <returns>The next rows; none when there are no more now.</returns>
     public async Task<IReadOnlyList<SourceRecord>> ReadAsync(DbConnection connection, CancellationToken cancellation)
     {
-        if (_failure is { } failure)
-        {
-            _failure = null;
-            failure.Throw();
-        }
-
         var records = new List<SourceRecord>();
         try
         {
-            var rows = _rows ?? await BeginAsync(connection, cancellation);
+            Interlocked.Exchange(ref _failure, null)?.Throw();
+            if ((_rows ?? await BeginAsync(connection, cancellation)) is not { } rows)
+            {
+                Postpone();
+                return records;
+            }
+
             while (records.Count < settings.BatchRows)
             {
                 if (!await rows.ReadAsync(cancellation))
@@ -66,6 +71,13 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
             // What came before is good.
             _failure = ExceptionDispatchInfo.Capture(e);
             await StopAsync();
+            return records;
+        }
+        catch (DbException e) when (_dialect.IsMissingTable(e))
+        {
+            await StopAsync();
+            NoteMissing();
+            Postpone();
             return records;
         }
         catch
@@ -100,12 +112,39 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         await (command?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
-    private async Task<DbDataReader> BeginAsync(DbConnection connection, CancellationToken cancellation)
+    private string From => table is null ? $"(\n{settings.Query}\n) milena_query" : _dialect.Quote(table);
+
+    /// <summary>A table that is not there is looked for often, however seldom it is read.</summary>
+    private void Postpone()
+    {
+        var pause = settings.PollEvery < SourceSettings.UsualPoll ? settings.PollEvery.Value : SourceSettings.UsualPoll;
+        DueAt = Environment.TickCount64 + (long)pause.TotalMilliseconds;
+    }
+
+    private void NoteMissing()
+    {
+        _position = _position with { Incarnation = Gone };
+        if (!_isMissing)
+        {
+            _isMissing = true;
+            context.Tell($"table {Name}", $"Waits for {(table is null ? "a table of the query" : Name)}: {database.Where} does not have it now.");
+        }
+    }
+
+    /// <returns>Null where nothing can be read yet.</returns>
+    private async Task<DbDataReader?> BeginAsync(DbConnection connection, CancellationToken cancellation)
     {
         var columns = table is null ? await DescribeQueryAsync(connection, cancellation) : await _dialect.ListColumnsAsync(connection, table, cancellation);
         if (columns.Count == 0)
         {
-            throw new MissingTableException(Name);
+            NoteMissing();
+            return null;
+        }
+
+        if (_isMissing)
+        {
+            _isMissing = false;
+            context.Tell($"table {Name}", null);
         }
 
         var cursor = Cursor.Choose(settings, _dialect, Name, columns, out var choice);
@@ -125,9 +164,20 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
             _position = _position with { Time = await InitialTimeAsync(connection, cursor, cancellation) };
         }
 
-        var from = table is null ? $"(\n{settings.Query}\n) milena_query" : _dialect.Quote(table);
-        _command = TableQuery.Create(connection, _dialect, settings, from, columns, cursor, _position, _dialect.ReadsInPages && cursor.IsExact ? settings.BatchRows : null);
         _columns = [.. columns.Select((column, index) => new ColumnReader(_dialect, column, index, settings))];
+        _print = new RowPrint(columns);
+        if (cursor.Mode != ReadMode.Incrementing)
+        {
+            // Times go on, whatever becomes of the table.
+            _position = _position with { Incarnation = null, Row = null };
+        }
+        else if (!await TryFollowTableAsync(connection, columns, cursor.Counter!, cancellation))
+        {
+            return null;
+        }
+
+        var limit = _dialect.ReadsInPages && cursor.IsExact ? settings.BatchRows : (int?)null;
+        _command = TableQuery.Create(connection, _dialect, settings, From, columns, cursor, _position, limit);
         var schema = Schema.OfStruct(table?.Name, [.. _columns.Select(column => column.Field)]);
         _schema = schema.Equals(_schema) ? _schema : schema;
         _counterAt = cursor.Counter is null ? -1 : columns.ToList().IndexOf(cursor.Counter);
@@ -135,15 +185,55 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         return _rows = await _command.ExecuteReaderAsync(cancellation);
     }
 
+    /// <summary>A table that was made again may count from its beginning. It counts on if it has the row that was read last.</summary>
+    /// <returns>False while such a table is empty, so that there is no telling.</returns>
+    private async Task<bool> TryFollowTableAsync(DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
+    {
+        var incarnation = table is null ? "" : await _dialect.FindIncarnationAsync(connection, table, cancellation);
+        if (_position is { Counter: { } last, Incarnation: { } before } && before != incarnation)
+        {
+            await using var command = TableQuery.CreateLookup(connection, _dialect, From, columns, counter, last);
+            await using var rows = await command.ExecuteReaderAsync(cancellation);
+            if (!await rows.ReadAsync(cancellation))
+            {
+                return false;
+            }
+
+            var print = _print;
+            _columns.ForEach(column => print.Add(column.Read(rows)));
+            var hasRow = Convert.ToInt64(rows.GetValue(columns.ToList().IndexOf(counter)), CultureInfo.InvariantCulture) == last;
+            var isComparable = _position.Row is { } known && RowPrint.HaveSameColumns(known, print.Value);
+            var place = string.Create(CultureInfo.InvariantCulture, $"{counter.Name} = {last}");
+            if (!hasRow || (isComparable && print.Value != _position.Row))
+            {
+                context.Tell($"table {Name}", $"{Name} was made again without the row that was read last ({place}), so it is read from its beginning.");
+                _position = TablePosition.Start;
+            }
+            else if (!isComparable)
+            {
+                context.Tell($"table {Name}", $"{Name} was altered or made again, and is read on behind {place}. Reset its offset to read all rows.");
+                _position = _position with { Row = print.Value };
+            }
+        }
+
+        _position = _position with { Incarnation = incarnation };
+        return true;
+    }
+
     private void Take(DbDataReader row, List<SourceRecord> records)
     {
         var value = new Struct(_schema);
+        var (print, isPrinted) = (_print, _cursor!.Mode == ReadMode.Incrementing);
         foreach (var column in _columns)
         {
-            value[column.Field.Name] = column.Read(row);
+            var cell = value[column.Field.Name] = column.Read(row);
+            if (isPrinted)
+            {
+                print.Add(cell);
+            }
         }
 
-        if (_cursor!.Mode == ReadMode.Bulk)
+        if (_cursor.Mode == ReadMode.Bulk)
         {
             records.Add(Record(value));
             return;
@@ -154,7 +244,8 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         if (_cursor.IsExact)
         {
             // MySQL's 0000-00-00 comes first and has no place among the times: such rows are read again after a restart.
-            _position = hasTimes && time is null ? _position : new TablePosition(time, Convert.ToInt64(row.GetValue(_counterAt), CultureInfo.InvariantCulture));
+            var counter = Convert.ToInt64(row.GetValue(_counterAt), CultureInfo.InvariantCulture);
+            _position = hasTimes && time is null ? _position : _position with { Time = time, Counter = counter, Row = isPrinted ? print.Value : null };
             records.Add(Record(value));
             return;
         }
@@ -229,6 +320,3 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         return _dialect.Classify(TypeName.Parse(cursor.Times[0].Type)).Kind == ColumnKind.Moment ? DateTime.SpecifyKind(now, DateTimeKind.Utc) : settings.Clock.ToUtc(now);
     }
 }
-
-/// <summary>A table has gone since the tables were listed.</summary>
-internal sealed class MissingTableException(string table) : ConnectException($"{table} is not there any more.");

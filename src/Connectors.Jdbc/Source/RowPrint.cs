@@ -1,0 +1,70 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+
+namespace Milena.Connectors.Jdbc;
+
+/// <summary>A number by which a row is recognised later: a hash of its columns' names above a hash of its values, 24 bits each.</summary>
+/// <remarks>It is stored in offsets, so every process and version computes it alike, and JSON holds it exactly.</remarks>
+internal struct RowPrint
+{
+    private const int Bits = 24;
+    private const ulong Odd = 0x9E3779B97F4A7C15;
+
+    private readonly long _columns;
+    private ulong _hash;
+
+    /// <summary>Begins a print without values. A copy of it serves for each row.</summary>
+    public RowPrint(IEnumerable<Column> columns)
+    {
+        Add(string.Join(',', columns.Select(column => column.Name)));
+        (_columns, _hash) = (Value, 0);
+    }
+
+    public readonly long Value => (_columns << Bits) | (long)(_hash >> (64 - Bits));
+
+    public static bool HaveSameColumns(long one, long other) => one >> Bits == other >> Bits;
+
+    public void Add(object? value)
+    {
+        switch (value)
+        {
+            case null:
+                Mix(-1);
+                break;
+            case long or int or short or sbyte or bool:
+                Mix(Convert.ToInt64(value, CultureInfo.InvariantCulture));
+                break;
+            case double or float:
+                Mix(BitConverter.DoubleToInt64Bits(Convert.ToDouble(value, CultureInfo.InvariantCulture)));
+                break;
+            case DateTime time:
+                Mix(time.Ticks);
+                break;
+            case DateTimeOffset moment:
+                Mix(moment.UtcTicks);
+                break;
+            case byte[] bytes:
+                Mix(bytes);
+                break;
+            default:
+                Mix(MemoryMarshal.AsBytes(Convert.ToString(value, CultureInfo.InvariantCulture).AsSpan()));
+                break;
+        }
+    }
+
+    private void Mix(ReadOnlySpan<byte> bytes)
+    {
+        Mix(bytes.Length);
+        foreach (var word in MemoryMarshal.Cast<byte, long>(bytes))
+        {
+            Mix(word);
+        }
+
+        foreach (var rest in bytes[^(bytes.Length % sizeof(long))..])
+        {
+            Mix(rest);
+        }
+    }
+
+    private void Mix(long word) => _hash = ((ulong.RotateLeft(_hash, Bits) ^ (ulong)word) + 1) * Odd;
+}
