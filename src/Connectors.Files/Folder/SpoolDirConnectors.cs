@@ -40,6 +40,11 @@ public abstract class SpoolDirSourceConnector : SourceConnector
             context.Tell(SpoolConfig.Finished, $"Files that have been read go to {settings.Finished}. {SpoolConfig.Cleanup}=NONE leaves them where they are.");
         }
 
+        if (settings.FinishesInPlace)
+        {
+            context.Tell(SpoolConfig.Finished, $"Files that have been read stay where they are, because {SpoolConfig.Finished} is {SpoolConfig.Input}.");
+        }
+
         return Task.CompletedTask;
     }
 

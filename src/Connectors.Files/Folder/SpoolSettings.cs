@@ -39,6 +39,12 @@ internal sealed record SpoolSettings(
 
     public required (int Index, int Count) Task { get; init; }
 
+    /// <summary>Whether files stay although the user has asked to move them: in the finished folder they would be found again.</summary>
+    public bool FinishesInPlace { get; private init; }
+
+    /// <summary>Whether bad files stay: in the error folder they would be found again.</summary>
+    public bool RejectsInPlace => RealPathOf(Error) == RealPathOf(Input);
+
     public TimeSpan AgeToRead => MinimumAge ?? UsualAge;
 
     public bool MovesFiles => Cleanup is CleanupPolicy.MOVE or CleanupPolicy.MOVEBYDATE;
@@ -46,7 +52,7 @@ internal sealed record SpoolSettings(
     public static SpoolSettings Of(ConfigValues config, string connector)
     {
         var input = Path.TrimEndingDirectorySeparator(Path.GetFullPath(config.GetString(SpoolConfig.Input)));
-        return new SpoolSettings(
+        var settings = new SpoolSettings(
             Given(SpoolConfig.Topic) ?? connector,
             input,
             FolderOf(SpoolConfig.Finished, "finished"),
@@ -67,6 +73,10 @@ internal sealed record SpoolSettings(
             Timestamps = TimestampsOf(config),
             Task = (config.GetInt(SpoolConfig.TaskIndex), config.GetInt(SpoolConfig.TaskCount)),
         };
+        var findsAgain = settings.Cleanup == CleanupPolicy.MOVE || (settings.Cleanup == CleanupPolicy.MOVEBYDATE && settings.WalksFolders);
+        return findsAgain && RealPathOf(settings.Finished) == RealPathOf(input)
+            ? settings with { Cleanup = CleanupPolicy.NONE, FinishesInPlace = true }
+            : settings;
 
         static TimestampMode TimestampsOf(ConfigValues config) =>
             config.Find(SpoolConfig.TimestampMode) is { } mode ? Enum.Parse<TimestampMode>(mode, ignoreCase: true)
@@ -76,5 +86,19 @@ internal sealed record SpoolSettings(
         string? Given(string name) => config.Find(name) is { Length: > 0 } value ? value : null;
 
         string FolderOf(string name, string otherwise) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(Given(name) ?? Path.Combine(input, otherwise)));
+    }
+
+    /// <summary>A folder's path without links.</summary>
+    private static string RealPathOf(string folder)
+    {
+        if (Path.GetDirectoryName(folder) is not { } parent)
+        {
+            return folder;
+        }
+
+        var real = new DirectoryInfo(Path.Combine(RealPathOf(parent), Path.GetFileName(folder)));
+        return real is { Exists: true, LinkTarget: not null }
+            ? RealPathOf(Path.TrimEndingDirectorySeparator(real.ResolveLinkTarget(returnFinalTarget: true)!.FullName))
+            : real.FullName;
     }
 }

@@ -287,9 +287,17 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         Rejected(_context.Logger, file.Path, cause.Message);
         try
         {
-            _cleanup.Reject(file);
-            _states.Forget(file.Name);
-            _notes.Tell(file.Name, $"{cause.Message} The file is in {_settings.Error} now.");
+            if (_settings.RejectsInPlace)
+            {
+                _states.Finish(file, place);
+                _notes.Tell(file.Name, $"{cause.Message} The file stays where it is, because {SpoolConfig.Error} is {SpoolConfig.Input}.");
+            }
+            else
+            {
+                _cleanup.Reject(file);
+                _states.Forget(file.Name);
+                _notes.Tell(file.Name, $"{cause.Message} The file is in {_settings.Error} now.");
+            }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -62,40 +62,34 @@ internal sealed class FileStreamSourceTask : SourceTask
     private string _path = "";
     private string _topic = "";
     private int _batchSize;
+    private FileStream? _file;
     private LineReader? _reader;
 
-    public override Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+    /// <summary>How far the file is read, and the print of its first bytes before that. An offset that a user has set has no print.</summary>
+    private (long Position, string? Print) _read;
+
+    public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         (_context, _path, _topic, _batchSize) = (context, config.GetString(FileStreamSourceConnector.File), config.GetString(FileStreamSourceConnector.Topic), config.GetInt(FileStreamSourceConnector.BatchSize));
         _partition = new Dictionary<string, object?> { [FileStreamSourceConnector.Name] = _path };
-        return Task.CompletedTask;
+        var offset = await context.FindOffsetAsync(_partition, cancellation);
+        _read = (offset?.GetValueOrDefault(LinePlace.Key) as long? ?? 0, offset?.GetValueOrDefault(LinePlace.PrintKey) as string);
     }
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        _reader ??= await OpenAsync(cancellation);
-        if (_reader is { } reader)
+        var records = Read();
+        if (records.Count == 0 && TryOpen())
         {
-            var records = new List<SourceRecord>();
-            var now = DateTimeOffset.UtcNow;
-            while (records.Count < _batchSize && reader.TryRead(out var line))
-            {
-                records.Add(new SourceRecord(_partition, new LinePlace(reader.Position), _topic, Schema.String, line, Timestamp: now));
-            }
-
-            if (records.Count > 0)
-            {
-                return records;
-            }
-
-            if (new FileInfo(_path) is { Exists: true } file && file.Length < reader.Position)
-            {
-                throw Replaced(file.Length, reader.Position);
-            }
+            records = Read();
         }
 
-        await Task.Delay(LookAgain, cancellation);
-        return [];
+        if (records.Count == 0)
+        {
+            await Task.Delay(LookAgain, cancellation);
+        }
+
+        return records;
     }
 
     public override ValueTask DisposeAsync()
@@ -104,33 +98,75 @@ internal sealed class FileStreamSourceTask : SourceTask
         return base.DisposeAsync();
     }
 
-    private ConnectException Replaced(long length, long position) =>
-        new($"{_path} has {length} bytes, and {position} were read before: it has been replaced. Reset the connector's offsets to read it anew.");
-
-    private async ValueTask<LineReader?> OpenAsync(CancellationToken cancellation)
+    private List<SourceRecord> Read()
     {
-        FileStream file;
+        var lines = new List<(string Text, long End)>();
+        while (lines.Count < _batchSize && _reader is not null && _reader.TryRead(out var line))
+        {
+            lines.Add((line, _reader.Position));
+        }
+
+        if (lines.Count == 0)
+        {
+            return [];
+        }
+
+        // Afterwards: the file may have been emptied and filled again while these lines were read.
+        var (head, now) = (CheckedHead(_file!), DateTimeOffset.UtcNow);
+        _read = (lines[^1].End, head.PrintBefore(lines[^1].End));
+        return lines.ConvertAll(line => new SourceRecord(_partition, new LinePlace(line.End, head), _topic, Schema.String, line.Text, Timestamp: now));
+    }
+
+    /// <summary>Looks at the file that has the name now, which need not be the one that is open.</summary>
+    /// <returns>Whether it is opened, because it goes on where the open one ends.</returns>
+    private bool TryOpen()
+    {
+        FileStream? file;
         try
         {
             file = new FileStream(_path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
-            _context.Tell("file", $"{_path} is not there yet.");
-            return null;
+            Tell($"{_path} is not there yet.");
+            return false;
         }
 
-        _context.Tell("file", null);
-        var offset = await _context.FindOffsetAsync(_partition, cancellation);
-        var position = offset?.GetValueOrDefault(LinePlace.Key) as long? ?? 0;
-        if (position > file.Length)
+        try
         {
-            var length = file.Length;
-            await file.DisposeAsync();
-            throw Replaced(length, position);
-        }
+            Tell(null);
+            _read.Print = CheckedHead(file).PrintBefore(_read.Position);
+            if (file.Length <= _file?.Length)
+            {
+                return false;
+            }
 
-        file.Position = position;
-        return new LineReader(file, MaxLineBytes, position);
+            file.Position = _read.Position;
+            _reader = new LineReader(file, MaxLineBytes, _read.Position);
+            (_file, file) = (file, _file);
+            return true;
+        }
+        finally
+        {
+            file?.Dispose();
+        }
+    }
+
+    private void Tell(string? sentence)
+    {
+        if (_file is null)
+        {
+            _context.Tell("file", sentence);
+        }
+    }
+
+    /// <exception cref="ConnectException">The file does not begin with what was read.</exception>
+    private FileHead CheckedHead(FileStream file)
+    {
+        var head = FileHead.Of(file.SafeFileHandle);
+        var problem = file.Length < _read.Position ? $"has {file.Length} bytes, and {_read.Position} were read before"
+            : _read.Print is { } print && print != head.PrintBefore(_read.Position) ? $"does not begin with the {_read.Position} bytes that were read"
+            : null;
+        return problem is null ? head : throw new ConnectException($"{_path} {problem}: it has been replaced. Reset the connector's offsets to read it anew.");
     }
 }

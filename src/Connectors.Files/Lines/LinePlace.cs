@@ -2,31 +2,29 @@ using System.Collections;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>The offset behind one line: <c>{"position": 30}</c>. One for each record, so that it is no dictionary.</summary>
-internal sealed class LinePlace(long position) : IReadOnlyDictionary<string, object?>
+/// <summary>The offset behind one line: <c>{"position": 30}</c>, with a print of its file. One for each record, so that it is no dictionary.</summary>
+internal sealed class LinePlace(long position, FileHead head) : IReadOnlyDictionary<string, object?>
 {
     public const string Key = "position";
+    public const string PrintKey = "milena_file";
 
-    public int Count => 1;
+    public int Count => 2;
 
-    public IEnumerable<string> Keys => [Key];
+    public IEnumerable<string> Keys => [Key, PrintKey];
 
-    public IEnumerable<object?> Values => [position];
+    public IEnumerable<object?> Values => Keys.Select(key => this[key]);
 
-    public object? this[string key] => key == Key ? position : throw new KeyNotFoundException(key);
+    public object? this[string key] => TryGetValue(key, out var value) ? value : throw new KeyNotFoundException(key);
 
-    public bool ContainsKey(string key) => key == Key;
+    public bool ContainsKey(string key) => key is Key or PrintKey;
 
     public bool TryGetValue(string key, out object? value)
     {
-        value = key == Key ? position : null;
-        return key == Key;
+        value = key == Key ? position : key == PrintKey ? head.PrintBefore(position) : null;
+        return value is not null;
     }
 
-    public IEnumerator<KeyValuePair<string, object?>> GetEnumerator()
-    {
-        yield return KeyValuePair.Create(Key, (object?)position);
-    }
+    public IEnumerator<KeyValuePair<string, object?>> GetEnumerator() => Keys.Select(key => KeyValuePair.Create(key, this[key])).GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 }

@@ -57,6 +57,47 @@ public sealed class One_file : IDisposable
         Assert.Contains("has 2 bytes, and 6 were read before", failure.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_rotated_file_that_has_outgrown_the_position_is_not_read_from_its_middle(bool isRenamed, bool restarts)
+    {
+        await System.IO.File.WriteAllTextAsync(File, "a\nb\n");
+        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+        Assert.Equal(["a", "b"], Rows.Of(await source.PollAsync()));
+
+        if (isRenamed)
+        {
+            System.IO.File.Move(File, File + ".1");
+        }
+
+        await System.IO.File.WriteAllTextAsync(File, "first\nsecond\n");
+        await (restarts ? source.RestartAsync() : Task.CompletedTask);
+
+        Assert.Contains("it has been replaced", (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(5000)]
+    public async Task A_file_that_is_saved_anew_with_more_lines_is_read_on(int length)
+    {
+        var first = new string('a', length);
+        await System.IO.File.WriteAllTextAsync(File, $"{first}\n");
+        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+        Assert.Equal([first], Rows.Of(await source.PollAsync()));
+
+        System.IO.File.Move(File, File + ".old");
+        await System.IO.File.WriteAllTextAsync(File, $"{first}\nb\n");
+        Assert.Equal(["b"], Rows.Of(await source.PollAsync()));
+
+        await System.IO.File.AppendAllTextAsync(File, "c\n");
+        await source.RestartAsync();
+        Assert.Equal(["c"], Rows.Of(await source.PollAsync()));
+    }
+
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     private static async Task PutAsync(SinkTask task, params string[] lines) =>

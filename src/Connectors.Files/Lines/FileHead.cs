@@ -1,0 +1,26 @@
+using System.Security.Cryptography;
+using Microsoft.Win32.SafeHandles;
+
+namespace Milena.Connectors.Files;
+
+/// <summary>The first bytes of a file that grows. They tell it from a later file of the same name.</summary>
+internal sealed class FileHead
+{
+    private const int MostBytes = 4096;
+
+    private readonly byte[] _bytes;
+    private string? _whole;
+
+    private FileHead(byte[] bytes) => _bytes = bytes;
+
+    public static FileHead Of(SafeFileHandle file)
+    {
+        var bytes = new byte[MostBytes];
+        return new FileHead(bytes[..RandomAccess.Read(file, bytes, 0)]);
+    }
+
+    /// <summary>A hash of those of the bytes that lie before a position.</summary>
+    public string PrintBefore(long position) => position >= _bytes.Length ? _whole ??= PrintOf(_bytes) : PrintOf(_bytes.AsSpan(0, (int)position));
+
+    private static string PrintOf(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 8));
+}
