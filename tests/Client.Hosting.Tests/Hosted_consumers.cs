@@ -83,6 +83,28 @@ public sealed class Hosted_consumers(NodeFixture node) : HostTest(node)
     }
 
     [Fact]
+    public async Task A_lack_of_memory_makes_no_dead_letter()
+    {
+        await SendAsync("heavy", 1, 2);
+        var done = new TaskCompletionSource();
+        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+            "heavy",
+            group: "lifters",
+            (record, _, _) =>
+            {
+                _events.Enqueue($"{record.Value}");
+                if (record.Value == 2) done.SetResult();
+                else if (_events.Count <= 3) throw new InvalidOperationException("wrapped", new InsufficientMemoryException());
+                else if (_events.Count == 4) throw new InvalidOperationException("the first fault of its own");
+                return Task.CompletedTask;
+            },
+            Impatient with { DeadLetterTopic = "too-heavy" }));
+        await done.Task.WaitAsync(Patience);
+        await host.StopAsync(Patience);
+        Assert.Equal(["1", "1", "1", "1", "1", "2"], _events);
+    }
+
+    [Fact]
     public async Task A_record_under_way_is_read_again_when_the_host_stops_before_it_is_processed()
     {
         await SendAsync("halt", 1, 2);

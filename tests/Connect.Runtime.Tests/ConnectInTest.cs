@@ -29,6 +29,8 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     /// <summary>The newest lines that workers and clients have logged, for the messages of failures.</summary>
     public string Logs => string.Join('\n', _logs.Messages.TakeLast(60));
 
+    public string BrokerAddress => _broker.BootstrapServers;
+
     public ConnectServer Worker => _workers[0];
 
     /// <summary>Settings of the workers besides those that all tests have, or instead of them.</summary>
@@ -41,7 +43,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
         await StartWorkerAsync();
     }
 
-    public async Task<ConnectServer> StartWorkerAsync()
+    public async Task<ConnectServer> StartWorkerAsync(MilenaClient? client = null)
     {
         var settings = new Dictionary<string, string?>(new ConnectOptions().Settings)
         {
@@ -65,7 +67,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
         };
         var worker = await ConnectServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), options, new OwnLogs(_logs));
         _workers.Add(worker);
-        worker.Open(Client, new NoRegistry(), _system);
+        worker.Open(client ?? Client, new NoRegistry(), _system);
         return worker;
     }
 

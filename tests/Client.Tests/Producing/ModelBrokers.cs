@@ -35,6 +35,9 @@ internal sealed class ModelBrokers(int partitions) : ICarrier
     /// <summary>Says what a broker has against a batch, by its numbers and its size.</summary>
     public Func<IReadOnlyList<int>, int, ErrorCode> Refusal { get; set; } = (_, _) => ErrorCode.None;
 
+    /// <summary>Says what a broker answers for a batch that it has just written.</summary>
+    public Func<ErrorCode> AfterAppend { get; set; } = () => ErrorCode.None;
+
     /// <summary>Says which numbers a broker names when it refuses their batch with <see cref="ErrorCode.InvalidRecord"/>.</summary>
     public Func<int, bool> Names { get; set; } = _ => false;
 
@@ -148,6 +151,7 @@ internal sealed class ModelBrokers(int partitions) : ICarrier
 
         answer.BaseOffset = partition.Log.Count;
         partition.Log.AddRange(numbers);
+        answer.ErrorCode = AfterAppend();
         return answer;
     }
 

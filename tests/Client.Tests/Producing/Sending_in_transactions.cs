@@ -1,4 +1,6 @@
 using Milena.Model;
+using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Client.Tests;
 
@@ -193,6 +195,47 @@ public abstract class Sending_in_transactions(int port) : ConsumerTest(port)
         await Assert.ThrowsAsync<ClientException>(() => old.BeginTransactionAsync(Patience));
         await using var reader = Client.CreateConsumer<string, int>(["fenced"], group: null, Committed);
         Assert.Equal([2], await ReadAsync(reader, 1));
+    }
+
+    [SkippableTheory]
+    [InlineData("dispose")]
+    [InlineData("abort")]
+    [InlineData("commit")]
+    public async Task A_producer_goes_on_after_a_commit_that_was_cancelled_too_late(string then)
+    {
+        var topic = $"late-{then}";
+        CreateTopic(topic, 1);
+        using var cancelling = new CancellationTokenSource();
+        var carrier = new WatchedCarrier { Answered = CancelFirstEndAsync };
+        await using var client = MilenaClient.Connect(carrier, Address, new ClientOptions());
+        await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = topic });
+        await using (var transaction = await producer.BeginTransactionAsync(Patience))
+        {
+            await SendAsync(producer, topic, 0, 1);
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => transaction.CommitAsync(cancelling.Token));
+            if (then == "abort")
+            {
+                var refusal = await Assert.ThrowsAsync<ClientException>(() => transaction.AbortAsync(Patience));
+                Assert.Contains("was committed", refusal.Message, StringComparison.Ordinal);
+            }
+
+            await (then == "commit" ? transaction.CommitAsync(Patience) : Task.CompletedTask);
+        }
+
+        await using var next = await producer.BeginTransactionAsync(Patience);
+        await SendAsync(producer, topic, 0, 2);
+        await next.CommitAsync(Patience);
+        await using var reader = Client.CreateConsumer<string, int>([topic], group: null, Committed);
+        Assert.Equal([1, 2], await ReadAsync(reader, 2));
+
+        async Task CancelFirstEndAsync(ApiKey key, IRequestMessage request)
+        {
+            if (key == ApiKey.EndTxn && !cancelling.IsCancellationRequested)
+            {
+                await cancelling.CancelAsync();
+                cancelling.Token.ThrowIfCancellationRequested();
+            }
+        }
     }
 
     [SkippableFact]

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Tests.Plugins;
@@ -65,4 +66,19 @@ public sealed class SecondTry : Transform
         _tried = record;
         throw new RetriableException("Not yet.");
     }
+}
+
+/// <summary>Has no memory for the first record of each topic, once in the life of the process.</summary>
+public sealed class Hungry : Transform
+{
+    private static readonly ConcurrentDictionary<string, bool> Failed = [];
+
+    public override ConfigDefinition Config { get; } = [];
+
+    public override void Start(ConfigValues config)
+    {
+    }
+
+    public override ConnectRecord? Apply(ConnectRecord record) =>
+        Failed.TryAdd(record.Topic, true) ? throw new DataException("The record cannot be changed.", new InsufficientMemoryException()) : record;
 }
