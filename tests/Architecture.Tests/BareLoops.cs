@@ -15,7 +15,8 @@ public static class BareLoops
     /// <returns>The methods with such loops, as <c>Type.Method</c>.</returns>
     public static IEnumerable<string> In(IEnumerable<string> sources)
     {
-        var room = CSharpCompilation.Create("Room", sources.Select(source => CSharpSyntaxTree.ParseText(source)));
+        var concurrent = sources.Where(source => source.Contains("Task", StringComparison.Ordinal) || source.Contains("Thread", StringComparison.Ordinal));
+        var room = CSharpCompilation.Create("Room", concurrent.Select(source => CSharpSyntaxTree.ParseText(source)));
         return room.SyntaxTrees.SelectMany(file => file.GetRoot().DescendantNodes()).SelectMany(node => LoopsStartedBy(node, room)).Select(NameOf).Distinct();
     }
 
@@ -49,6 +50,7 @@ public static class BareLoops
         LambdaExpressionSyntax lambda => LoopsOf(lambda.Body, room, blocks),
         MethodDeclarationSyntax method => LoopsOf(method.Body ?? method.ExpressionBody?.Expression ?? (SyntaxNode)method.ReturnType, room, blocks),
         LocalFunctionStatementSyntax function => LoopsOf(function.Body ?? (SyntaxNode)function.ExpressionBody!.Expression, room, blocks),
+        ConditionalExpressionSyntax either => LoopsOf(either.WhenTrue, room, blocks).Concat(LoopsOf(either.WhenFalse, room, blocks)),
         AwaitExpressionSyntax awaiting => LoopsOf(awaiting.Expression, room, blocks),
         InvocationExpressionSyntax call => LoopsOf(call.Expression, room, blocks),
         IdentifierNameSyntax or MemberAccessExpressionSyntax => MethodsNamedBy(work, room).SelectMany(method => LoopsOf(method, room, blocks)),
@@ -57,20 +59,30 @@ public static class BareLoops
         _ => [],
     };
 
-    /// <summary>The room is compiled without its references, so a call has only candidates.</summary>
-    private static IEnumerable<SyntaxNode> MethodsNamedBy(SyntaxNode name, Compilation room) => room.GetSemanticModel(name.SyntaxTree).GetMemberGroup(name)
-        .Where(method => method.ContainingType.Name != "SupervisedLoop")
-        .SelectMany(method => method.DeclaringSyntaxReferences).Select(declaration => declaration.GetSyntax())
-        .Where(method => !method.Contains(name));
+    private static IEnumerable<SyntaxNode> MethodsNamedBy(SyntaxNode name, Compilation room)
+    {
+        // Binding is slow, and needed only for the members of other objects. The room is compiled without its references, so a call has only candidates.
+        var symbols = name is IdentifierNameSyntax own
+            ? room.GetSymbolsWithName(own.Identifier.Text, SymbolFilter.Member).Where(member => member.ContainingType.Name == TypeOf(own))
+            : room.ContainsSymbolsWithName(((MemberAccessExpressionSyntax)name).Name.Identifier.Text, SymbolFilter.Member)
+                ? room.GetSemanticModel(name.SyntaxTree).GetMemberGroup(name)
+                : [];
+        var functions = name.FirstAncestorOrSelf<MemberDeclarationSyntax>()!.DescendantNodes().OfType<LocalFunctionStatementSyntax>()
+            .Where(function => function.Identifier.Text == name.ToString());
+        return symbols.SelectMany(symbol => symbol.DeclaringSyntaxReferences).Select(declaration => declaration.GetSyntax()).Concat(functions)
+            .Where(method => !method.Contains(name));
+    }
+
+    private static string? TypeOf(SyntaxNode node) => node.FirstAncestorOrSelf<TypeDeclarationSyntax>()?.Identifier.Text;
 
     private static bool IsLoop(SyntaxNode node, bool blocks) => node switch
     {
         CommonForEachStatementSyntax each => blocks || each.AwaitKeyword.IsKind(SyntaxKind.AwaitKeyword),
-        WhileStatementSyntax or DoStatementSyntax or ForStatementSyntax { Condition: null } =>
+        WhileStatementSyntax or DoStatementSyntax or ForStatementSyntax { Condition: null } or ForStatementSyntax { Incrementors: [] } =>
             blocks || node.DescendantNodes().OfType<AwaitExpressionSyntax>().Any(),
         _ => false,
     };
 
     private static string NameOf(SyntaxNode loop) =>
-        $"{loop.FirstAncestorOrSelf<TypeDeclarationSyntax>()!.Identifier}.{loop.FirstAncestorOrSelf<MethodDeclarationSyntax>()?.Identifier.Text ?? "ctor"}";
+        $"{TypeOf(loop)}.{loop.FirstAncestorOrSelf<MethodDeclarationSyntax>()?.Identifier.Text ?? "ctor"}";
 }
