@@ -1,3 +1,5 @@
+using Milena.Model;
+
 namespace Milena.Replication;
 
 /// <summary>Carries what replicas have to say to the controller: that of many in one request, one request at a time, again until it is answered.</summary>
@@ -40,7 +42,7 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
             _sending = true;
         }
 
-        _ = Task.Run(SendAllAsync);
+        _ = SupervisedLoop.GoesOn((error, _) => Unanswered(_open.Count, error.Message)).Start(SendAllAsync, _stopped.Token);
         return before;
     }
 

@@ -33,4 +33,7 @@ internal static partial class StorageEvents
 
     [LoggerMessage(9, LogLevel.Warning, "{TopicPartition}: not compacted now, and tried again later: {Reason}")]
     public static partial void CleaningPutOff(ILogger logger, TopicPartition topicPartition, string reason);
+
+    [LoggerMessage(10, LogLevel.Error, "Compaction has failed, and goes on in {Pause}")]
+    public static partial void CleanerFailed(ILogger logger, Exception error, TimeSpan pause);
 }

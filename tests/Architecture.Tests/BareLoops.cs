@@ -15,9 +15,11 @@ public static class BareLoops
     /// <returns>The methods with such loops, as <c>Type.Method</c>.</returns>
     public static IEnumerable<string> In(IEnumerable<string> sources)
     {
-        var concurrent = sources.Where(source => source.Contains("Task", StringComparison.Ordinal) || source.Contains("Thread", StringComparison.Ordinal));
+        var concurrent = sources.Where(source =>
+            source.Contains("Task", StringComparison.Ordinal) || source.Contains("Thread", StringComparison.Ordinal));
         var room = CSharpCompilation.Create("Room", concurrent.Select(source => CSharpSyntaxTree.ParseText(source)));
-        return room.SyntaxTrees.SelectMany(file => file.GetRoot().DescendantNodes()).SelectMany(node => LoopsStartedBy(node, room)).Select(NameOf).Distinct();
+        return room.SyntaxTrees.SelectMany(file => file.GetRoot().DescendantNodes())
+            .SelectMany(node => LoopsStartedBy(node, room)).Select(NameOf).Distinct();
     }
 
     private static IEnumerable<SyntaxNode> LoopsStartedBy(SyntaxNode node, Compilation room) => node switch
@@ -26,7 +28,8 @@ public static class BareLoops
             LoopsOf(body.Expression, room, blocks: true),
         InvocationExpressionSyntax call when IsLeftAlone(call) => call.Expression.ToString() switch
         {
-            var start when start.EndsWith("Task.Run", StringComparison.Ordinal) => LoopsOf(call.ArgumentList.Arguments[0].Expression, room, blocks: false),
+            var start when start.EndsWith("Task.Run", StringComparison.Ordinal) =>
+                LoopsOf(call.ArgumentList.Arguments[0].Expression, room, blocks: false),
             "Task.Factory.StartNew" => LoopsOf(call.ArgumentList.Arguments[0].Expression, room, blocks: true),
             _ => LoopsOf(call, room, blocks: false),
         },
@@ -37,9 +40,11 @@ public static class BareLoops
 
     private static bool IsLeftAlone(SyntaxNode task) => task.Parent switch
     {
-        AssignmentExpressionSyntax assignment => assignment.Right == task && assignment.Left.ToString()[0] is '_' or (>= 'A' and <= 'Z'),
+        AssignmentExpressionSyntax { Parent: not ReturnStatementSyntax } assignment =>
+            assignment.Right == task && assignment.Left.ToString()[0] is '_' or (>= 'A' and <= 'Z'),
         EqualsValueClauseSyntax { Parent: PropertyDeclarationSyntax or VariableDeclaratorSyntax { Parent.Parent: FieldDeclarationSyntax } } => true,
-        ConditionalExpressionSyntax or ParenthesizedExpressionSyntax or ExpressionElementSyntax or CollectionExpressionSyntax => IsLeftAlone(task.Parent),
+        ConditionalExpressionSyntax or ParenthesizedExpressionSyntax or ExpressionElementSyntax or CollectionExpressionSyntax =>
+            IsLeftAlone(task.Parent),
         ArgumentSyntax { Parent.Parent: InvocationExpressionSyntax all } when all.Expression.ToString() == "Task.WhenAll" => IsLeftAlone(all),
         _ => false,
     };
@@ -61,7 +66,8 @@ public static class BareLoops
 
     private static IEnumerable<SyntaxNode> MethodsNamedBy(SyntaxNode name, Compilation room)
     {
-        // Binding is slow, and needed only for the members of other objects. The room is compiled without its references, so a call has only candidates.
+        // Binding is slow, and needed only for the members of other objects.
+        // The room is compiled without its references, so a call has only candidates.
         var symbols = name is IdentifierNameSyntax own
             ? room.GetSymbolsWithName(own.Identifier.Text, SymbolFilter.Member).Where(member => member.ContainingType.Name == TypeOf(own))
             : room.ContainsSymbolsWithName(((MemberAccessExpressionSyntax)name).Name.Identifier.Text, SymbolFilter.Member)

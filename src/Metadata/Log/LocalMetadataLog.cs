@@ -64,7 +64,8 @@ public sealed class LocalMetadataLog : IMetadataLog
         _bytesSinceSnapshot = _log.BytesBetween(from, _log.LogEndOffset);
         _epoch++;
         _log.AssignLeaderEpoch(_epoch);
-        _committing = Task.Factory.StartNew(() => Commit(listener), TaskCreationOptions.LongRunning);
+        _committing = SupervisedLoop.Ends(error => Resign(listener, error))
+            .StartThread("milena.metadata", () => Commit(listener), CancellationToken.None);
         listener.BecameLeader(_epoch);
     }
 
@@ -162,34 +163,31 @@ public sealed class LocalMetadataLog : IMetadataLog
     }
 
     /// <summary>One flush commits all that was appended before it. On a thread of its own, because it waits for the disk.</summary>
+    /// <summary>A disk error, or a record that cannot be applied here: either way this node's image stands still, so it must not lead.</summary>
+    private void Resign(IMetadataLogListener listener, Exception cause)
+    {
+        End();
+        listener.LostLeadership(cause);
+    }
+
     private void Commit(IMetadataLogListener listener)
     {
         var batch = new List<Appended>();
-        try
+        foreach (var first in _appended.GetConsumingEnumerable())
         {
-            foreach (var first in _appended.GetConsumingEnumerable())
+            batch.Clear();
+            batch.Add(first);
+            while (_appended.TryTake(out var next))
             {
-                batch.Clear();
-                batch.Add(first);
-                while (_appended.TryTake(out var next))
-                {
-                    batch.Add(next);
-                }
-
-                _log.Flush();
-                foreach (var (records, lastOffset, bytes) in batch)
-                {
-                    Interlocked.Add(ref _bytesSinceSnapshot, bytes);
-                    listener.Committed(records, lastOffset, _epoch, isSnapshot: false);
-                }
+                batch.Add(next);
             }
-        }
-        catch (Exception e)
-        {
-            // A disk error, or a record that cannot be applied here: either way this node's image stands still, so it must not lead.
-            End();
-            listener.LostLeadership(e);
-            return;
+
+            _log.Flush();
+            foreach (var (records, lastOffset, bytes) in batch)
+            {
+                Interlocked.Add(ref _bytesSinceSnapshot, bytes);
+                listener.Committed(records, lastOffset, _epoch, isSnapshot: false);
+            }
         }
 
         if (_failure is { } failure)

@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Metadata.Quorum;
+using Milena.Model;
 using Milena.Node.Configuration;
 using Milena.Node.Metrics;
 using Milena.Operations.Care;
@@ -52,7 +53,7 @@ internal sealed class AlertsService(
 
     public Task StartAsync(CancellationToken stopping)
     {
-        _watching = Task.Run(WatchAsync, CancellationToken.None);
+        _watching = SupervisedLoop.GoesOn(NoteFailure).Start(WatchAsync, _stopping.Token);
         return Task.CompletedTask;
     }
 
@@ -65,32 +66,34 @@ internal sealed class AlertsService(
         _stopping.Dispose();
     }
 
+    private void NoteFailure(Exception error, TimeSpan pause)
+    {
+        // A node that stops cuts off what was asked.
+        if (!_stopping.IsCancellationRequested)
+        {
+            NodeLog.AlertsBlind(log, error.Message);
+        }
+    }
+
     private async Task WatchAsync()
     {
         await using var client = connect();
         var reader = new FactsReader(client, security: null);
         using var timer = new PeriodicTimer(settings.Interval, time);
-        try
+        var round = 0;
+        do
         {
-            var round = 0;
-            do
+            LookAtNode();
+            await TellAsync(_own, isTeller: true);
+            var leads = quorum().Role == QuorumRole.Leader;
+            if (leads || round++ % Rest == 0)
             {
-                LookAtNode();
-                await TellAsync(_own, isTeller: true);
-                var leads = quorum().Role == QuorumRole.Leader;
-                if (leads || round++ % Rest == 0)
-                {
-                    await LookAtClusterAsync(reader);
-                }
-
-                await TellAsync(_cluster, leads && quorum().Role == QuorumRole.Leader);
+                await LookAtClusterAsync(reader);
             }
-            while (await timer.WaitForNextTickAsync(_stopping.Token));
+
+            await TellAsync(_cluster, leads && quorum().Role == QuorumRole.Leader);
         }
-        catch (Exception) when (_stopping.IsCancellationRequested)
-        {
-            // The node stops, and cuts off what was asked.
-        }
+        while (await timer.WaitForNextTickAsync(_stopping.Token));
     }
 
     private void LookAtNode()

@@ -49,7 +49,8 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
 
     public Task StartAsync(CancellationToken stopping)
     {
-        _writing = Task.Run(WriteAllAsync, CancellationToken.None);
+        _writing = SupervisedLoop.GoesOn((error, _) => NodeLog.AuditWaits(log, trail.Topic, error.Message))
+            .Pausing(FirstPause, LongestPause, time).Start(WriteAllAsync, _killed.Token);
         return Task.CompletedTask;
     }
 

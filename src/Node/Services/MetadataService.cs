@@ -62,7 +62,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         var address = configuration.QuorumListen ?? cluster with { Port = cluster.Port == 0 ? 0 : cluster.Port + 1 };
         try
         {
-            return TcpQuorumTransport.Bind(address.ToEndPoint(), time, secure);
+            return TcpQuorumTransport.Bind(address.ToEndPoint(), time, secure, logger);
         }
         catch (SocketException e)
         {
@@ -72,7 +72,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
                     $"The metadata quorum cannot listen on {address}: {e.Message.TrimEnd('.')}. Choose another address with --quorum-listen, or with --cluster-listen, whose host it takes.");
             }
 
-            var transport = TcpQuorumTransport.Bind((address with { Port = 0 }).ToEndPoint(), time, secure);
+            var transport = TcpQuorumTransport.Bind((address with { Port = 0 }).ToEndPoint(), time, secure, logger);
             MembershipLog.QuorumPortTaken(logger, address.Port, transport.Port);
             return transport;
         }

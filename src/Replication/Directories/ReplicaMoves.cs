@@ -192,7 +192,7 @@ internal sealed class ReplicaMoves : IDisposable
         }
 
         move.IsPromised = true;
-        _ = PromiseAsync(move);
+        _ = SupervisedLoop.Ends(error => GiveUp(move, error.Message)).RunAsync(() => PromiseAsync(move), CancellationToken.None);
     });
 
     private async Task StepLaterAsync(ReplicaMove move, TimeSpan pause)
@@ -215,8 +215,8 @@ internal sealed class ReplicaMoves : IDisposable
                     return;
                 }
 
-                ReplicationEvents.MoveFailed(_logger, replica.TopicPartition, move.Target.FullPath, answer.ToString());
-                break;
+                GiveUp(move, answer.ToString());
+                return;
             }
             catch (OperationCanceledException)
             {
@@ -225,6 +225,17 @@ internal sealed class ReplicaMoves : IDisposable
             }
         }
         while (!move.IsCancelled && !replica.Leadership.IsOffline && ReferenceEquals(_replicas.Find(replica.Id.TopicId, replica.Id.Partition), replica));
+
+        GiveUp(move, reason: null);
+    }
+
+    /// <param name="reason">Null where the move has not failed, but is no longer wanted.</param>
+    private void GiveUp(ReplicaMove move, string? reason)
+    {
+        if (reason is not null)
+        {
+            ReplicationEvents.MoveFailed(_logger, move.Replica.TopicPartition, move.Target.FullPath, reason);
+        }
 
         move.Cancel();
         move.Thread.Enqueue(() => Drop(move));

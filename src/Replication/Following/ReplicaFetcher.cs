@@ -29,7 +29,7 @@ internal sealed class ReplicaFetcher
     public ReplicaFetcher(int leader, FetcherContext context)
     {
         (Leader, _context, _partitions) = (leader, context, new FollowedPartitions(context.Time, context.Throttle));
-        _ = Task.Run(RunAsync);
+        _ = SupervisedLoop.GoesOn((error, _) => ReplicationEvents.LeaderLost(context.Logger, leader, error.Message)).Start(RunAsync, _stopped.Token);
     }
 
     public int Leader { get; }
@@ -72,7 +72,7 @@ internal sealed class ReplicaFetcher
             }
             catch (Exception e)
             {
-                // The loop must outlive everything that a leader, a network or a bug can do to one round of it.
+                // Whatever has failed the round, the next one begins with a new connection.
                 await AfterFailureAsync(e).ConfigureAwait(false);
             }
         }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using Milena.Model;
 using Milena.Tier;
 
 namespace Milena.Replication;
@@ -37,7 +38,12 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, st
     /// <param name="all">What there is to look after in a round.</param>
     /// <param name="work">Gives true where there may be more to do at once.</param>
     /// <param name="interval">Between rounds, where nothing hurries them.</param>
-    public async Task RunAsync(Func<IEnumerable<T>> all, Func<T, CancellationToken, Task<bool>> work, Func<TimeSpan> interval, CancellationToken stopped)
+    public Task RunAsync(Func<IEnumerable<T>> all, Func<T, CancellationToken, Task<bool>> work, Func<TimeSpan> interval, CancellationToken stopped) =>
+        SupervisedLoop.GoesOn((error, _) => Tell("anything", error)).Pausing(PauseAfterFailure, PauseAfterFailure, time)
+            .RunAsync(() => RepeatAsync(all, work, interval, stopped), stopped);
+
+    private async Task RepeatAsync(
+        Func<IEnumerable<T>> all, Func<T, CancellationToken, Task<bool>> work, Func<TimeSpan> interval, CancellationToken stopped)
     {
         // The first question comes when the node starts, and not when a segment is to be copied: a wrong setting is told at once.
         var asks = true;
@@ -116,14 +122,9 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, st
             await store.CheckAsync(stopped).ConfigureAwait(false);
             return true;
         }
-        catch (Exception e)
+        catch (TierStoreException)
         {
-            // The store tells of its own trouble. Whatever else it may be, this loop must outlive it.
-            if (e is not TierStoreException && !stopped.IsCancellationRequested)
-            {
-                Tell("anything", e);
-            }
-
+            // The store tells of its own trouble.
             return false;
         }
     }

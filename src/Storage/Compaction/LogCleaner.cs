@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
+using Milena.Model;
 
 namespace Milena.Storage;
 
@@ -23,7 +24,7 @@ public sealed class LogCleaner(
 
     // Until no other log needs a pass: a full disk concerns only what lies on it.
     private readonly HashSet<Log> _putOff = [];
-    private ImmutableArray<Thread> _threads = [];
+    private ImmutableArray<Task> _threads = [];
     private CleanerThrottle? _throttle;
 
     private CleanerThrottle Throttle => _throttle ??= new CleanerThrottle(clock, () => settings().IoMaxBytesPerSecond, _stopping.Token);
@@ -35,13 +36,12 @@ public sealed class LogCleaner(
         {
             if (_stopping.IsCancellationRequested) return;
             _ = Throttle;
-            _threads = _threads.RemoveAll(thread => !thread.IsAlive);
+            _threads = _threads.RemoveAll(thread => thread.IsCompleted);
             for (var number = _threads.Length; number < Wanted(settings()); number++)
             {
                 var index = number;
-                var thread = new Thread(() => Run(index)) { IsBackground = true, Name = "milena.cleaner", Priority = ThreadPriority.BelowNormal };
-                _threads = _threads.Add(thread);
-                thread.Start();
+                var loop = SupervisedLoop.GoesOn((error, pause) => StorageEvents.CleanerFailed(logger, error, pause));
+                _threads = _threads.Add(loop.StartThread("milena.cleaner", () => Run(index), _stopping.Token, ThreadPriority.BelowNormal));
             }
         }
     }
@@ -60,13 +60,13 @@ public sealed class LogCleaner(
     /// <summary>Ends the passes that are under way, which leaves the logs as good as before, and waits for that.</summary>
     public void Dispose()
     {
-        ImmutableArray<Thread> threads;
+        ImmutableArray<Task> threads;
         lock (_lock)
         {
             _stopping.Cancel();
             threads = _threads;
         }
-        foreach (var thread in threads) thread.Join();
+        Task.WaitAll(threads);
     }
 
     /// <returns>False when the pass is put off.</returns>
@@ -88,6 +88,12 @@ public sealed class LogCleaner(
             lock (_lock) _putOff.Add(log);
             return false;
         }
+        catch
+        {
+            // Otherwise the cleaner would choose the same log again, and never come to the others.
+            lock (_lock) _putOff.Add(log);
+            throw;
+        }
         finally
         {
             lock (_lock) _busy.Remove(log);
@@ -103,15 +109,8 @@ public sealed class LogCleaner(
         if (OperatingSystem.IsLinux()) _ = LibC.SetPriority(0, 0, Niceness);
         while (!_stopping.IsCancellationRequested && settings() is var current && number < Wanted(current))
         {
-            try
-            {
-                DeleteFilesDue();
-                if (!CleanNext()) _stopping.Token.WaitHandle.WaitOne(current.Backoff);
-            }
-            catch (OperationCanceledException)
-            {
-                return;
-            }
+            DeleteFilesDue();
+            if (!CleanNext()) _stopping.Token.WaitHandle.WaitOne(current.Backoff);
         }
     }
 

@@ -30,7 +30,7 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
     private long _bytesSinceSnapshot;
     private Task _running = Task.CompletedTask;
 
-    public void Start() => _running = Task.Factory.StartNew(Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    public void Start() => _running = SupervisedLoop.Ends(Fail).StartThread("milena.metadata", Run, CancellationToken.None);
 
     public void Decided(long highWatermark) => Add(new Event.Decided(highWatermark));
 
@@ -75,6 +75,13 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
         _wanted.Release();
     }
 
+    /// <summary>The image must not go on without what could not be read, or what the listener could not apply.</summary>
+    private void Fail(Exception cause)
+    {
+        failed(cause);
+        listener.LostLeadership(cause);
+    }
+
     private void Run()
     {
         while (true)
@@ -92,17 +99,7 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
                 return;
             }
 
-            try
-            {
-                Tell(next);
-            }
-            catch (Exception e)
-            {
-                // The image must not go on without what could not be read, or what the listener could not apply.
-                failed(e);
-                listener.LostLeadership(e);
-                return;
-            }
+            Tell(next);
         }
     }
 

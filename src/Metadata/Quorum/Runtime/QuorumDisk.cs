@@ -1,9 +1,9 @@
-using Milena.Storage;
+using Milena.Model;
 
 namespace Milena.Metadata.Quorum;
 
 /// <summary>The one thread that waits for the disk: it writes the election state and flushes the log, and says when that is done.</summary>
-/// <remarks>Several requests that come while it waits become one. A disk that fails ends it.</remarks>
+/// <remarks>Several requests that come while it waits become one. Any failure ends it.</remarks>
 internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Action<int, long> flushed, Action<Exception> failed)
 {
     private readonly Lock _lock = new();
@@ -14,7 +14,7 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
     private bool _stopping;
     private Task _running = Task.CompletedTask;
 
-    public void Start() => _running = Task.Factory.StartNew(Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    public void Start() => _running = SupervisedLoop.Ends(failed).StartThread("milena.quorum-disk", Run, CancellationToken.None);
 
     public void Write(long version, ElectionState state)
     {
@@ -56,28 +56,21 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
 
     private void Run()
     {
-        try
+        while (true)
         {
-            while (true)
+            _wanted.Wait();
+            (long Version, ElectionState State)? election;
+            lock (_lock)
             {
-                _wanted.Wait();
-                (long Version, ElectionState State)? election;
-                lock (_lock)
+                if (_stopping)
                 {
-                    if (_stopping)
-                    {
-                        return;
-                    }
-
-                    (election, _election, _flushing, _flush) = (_election, null, _flush, null);
+                    return;
                 }
 
-                WriteAndFlush(election);
+                (election, _election, _flushing, _flush) = (_election, null, _flush, null);
             }
-        }
-        catch (Exception e) when (e.IsDiskError())
-        {
-            failed(e);
+
+            WriteAndFlush(election);
         }
     }
 

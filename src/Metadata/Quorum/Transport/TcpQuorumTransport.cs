@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Model;
 using Milena.Protocol;
 
@@ -14,7 +16,7 @@ public delegate ValueTask<Stream> StreamFactory(Stream stream, bool isServer, st
 /// Apart from the listener for clients, which lives in a room that this one must not know, and which a flood of clients may fill: the
 /// quorum goes on. A request that cannot be read closes its connection.
 /// </remarks>
-public sealed class TcpQuorumTransport : IQuorumTransport
+public sealed partial class TcpQuorumTransport : IQuorumTransport
 {
     /// <summary>Requests are small: the largest names the endpoints of one voter, or the successors of a leader.</summary>
     private const int MaxRequestBytes = 64 << 10;
@@ -27,19 +29,21 @@ public sealed class TcpQuorumTransport : IQuorumTransport
     private readonly Socket _listener;
     private readonly StreamFactory _secure;
     private readonly TimeProvider _time;
+    private readonly ILogger _logger;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<(string Host, int Port), PeerConnections> _peers = new();
     private readonly ConcurrentDictionary<long, Task> _served = new();
     private long _accepted;
     private Task _accepting = Task.CompletedTask;
 
-    private TcpQuorumTransport(Socket listener, StreamFactory secure, TimeProvider time) => (_listener, _secure, _time) = (listener, secure, time);
+    private TcpQuorumTransport(Socket listener, StreamFactory secure, TimeProvider time, ILogger logger) =>
+        (_listener, _secure, _time, _logger) = (listener, secure, time, logger);
 
     public int Port => ((IPEndPoint)_listener.LocalEndPoint!).Port;
 
     /// <summary>Binds the port, 0 for any that is free; requests are taken from <see cref="Serve"/> on.</summary>
     /// <exception cref="SocketException">The port is taken, or the address is not this machine's.</exception>
-    public static TcpQuorumTransport Bind(IPEndPoint address, TimeProvider time, StreamFactory? secure = null)
+    public static TcpQuorumTransport Bind(IPEndPoint address, TimeProvider time, StreamFactory? secure = null, ILogger? logger = null)
     {
         var listener = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
@@ -59,12 +63,13 @@ public sealed class TcpQuorumTransport : IQuorumTransport
             throw;
         }
 
-        return new TcpQuorumTransport(listener, secure ?? ((stream, _, _, _) => ValueTask.FromResult(stream)), time);
+        return new TcpQuorumTransport(listener, secure ?? ((stream, _, _, _) => ValueTask.FromResult(stream)), time, logger ?? NullLogger.Instance);
     }
 
     public event Action<QuorumPeer>? Refused;
 
-    public void Serve(QuorumRequestHandler handler) => _accepting = AcceptAsync(handler);
+    public void Serve(QuorumRequestHandler handler) => _accepting = SupervisedLoop.GoesOn((error, pause) => AcceptFailed(_logger, error, pause))
+        .Pausing(PauseAfterFailure, TimeSpan.FromSeconds(1), _time).RunAsync(() => AcceptAsync(handler), _stopping.Token);
 
     public async Task<IResponseMessage?> SendAsync(QuorumPeer to, IRequestMessage request, TimeSpan timeout)
     {
@@ -105,10 +110,6 @@ public sealed class TcpQuorumTransport : IQuorumTransport
             try
             {
                 socket = await _listener.AcceptAsync(_stopping.Token);
-            }
-            catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
-            {
-                return;
             }
             catch (SocketException)
             {
@@ -169,4 +170,7 @@ public sealed class TcpQuorumTransport : IQuorumTransport
         var response = await handler(request, _stopping.Token).WaitAsync(_stopping.Token);
         return response is null ? null : QuorumFrames.Response(header, response);
     }
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "The quorum's port has failed to take a connection, and goes on in {Pause}")]
+    private static partial void AcceptFailed(ILogger logger, Exception error, TimeSpan pause);
 }
