@@ -8,7 +8,8 @@ namespace Milena.Connect.Runtime.Tests;
 public sealed class Failures_of_the_worker_itself(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-    private static readonly (string, string)[] Tolerant = [("errors.tolerance", "all"), ("transforms", "hungry"), ("transforms.hungry.type", "Hungry")];
+    private static readonly (string, string)[] Tolerant =
+        [("errors.tolerance", "all"), ("transforms", "hungry"), ("transforms.hungry.type", "Hungry")];
 
     [Fact]
     public async Task A_tolerant_source_passes_over_nothing_for_a_lack_of_memory()

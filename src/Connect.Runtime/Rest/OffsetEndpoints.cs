@@ -15,7 +15,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     private const string Partition = "kafka_partition";
     private const string Offset = "kafka_offset";
 
-    /// <summary>Begins the keys that connectors add to offsets of Kafka's form. They describe the position read, and fit none that a user sets.</summary>
+    /// <summary>Begins the keys that connectors add to offsets of Kafka's form. They do not fit a position that a user sets.</summary>
     private const string Hidden = "milena_";
 
     private static readonly TimeSpan EndOfTasks = TimeSpan.FromSeconds(30);

@@ -111,7 +111,8 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         _stopping.Dispose();
     }
 
-    /// <summary>Opened by the first caller, for all: a caller that gives up does not take them from the others. After a failure, by the next one.</summary>
+    /// <summary>Opened by the first caller, for all: a caller that gives up does not take them from the others.</summary>
+    /// <remarks>After a failure, the next caller opens them.</remarks>
     private Task<Topics> TopicsAsync()
     {
         lock (_gate)

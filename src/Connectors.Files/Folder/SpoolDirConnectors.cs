@@ -42,7 +42,7 @@ public abstract class SpoolDirSourceConnector : SourceConnector
 
         if (settings.FinishesInPlace)
         {
-            context.Tell(SpoolConfig.Finished, $"Files that have been read stay where they are, because {SpoolConfig.Finished} is {SpoolConfig.Input}.");
+            context.Tell(SpoolConfig.Finished, $"Finished files stay where they are, because {SpoolConfig.Finished} is {SpoolConfig.Input}.");
         }
 
         return Task.CompletedTask;

@@ -114,7 +114,8 @@ internal sealed class FileStreamSourceTask : SourceTask
         // Afterwards: the file may have been emptied and filled again while these lines were read.
         var (head, now) = (CheckedHead(_file!), DateTimeOffset.UtcNow);
         _read = (lines[^1].End, head.PrintBefore(lines[^1].End));
-        return lines.ConvertAll(line => new SourceRecord(_partition, new LinePlace(line.End, head), _topic, Schema.String, line.Text, Timestamp: now));
+        return lines.ConvertAll(line =>
+            new SourceRecord(_partition, new LinePlace(line.End, head), _topic, Schema.String, line.Text, Timestamp: now));
     }
 
     /// <summary>Looks at the file that has the name now, which need not be the one that is open.</summary>
@@ -167,6 +168,7 @@ internal sealed class FileStreamSourceTask : SourceTask
         var problem = file.Length < _read.Position ? $"has {file.Length} bytes, and {_read.Position} were read before"
             : _read.Print is { } print && print != head.PrintBefore(_read.Position) ? $"does not begin with the {_read.Position} bytes that were read"
             : null;
-        return problem is null ? head : throw new ConnectException($"{_path} {problem}: it has been replaced. Reset the connector's offsets to read it anew.");
+        return problem is null ? head
+            : throw new ConnectException($"{_path} {problem}: it has been replaced. Reset the connector's offsets to read it anew.");
     }
 }

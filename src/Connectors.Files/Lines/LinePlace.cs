@@ -2,7 +2,8 @@ using System.Collections;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>The offset behind one line: <c>{"position": 30}</c>, with a print of its file. One for each record, so that it is no dictionary.</summary>
+/// <summary>The offset behind one line: <c>{"position": 30}</c>, with a print of its file.</summary>
+/// <remarks>One for each record, so that it is no dictionary.</remarks>
 internal sealed class LinePlace(long position, FileHead head) : IReadOnlyDictionary<string, object?>
 {
     public const string Key = "position";

@@ -68,7 +68,8 @@ internal static class TableQuery
     }
 
     /// <summary>Writes the query for the row with a counter. Where there is none, it gives another row, unless the table is empty.</summary>
-    public static DbCommand CreateLookup(DbConnection connection, Dialect dialect, string from, IReadOnlyList<Column> columns, Column counter, long value)
+    public static DbCommand CreateLookup(
+        DbConnection connection, Dialect dialect, string from, IReadOnlyList<Column> columns, Column counter, long value)
     {
         var command = connection.CreateCommand();
         var (names, name) = (string.Join(", ", columns.Select(column => dialect.Quote(column.Name))), dialect.Quote(counter.Name));

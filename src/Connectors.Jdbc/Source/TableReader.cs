@@ -187,7 +187,8 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
 
     /// <summary>A table that was made again may count from its beginning. It counts on if it has the row that was read last.</summary>
     /// <returns>False while such a table is empty, so that there is no telling.</returns>
-    private async Task<bool> TryFollowTableAsync(DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
+    private async Task<bool> TryFollowTableAsync(
+        DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
     {
         var incarnation = table is null ? "" : await _dialect.FindIncarnationAsync(connection, table, cancellation);
         if (_position is { Counter: { } last, Incarnation: { } before } && before != incarnation)
@@ -206,7 +207,7 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
             var place = string.Create(CultureInfo.InvariantCulture, $"{counter.Name} = {last}");
             if (!hasRow || (isComparable && print.Value != _position.Row))
             {
-                context.Tell($"table {Name}", $"{Name} was made again without the row that was read last ({place}), so it is read from its beginning.");
+                context.Tell($"table {Name}", $"{Name} was made again without the row last read ({place}), so it is read from its beginning.");
                 _position = TablePosition.Start;
             }
             else if (!isComparable)
@@ -245,7 +246,8 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         {
             // MySQL's 0000-00-00 comes first and has no place among the times: such rows are read again after a restart.
             var counter = Convert.ToInt64(row.GetValue(_counterAt), CultureInfo.InvariantCulture);
-            _position = hasTimes && time is null ? _position : _position with { Time = time, Counter = counter, Row = isPrinted ? print.Value : null };
+            _position = hasTimes && time is null ? _position
+                : _position with { Time = time, Counter = counter, Row = isPrinted ? print.Value : null };
             records.Add(Record(value));
             return;
         }

@@ -23,7 +23,8 @@ public sealed class Keeping_the_sender_going
             }
             : null;
         var producer = new ProducerOptions { DeliveryTimeout = TimeSpan.FromMilliseconds(500) };
-        await using var client = MilenaClient.Connect(_brokers, "model:1", new ClientOptions { RetryBackoff = TimeSpan.FromHours(1), Producer = producer });
+        var options = new ClientOptions { RetryBackoff = TimeSpan.FromHours(1), Producer = producer };
+        await using var client = MilenaClient.Connect(_brokers, "model:1", options);
 
         Assert.Equal(ErrorCode.RequestTimedOut, (await Assert.ThrowsAsync<ClientException>(() => SendAsync(client))).Code);
 

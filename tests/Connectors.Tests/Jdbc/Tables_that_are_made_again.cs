@@ -53,7 +53,8 @@ public class Tables_that_are_made_again(DatabaseServers servers)
         if (kind == "mariadb")
         {
             // It knows the time of a table's creation in seconds.
-            const string IsOlder = "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE() AND CREATE_TIME < NOW() - INTERVAL 1 SECOND";
+            const string IsOlder =
+                "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE() AND CREATE_TIME < NOW() - INTERVAL 1 SECOND";
             await PollUntilAsync(source, () => database.Query(IsOlder) is ["1"]);
         }
 
@@ -84,7 +85,8 @@ public class Tables_that_are_made_again(DatabaseServers servers)
     public async Task A_query_waits_for_its_table(string kind)
     {
         var database = Create(kind);
-        await using var source = await new TestSource(database.Url, ("query", "SELECT * FROM sales"), ("incrementing.column.name", "id")).StartAsync();
+        await using var source = await new TestSource(database.Url, ("query", "SELECT * FROM sales"), ("incrementing.column.name", "id"))
+            .StartAsync();
         await source.ReadAsync(2);
 
         await DropAsync(database, source);
