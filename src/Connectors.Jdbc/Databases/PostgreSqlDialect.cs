@@ -25,7 +25,11 @@ internal sealed class PostgreSqlDialect : Dialect
         """;
 
     /// <remarks>The file's number also changes with TRUNCATE.</remarks>
-    protected override string IncarnationSql => "SELECT concat(to_regclass(@whole)::oid, '.', pg_relation_filenode(to_regclass(@whole)))";
+    protected override string IncarnationSql =>
+        """
+        SELECT c.oid::text || '.' || c.relfilenode::text FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+        WHERE c.relname = @name AND (n.nspname = @schema OR (@schema IS NULL AND pg_table_is_visible(c.oid)))
+        """;
 
     protected override string ColumnsSql =>
         """

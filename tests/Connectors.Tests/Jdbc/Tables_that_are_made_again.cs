@@ -1,5 +1,6 @@
 using System.Globalization;
 using Milena.Connect.Api;
+using Milena.Support;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
@@ -63,6 +64,24 @@ public class Tables_that_are_made_again(DatabaseServers servers)
         await source.RestartAsync();
 
         Assert.Equal(amounts, Amounts(await source.ReadAsync(rows)));
+    }
+
+    [SkippableFact]
+    public async Task A_table_that_is_replaced_in_a_transaction_for_which_the_task_waits_is_read_whole()
+    {
+        const string Locks = "FROM pg_locks WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database())";
+        var database = Create("postgresql");
+        await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
+        await source.ReadAsync(2);
+
+        var loading = Task.Run(() => database.Run(
+            "BEGIN", "DROP TABLE sales", Definition(database), "INSERT INTO sales (amount) VALUES (10), (20), (30)",
+            $"DO $$ BEGIN WHILE NOT EXISTS (SELECT {Locks} AND NOT granted) LOOP PERFORM pg_sleep(0.01); END LOOP; END $$", "COMMIT"));
+        var isLocked = $"SELECT 1 {Locks} AND relation = 'sales'::regclass AND mode = 'AccessExclusiveLock'";
+        Wait.Until(() => database.Query(isLocked).Count > 0, TimeSpan.FromMinutes(1), () => "the load has locked the table");
+
+        Assert.Equal([10, 20, 30], Amounts(await source.ReadAsync(3)));
+        await loading;
     }
 
     [SkippableTheory]
