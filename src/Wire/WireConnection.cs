@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Net.Sockets;
 using Milena.Model;
@@ -29,7 +28,7 @@ public sealed class WireConnection : IBrokerConnection
     private WireConnection(Stream stream, string? clientId, ClientSecurity? security)
     {
         (_stream, _clientId, _security) = (stream, clientId, security);
-        _receiving = ReceiveAsync();
+        _receiving = SupervisedLoop.Ends(error => End(error)).RunAsync(ReceiveAsync, CancellationToken.None);
     }
 
     private sealed class Pending(int correlationId) : TaskCompletionSource<(byte[] Buffer, int Length)>(TaskCreationOptions.RunContinuationsAsynchronously)
@@ -233,51 +232,44 @@ public sealed class WireConnection : IBrokerConnection
         // Most answers are small, and several may come at once.
         var buffer = new byte[ReceiveBytes];
         var (start, end) = (0, 0);
-        try
+        while (true)
         {
-            while (true)
+            while (end - start < sizeof(int))
             {
-                while (end - start < sizeof(int))
-                {
-                    (start, end) = MoveToFront(buffer, start, end);
-                    end += await ReadSomeAsync(buffer.AsMemory(end)).ConfigureAwait(false);
-                }
-
-                var length = BinaryPrimitives.ReadInt32BigEndian(buffer.AsSpan(start));
-                start += sizeof(int);
-                if (_answers == 0 && length >> 16 == TlsAlert)
-                {
-                    throw new InvalidDataException("The broker expects TLS (security.protocol=SSL or SASL_SSL).");
-                }
-
-                if (length is < 0 or > Frames.MaxBytes)
-                {
-                    throw new InvalidDataException($"The broker announces an answer of {length} bytes.");
-                }
-
-                var frame = await FillAsync(buffer.AsMemory(start, Math.Min(length, end - start)), length).ConfigureAwait(false);
-                start += Math.Min(length, end - start);
-                Answered(frame, length);
+                (start, end) = MoveToFront(buffer, start, end);
+                end += await ReadSomeAsync(buffer.AsMemory(end)).ConfigureAwait(false);
             }
-        }
-        catch (Exception e) when (e is IOException or ObjectDisposedException or InvalidDataException)
-        {
-            End(e);
+
+            var length = BinaryPrimitives.ReadInt32BigEndian(buffer.AsSpan(start));
+            start += sizeof(int);
+            if (_answers == 0 && length >> 16 == TlsAlert)
+            {
+                throw new InvalidDataException("The broker expects TLS (security.protocol=SSL or SASL_SSL).");
+            }
+
+            if (length is < 0 or > Frames.MaxBytes)
+            {
+                throw new InvalidDataException($"The broker announces an answer of {length} bytes.");
+            }
+
+            var frame = await FillAsync(buffer.AsMemory(start, Math.Min(length, end - start)), length).ConfigureAwait(false);
+            start += Math.Min(length, end - start);
+            Answered(frame, length);
         }
     }
 
     /// <summary>A frame in an array of its own, which grows with what arrives and not with what is announced.</summary>
     private async Task<byte[]> FillAsync(ReadOnlyMemory<byte> beginning, int length)
     {
-        var frame = ArrayPool<byte>.Shared.Rent(Math.Min(length, Math.Max(ReceiveBytes, beginning.Length)));
+        var frame = BytePool.Rent(Math.Min(length, Math.Max(ReceiveBytes, beginning.Length)));
         beginning.CopyTo(frame);
         for (var filled = beginning.Length; filled < length;)
         {
             if (filled == frame.Length)
             {
-                var larger = ArrayPool<byte>.Shared.Rent((int)Math.Min(length, 4L * filled));
+                var larger = BytePool.Rent((int)Math.Min(length, 4L * filled));
                 frame.AsSpan(0, filled).CopyTo(larger);
-                ArrayPool<byte>.Shared.Return(frame);
+                BytePool.Return(frame);
                 frame = larger;
             }
 

@@ -112,11 +112,12 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
     }
 
     /// <summary>Opened by the first caller, for all: a caller that gives up does not take them from the others.</summary>
+    /// <remarks>After a failure, the next caller opens them.</remarks>
     private Task<Topics> TopicsAsync()
     {
         lock (_gate)
         {
-            return _opening ??= Task.Run(OpenTopicsAsync);
+            return _opening is null or { IsFaulted: true } ? _opening = Task.Run(OpenTopicsAsync) : _opening;
         }
     }
 

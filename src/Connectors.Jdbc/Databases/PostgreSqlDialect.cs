@@ -24,6 +24,13 @@ internal sealed class PostgreSqlDialect : Dialect
         ORDER BY n.nspname, c.relname
         """;
 
+    /// <remarks>The file's number also changes with TRUNCATE.</remarks>
+    protected override string IncarnationSql =>
+        """
+        SELECT c.oid::text || '.' || c.relfilenode::text FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+        WHERE c.relname = @name AND (n.nspname = @schema OR (@schema IS NULL AND pg_table_is_visible(c.oid)))
+        """;
+
     protected override string ColumnsSql =>
         """
         SELECT a.attname::text, format_type(COALESCE(NULLIF(t.typbasetype, 0), a.atttypid), COALESCE(NULLIF(a.atttypmod, -1), t.typtypmod)), NOT a.attnotnull, COALESCE(i.indisprimary, false),
