@@ -15,6 +15,10 @@ public sealed record HttpSecurity
     /// <summary>Null for a port that lets in every client.</summary>
     public IHttpLogins? Logins { get; init; }
 
+    /// <summary>After so long the login of an open request is checked again (<c>connections.max.reauth.ms</c>); zero for never.</summary>
+    /// <remarks>At most 49 days, which is what a timer takes.</remarks>
+    public TimeSpan MaxSession { get; init; }
+
     /// <summary>Asked for each connection, with the client's address; null for a port without TLS.</summary>
     public Func<string, SslServerAuthenticationOptions>? Tls { get; init; }
 
@@ -110,12 +114,49 @@ public static class HttpAccess
             {
                 Require(caller, operation, Resource.Cluster);
             }
+
+            if (security.Logins is not null && security.MaxSession > TimeSpan.Zero)
+            {
+                await ServeWhileLoggedInAsync(context, next, security, caller, api.NeedsClusterRights ? right.Operation : null);
+                return;
+            }
         }
 
         await next(context);
     }
 
     internal static string HostOf(IPAddress? address) => address is null ? "" : (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
+
+    /// <summary>Cuts a request off, be it a stream or a socket, once the same request would no longer be let in.</summary>
+    /// <remarks>HTTP has no way to log in again within a request, so the node does it for the client, with what that has shown.</remarks>
+    /// <param name="needed">On the cluster; null for nothing.</param>
+    private static async Task ServeWhileLoggedInAsync(
+        HttpContext context, RequestDelegate next, HttpSecurity security, HttpCaller caller, Operation? needed)
+    {
+        // The context is the request's own from here on, and not safe for two threads.
+        var (authorization, certificate) = ((string?)context.Request.Headers.Authorization, context.Connection.ClientCertificate);
+        var (lifetime, gone) = (context.Features.GetRequiredFeature<IHttpRequestLifetimeFeature>(), context.RequestAborted);
+        var serving = next(context);
+        try
+        {
+            HttpCaller? again;
+            do
+            {
+                await serving.WaitAsync(security.MaxSession).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                again = serving.IsCompleted ? null : await security.Logins!.LogInAsync(authorization, certificate, caller.Host, gone);
+            }
+            while (again?.Principal == caller.Principal && (needed is not { } operation || again.WouldAllow(operation, Resource.Cluster)));
+        }
+        finally
+        {
+            if (!serving.IsCompleted)
+            {
+                lifetime.Abort();
+            }
+
+            await serving;
+        }
+    }
 
     private static async Task<HttpCaller> LogInAsync(HttpContext context, IHttpLogins logins, string host)
     {

@@ -62,7 +62,14 @@ internal sealed class NodeHttp
             throw new StartupException($"The HTTP services cannot be opened ({NodeKeys.HttpAuthentication}, {NodeKeys.HttpTls}): {e.Message}");
         }
 
-        Security = _logins is null && _tls is null && audit is null ? null : new HttpSecurity { Logins = _logins, Tls = _tls is null ? null : OptionsFor, Audit = audit };
+        var sessionMs = long.Parse(Find("connections.max.reauth.ms")!, CultureInfo.InvariantCulture);
+        Security = _logins is null && _tls is null && audit is null ? null : new HttpSecurity
+        {
+            Logins = _logins,
+            MaxSession = TimeSpan.FromMilliseconds(Math.Clamp(sessionMs, 0, int.MaxValue)),
+            Tls = _tls is null ? null : OptionsFor,
+            Audit = audit,
+        };
     }
 
     /// <summary>Whether clients show a certificate. As at Kafka's listeners, those that log in otherwise do so only where the setting is for these services alone.</summary>
