@@ -53,38 +53,39 @@ public static class RecordExport
         CultureInfo.InvariantCulture,
         $"{record.Partition},{record.Offset},{Moment(record.Time)},{Cell(record.Key?.Text)},{Cell(record.Value?.Text)},{Cell(string.Join('\n', record.Headers.Select(header => $"{header.Name}={header.Value}")))}\r\n");
 
-    /// <summary>A text as a cell.</summary>
+    /// <summary>A text that no spreadsheet takes for a formula. Numbers stay as they are.</summary>
     /// <remarks>
     /// An apostrophe before what would begin a formula makes it a text. Spreadsheets in many languages separate cells at semicolons, and some files are opened with tabs: then a cell may
     /// begin within the text, so that a sign after those is treated in the same way.
     /// </remarks>
-    internal static string Cell(string? text)
+    public static string WithoutFormula(string text)
     {
-        if (string.IsNullOrEmpty(text))
-        {
-            return "";
-        }
-
-        if (double.TryParse(text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out _))
+        if (IsNumber(text))
         {
             return text;
         }
 
-        var cell = new StringBuilder(text.Length + 8).Append('"');
+        var plain = new StringBuilder(text.Length + 8);
         var isStart = true;
         foreach (var one in text)
         {
             if (isStart && FormulaStarts.Contains(one))
             {
-                cell.Append('\'');
+                plain.Append('\'');
             }
 
             isStart = one is ';' or '\t' or '\r' or '\n' || (isStart && (one == '"' || char.IsWhiteSpace(one)));
-            cell.Append(one).Append('"', one == '"' ? 1 : 0);
+            plain.Append(one);
         }
 
-        return cell.Append('"').ToString();
+        return plain.ToString();
     }
+
+    internal static string Cell(string? text) =>
+        string.IsNullOrEmpty(text) ? "" : IsNumber(text) ? text : $"\"{WithoutFormula(text).Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+
+    private static bool IsNumber(string text) => double.TryParse(
+        text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture, out _);
 
     private static void Write(Utf8JsonWriter json, string name, ShownPart? part)
     {

@@ -68,6 +68,10 @@ public sealed class Results : ShellTest
     }
 
     [Fact]
+    public void No_value_in_CSV_becomes_a_formula_and_numbers_stay_numbers() =>
+        Assert.Equal("'=1+1,\"'@SUM(1,2)\",-5,-1.5E+20,a=1,", RowPrinter.CsvOf(["=1+1", "@SUM(1,2)", "-5", "-1.5E+20", "a=1", ""]));
+
+    [Fact]
     public async Task Answers_to_other_statements_are_tables_and_sentences()
     {
         await TypeAsync("CREATE STREAM widgets; DESCRIBE widgets;");

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Milena.Client.Sql;
+using Milena.Operations.Records;
 
 namespace Milena.Node.Commands.Sql;
 
@@ -33,9 +34,9 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
     /// <summary>The text of a value outside JSON.</summary>
     public static string TextOf(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText();
 
-    /// <summary>A line of CSV (RFC 4180).</summary>
-    public static string CsvOf(IEnumerable<string> values) =>
-        string.Join(',', values.Select(value => value.AsSpan().ContainsAny("\",\r\n") ? $"\"{value.Replace("\"", "\"\"", StringComparison.Ordinal)}\"" : value));
+    /// <summary>A line of CSV (RFC 4180). No value becomes a formula when a spreadsheet opens it.</summary>
+    public static string CsvOf(IEnumerable<string> values) => string.Join(',', values.Select(RecordExport.WithoutFormula).Select(
+        value => value.AsSpan().ContainsAny("\",\r\n") ? $"\"{value.Replace("\"", "\"\"", StringComparison.Ordinal)}\"" : value));
 
     public void Write(SqlRow row)
     {
