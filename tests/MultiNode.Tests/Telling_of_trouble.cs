@@ -71,6 +71,24 @@ public sealed class Telling_of_trouble
     }
 
     [Fact]
+    public async Task The_text_of_an_alert_is_one_line_whatever_names_it_has()
+    {
+        using var receiver = new HttpListener();
+        var address = $"http://127.0.0.1:{FreePorts.One()}/";
+        receiver.Prefixes.Add(address);
+        receiver.Start();
+        using var webhook = new AlertWebhook(new Uri(address), "cluster", nodeId: 1, InProcessCluster.Patience);
+        var finding = new Finding(Danger.Warning, "The group a\r\nserious: b\u2028 is late.", "Wait.");
+        var sending = webhook.SendAsync(new Alert("one", finding, DateTimeOffset.UnixEpoch), CancellationToken.None);
+
+        var request = await receiver.GetContextAsync();
+        var alert = await JsonNode.ParseAsync(request.Request.InputStream);
+        request.Response.Close();
+        await sending;
+        Assert.Equal(@"warning: The group a\r\nserious: b\u2028 is late. Wait.", (string?)alert!["text"]);
+    }
+
+    [Fact]
     public void The_address_of_a_receiver_stays_secret_when_it_cannot_be_used()
     {
         var error = Assert.Throws<StartupException>(() => NodeConfiguration.Load(CommandLine.Parse(["start", "--set", "milena.alerts.webhook.url=hooks.example.com/secret"]), []));

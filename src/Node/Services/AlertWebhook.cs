@@ -17,7 +17,7 @@ internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, Ti
         var (danger, problem, remedy) = (alert.Finding.Danger.ToString().ToLowerInvariant(), alert.Finding.Problem, alert.Finding.Remedy);
         using var content = JsonContent.Create(new
         {
-            text = Escape(alert.Until is null ? $"{danger}: {problem} {remedy}" : $"passed: {problem}"),
+            text = Escape(SafeText.Line(alert.Until is null ? $"{danger}: {problem} {remedy}" : $"passed: {problem}")),
             status = alert.Until is null ? "firing" : "resolved",
             id = alert.Id,
             danger,
