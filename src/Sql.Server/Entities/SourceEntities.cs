@@ -83,11 +83,15 @@ internal sealed record SchemaInfo(
     SchemaInfo? MemberSchema = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyDictionary<string, int>? Parameters = null)
 {
-    public static SchemaInfo Of(SqlType type) => type switch
+    /// <summary>Old streams and readers' queries may be too deep for an answer. The rest is then a STRUCT without fields.</summary>
+    /// <param name="room">The levels of JSON that are left.</param>
+    public static SchemaInfo Of(SqlType type, int room = Nesting.Most) => type switch
     {
-        ArrayType array => new SchemaInfo("ARRAY", MemberSchema: Of(array.Item)),
-        MapType map => new SchemaInfo("MAP", MemberSchema: Of(map.Value)),
-        StructType fields => new SchemaInfo("STRUCT", [.. fields.Fields.Select(field => new FieldInfo(field.Name, Of(field.Type)))]),
+        _ when room <= (type is StructType ? Nesting.OfStruct : 1) && Nesting.Of(type) > room => new SchemaInfo("STRUCT", []),
+        ArrayType array => new SchemaInfo("ARRAY", MemberSchema: Of(array.Item, room - 1)),
+        MapType map => new SchemaInfo("MAP", MemberSchema: Of(map.Value, room - 1)),
+        StructType fields =>
+            new SchemaInfo("STRUCT", [.. fields.Fields.Select(field => new FieldInfo(field.Name, Of(field.Type, room - Nesting.OfStruct)))]),
         DecimalType digits => new SchemaInfo("DECIMAL", Parameters: new Dictionary<string, int> { ["precision"] = digits.Precision, ["scale"] = digits.Scale }),
         _ => new SchemaInfo(type.ToString()),
     };

@@ -97,9 +97,10 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         InsertInto insert => new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(insert),
         DropSource drop => Catalog.Sources.ContainsKey(drop.Name) ? Checked(RemovalOf(isOld ? drop : CheckUnused(drop)))
             : drop.IfExists ? null : throw new SqlException($"Source {drop.Name} does not exist."),
-        CreateType create => create.IfNotExists && Catalog.Types.ContainsKey(create.Name) ? null : Checked(new AddType(create.Name, create.Type)),
+        CreateType create => create.IfNotExists && Catalog.Types.ContainsKey(create.Name) ? null
+            : Checked(new AddType(create.Name, isOld ? create.Type : Nesting.Checked(create.Name, create.Type))),
         DropType drop => drop.IfExists && !Catalog.Types.ContainsKey(drop.Name) ? null : Checked(new RemoveType(drop.Name)),
-        AlterSource alter => new AlterColumns(SourceAlteration.Extend(Catalog, alter)),
+        AlterSource alter => new AlterColumns(SourceAlteration.Extend(Catalog, alter, isOld)),
         PauseQuery pause => Checked(new PauseOrResume(pause.Id, IsPaused: true)),
         ResumeQuery resume => Checked(new PauseOrResume(resume.Id, IsPaused: false)),
         AlterSystem alter => new ChangeSetting(alter.Name, alter.Value),

@@ -47,6 +47,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         });
         if (movesStreams)
         {
+            sink.CheckNesting();
             new ColumnInference(host.Schemas).Check(sink);
         }
 

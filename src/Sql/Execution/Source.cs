@@ -61,6 +61,16 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
         CreateValueFormat();
     }
 
+    /// <summary>Not asked of statements that were carried out before.</summary>
+    /// <exception cref="SqlException">A column is nested too deeply.</exception>
+    public void CheckNesting()
+    {
+        foreach (var column in Keys.Concat(Values))
+        {
+            Nesting.Checked(column.Name, column.Type);
+        }
+    }
+
     /// <summary>Makes the schemas with which this writes known, so that other programs find them before the first record.</summary>
     /// <param name="onlyFirst">Leaves a topic alone that has schemas already.</param>
     /// <exception cref="SqlException">The registry refuses one.</exception>

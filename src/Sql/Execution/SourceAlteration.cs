@@ -1,13 +1,15 @@
 using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
+using Milena.Sql.Types;
 
 namespace Milena.Sql.Execution;
 
 /// <summary>Works out what ALTER makes of a stream or table. Queries that run keep the columns that they were planned with.</summary>
 internal static class SourceAlteration
 {
+    /// <param name="isOld">Whether ksqlDB has carried it out.</param>
     /// <exception cref="SqlException">There is no such stream or table, or it cannot have these columns.</exception>
-    public static Source Extend(Catalog catalog, AlterSource change)
+    public static Source Extend(Catalog catalog, AlterSource change, bool isOld)
     {
         var source = catalog.Sources.GetValueOrDefault(change.Name) ?? throw new SqlException($"Source {change.Name} does not exist.");
         var kind = source.IsTable ? "TABLE" : "STREAM";
@@ -27,9 +29,14 @@ internal static class SourceAlteration
         }
 
         var names = source.Keys.Concat(source.Values).Concat(source.Headers.Select(header => header.Column)).Select(column => column.Name).ToHashSet();
-        foreach (var (name, _) in change.Columns)
+        foreach (var (name, type) in change.Columns)
         {
             SourceCreation.CheckName(name);
+            if (!isOld)
+            {
+                Nesting.Checked(name, type);
+            }
+
             if (!names.Add(name))
             {
                 throw new SqlException($"Cannot add column `{name}` to schema. A column with the same name already exists.");

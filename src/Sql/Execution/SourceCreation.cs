@@ -57,6 +57,11 @@ internal static class SourceCreation
             throw new SqlException("Windowed sources require a key column.");
         }
 
+        if (!isOld)
+        {
+            source.CheckNesting();
+        }
+
         source.Validate();
         RowTime.Of(source);
         if (host.PartitionsOf(topic) is null)

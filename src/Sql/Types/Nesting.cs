@@ -1,0 +1,25 @@
+namespace Milena.Sql.Types;
+
+/// <summary>How deep types may be. Answers describe them in JSON, which clients read 64 levels deep; an answer needs 7 of these itself.</summary>
+internal static class Nesting
+{
+    public const int Most = 57;
+
+    /// <summary>The levels of JSON between the description of a STRUCT and those of its fields' types.</summary>
+    public const int OfStruct = 3;
+
+    /// <summary>The levels of JSON within the description of a type.</summary>
+    public static int Of(SqlType type) => type switch
+    {
+        ArrayType array => 1 + Of(array.Item),
+        MapType map => 1 + Math.Max(Of(map.Key), Of(map.Value)),
+        StructType fields => fields.Fields.Select(field => OfStruct + Of(field.Type)).DefaultIfEmpty(1).Max(),
+        DecimalType => 1,
+        _ => 0,
+    };
+
+    /// <param name="name">Of the column or type.</param>
+    /// <exception cref="SqlException">It is too deep.</exception>
+    public static SqlType Checked(string name, SqlType type) => Of(type) <= Most ? type : throw new SqlException(
+        $"`{name}` is nested {Of(type)} levels deep, and a type may have {Most}. ARRAY, MAP and DECIMAL count as one, STRUCT as {OfStruct}.");
+}
