@@ -2,7 +2,6 @@ using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
-using Milena.Schemas;
 using Milena.Sql.Execution;
 using Milena.Streams;
 
@@ -17,10 +16,6 @@ internal static class QueryOptions
     /// <summary>With exactly once, results are seen at the next commit, and each query behind another one waits for the next.</summary>
     private const int CommitOnceMs = 100;
     public const string Guarantee = "processing.guarantee";
-
-    /// <summary>With these codes a registry says that it does not have what it is asked for.</summary>
-    private const int FirstMissing = 40400;
-    private const int LastMissing = 40499;
 
     private static readonly StreamsOptions Usual = new();
 
@@ -44,12 +39,12 @@ internal static class QueryOptions
         ReplicationFactor = settings["replication.factor"] is null ? null : Number(settings, "replication.factor", 1),
         // What another query has written and not committed would count twice where that one begins again.
         Consumer = Reading,
-        OnUnreadable = failed => IsAway(failed.Error) || "true".Equals(settings["ksql.fail.on.deserialization.error"], StringComparison.OrdinalIgnoreCase) ? ErrorResponse.Fail : ErrorResponse.Continue,
+        OnUnreadable = failed => Trouble.IsPassing(failed.Error) || FailsOnUnreadable(settings) ? ErrorResponse.Fail : ErrorResponse.Continue,
         Logs = logs,
     };
 
-    /// <summary>Whether a record could not be read because the registry of schemas did not answer. It can be read later.</summary>
-    private static bool IsAway(Exception error) => error is RegistryException { ErrorCode: < FirstMissing or > LastMissing };
+    private static bool FailsOnUnreadable(SqlSettings settings) =>
+        "true".Equals(settings["ksql.fail.on.deserialization.error"], StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Before a statement is kept: its query would fail for ever.</summary>
     /// <exception cref="SqlException">A query cannot run with these settings.</exception>

@@ -76,7 +76,7 @@ internal sealed class SourceRows
         {
             return Read(record, keys, values);
         }
-        catch (Exception e) when (e is not Schemas.RegistryException)
+        catch (Exception e) when (e is not Schemas.RegistryException && !Trouble.IsPassing(e))
         {
             return null;
         }

@@ -111,7 +111,7 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         }
         catch (RegistryException e)
         {
-            throw new SqlException($"Schema registry fetch for topic {place.Part} request failed for topic: {place.Topic}. {e.Message}");
+            throw new SqlException($"Schema registry fetch for topic {place.Part} request failed for topic: {place.Topic}. {e.Message}", e);
         }
 
         var (expected, actual) = (SchemaBasedFormat.FormatOf(format), registered.Schema.Format);

@@ -183,7 +183,9 @@ internal sealed class SchemaBasedFormat : RowFormat
         {
             var registered = SchemaPlace.Wait(frame.Id is { } id ? _place.Registry!.GetAsync(id) : _place.Registry!.GetAsync(frame.Guid!.Value));
             var codec = SchemaCodec.Create(registered.Schema.Format == _format ? registered.Schema : throw new FormatException($"The schema {registered.Id} is one of {registered.Schema.Format}, and the format is {_name}."), frame.MessageIndexes);
-            origin = _origins[key] = new Origin(codec, new(() => Conversion.Find(codec.Type, _type))) { Rules = DataRules.Of(registered, RuleMode.Read), Message = frame.MessageIndexes };
+            // A lack of memory must not be remembered.
+            var fit = new Lazy<Func<object, object?>>(() => Conversion.Find(codec.Type, _type), LazyThreadSafetyMode.PublicationOnly);
+            origin = _origins[key] = new Origin(codec, fit) { Rules = DataRules.Of(registered, RuleMode.Read), Message = frame.MessageIndexes };
         }
 
         return origin;

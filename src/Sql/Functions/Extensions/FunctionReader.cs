@@ -69,7 +69,7 @@ internal static class FunctionReader
 
             return NetTypes.ToSql(method(isVariadic ? WithArray(read, arguments) : read), result);
         }
-        catch (Exception e)
+        catch (Exception e) when (!Trouble.IsPassing(e))
         {
             // Code of strangers may fail in any way. As with the functions of SQL, that makes null of one value.
             throw new ArgumentException(e.Message, e);
