@@ -1,10 +1,13 @@
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.SchemaRegistry;
 using Milena.Schemas;
+using Milena.Support;
 using Milena.Testing;
+using Milena.Wire;
 
 namespace Milena.Sql.Server.Tests;
 
@@ -33,12 +36,20 @@ internal sealed class SqlInTest : IAsyncDisposable
     public Uri Address => _server.Address;
 
     /// <param name="service">Servers of one id run the same statements.</param>
-    public static async Task<SqlInTest> StartAsync(MilenaTestBroker broker, string service, SqlOptions? options = null)
+    /// <param name="carrier">The server's way to the broker; null for one without sockets.</param>
+    /// <param name="onLookUp">Called before the server reads a schema.</param>
+    public static async Task<SqlInTest> StartAsync(
+        MilenaTestBroker broker,
+        string service,
+        SqlOptions? options = null,
+        ICarrier? carrier = null,
+        Action? onLookUp = null,
+        ILoggerFactory? logs = null)
     {
-        var server = await SqlServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), (options ?? Patient) with { ServiceId = service });
-        var sql = new SqlInTest(broker.CreateClient(), server);
+        var server = await SqlServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), (options ?? Patient) with { ServiceId = service }, logs);
+        var sql = new SqlInTest(carrier is null ? broker.CreateClient() : MilenaClient.Connect(carrier, broker.BootstrapServers), server);
         sql._schemas.Open(sql.Client);
-        server.Open(sql.Client, sql._schemas);
+        server.Open(sql.Client, onLookUp is null ? sql._schemas : new WatchedRegistry(sql._schemas, onLookUp));
         return sql;
     }
 
@@ -83,6 +94,15 @@ internal sealed class SqlInTest : IAsyncDisposable
         }
 
         Assert.Equal(rows, found);
+    }
+
+    public static Task UntilAsync(Func<Task<bool>> condition, string what) => Wait.UntilAsync(condition, TimeSpan.FromMinutes(3), () => what);
+
+    /// <summary>Asks until the answer has a row, which shows that all records before that row's are processed.</summary>
+    public async Task<IReadOnlyList<string>> AskUntilAsync(string query, string row)
+    {
+        await UntilAsync(async () => (await AskAsync(query)).Contains(row), $"{query} has {row}");
+        return await AskAsync(query);
     }
 
     public Task<Answer> GetAsync(string path) => SendAsync(HttpMethod.Get, path, null);

@@ -11,12 +11,17 @@ namespace Milena.Sql.Server.Commands;
 /// <remarks>
 /// It stands in a header of the statement's record, since ksqlDB refuses members that it does not know. What is added here must be optional: plans of all earlier versions are read for ever.
 /// </remarks>
-/// <param name="Change">source, alter, query, drop, terminate, pause, resume, type, drop-type or setting.</param>
+/// <param name="Change">
+/// source, alter, query, replace, drop, terminate, pause, resume, type, drop-type or setting. "replace" is a query with
+/// <see cref="AddQuery.KeepsColumns"/>. It is a kind of its own so that a node of an earlier version refuses it, and goes on with the replaced
+/// query: the new one would have other columns there.
+/// </param>
 /// <param name="Sink">The source that is made, or that a query fills.</param>
 /// <param name="Begins">For topics that a query reads from their end: the offset of each partition that was the end when the statement came.</param>
 /// <param name="Topics">The ids of these topics, or of the one that is deleted.</param>
 /// <param name="Expected">The columns of the streams and tables that a query was worked out for.</param>
 /// <param name="MovesStreams">Whether its joins move streams to tables, and not tables to streams as those of the first version.</param>
+/// <param name="BindsAll">As <see cref="AddQuery.BindsAll"/>.</param>
 internal sealed record SavedPlan(
     [property: JsonRequired] string Change,
     string? Id = null,
@@ -32,7 +37,8 @@ internal sealed record SavedPlan(
     string? Value = null,
     IReadOnlyDictionary<string, Guid>? Topics = null,
     IReadOnlyDictionary<string, string>? Expected = null,
-    bool MovesStreams = false)
+    bool MovesStreams = false,
+    bool BindsAll = false)
 {
     /// <summary>The record's header that has it.</summary>
     public const string Header = "milena.plan";
@@ -41,14 +47,14 @@ internal sealed record SavedPlan(
 
     /// <param name="statement">The one that the plan was made for. It has the query itself.</param>
     /// <exception cref="JsonException">The plan is unreadable.</exception>
-    /// <exception cref="SqlException">A later version has written it.</exception>
+    /// <exception cref="LaterVersionException">A later version has written it.</exception>
     public static Change Read(byte[] json, Statement statement)
     {
         var plan = JsonSerializer.Deserialize(json, SavedPlanJson.Default.SavedPlan)!;
         return (plan.Change, statement) switch
         {
             ("source", _) => new AddSource(plan.Sink!.ToSource(statement.Text), plan.OrReplace),
-            ("query", CreateAs create) => plan.QueryOf(create.Query, statement.Text),
+            ("query" or "replace", CreateAs create) => plan.QueryOf(create.Query, statement.Text),
             ("query", InsertInto insert) => plan.QueryOf(insert.Query, statement.Text),
             ("alter", _) => new AlterColumns(plan.Sink!.ToSource(statement.Text)),
             ("pause" or "resume", _) => new PauseOrResume(plan.Id, plan.Change == "pause"),
@@ -57,7 +63,8 @@ internal sealed record SavedPlan(
             ("terminate", _) => new EndQuery(plan.Id),
             ("type", _) => new AddType(plan.Name!, SavedSource.TypeOf(plan.Type!)),
             ("drop-type", _) => new RemoveType(plan.Name!),
-            _ => throw new SqlException($"The plan of the statement is of a kind that this version does not know: {plan.Change}. Update this node."),
+            ("query" or "replace", _) => throw new SqlException("The plan is that of a query, and the statement has none."),
+            _ => throw new LaterVersionException(plan.Change),
         };
     }
 
@@ -66,9 +73,11 @@ internal sealed record SavedPlan(
         AddSource add => new SavedPlan("source", Sink: SavedSource.Of(add.Source), OrReplace: add.OrReplace),
         AddQuery add => new SavedPlan("query", add.Id, SavedSource.Of(add.Sink), add.CreatesSink, add.OrReplace, add.Settings.All, add.Begins?.ToDictionary(topic => topic.Key, topic => topic.Value.Offsets))
         {
+            Change = add.KeepsColumns ? "replace" : "query",
             Topics = add.Begins?.Where(topic => topic.Value.Id is not null).ToDictionary(topic => topic.Key, topic => topic.Value.Id!.Value),
             Expected = add.Expected,
             MovesStreams = add.MovesStreams,
+            BindsAll = true,
         },
         RemoveSource remove => new SavedPlan("drop", Name: remove.Name, IsTable: remove.IsTable, DeletesTopic: remove.DeletesTopic)
         {
@@ -89,8 +98,14 @@ internal sealed record SavedPlan(
             Begins = Begins?.ToDictionary(topic => topic.Key, topic => new BeginOfTopic(topic.Value, Topics is not null && Topics.TryGetValue(topic.Key, out var id) ? id : null)),
             Expected = Expected,
             MovesStreams = MovesStreams,
+            BindsAll = BindsAll,
+            KeepsColumns = Change == "replace",
         };
 }
+
+/// <summary>Nodes of a later version carry a statement out that this node does not understand.</summary>
+internal sealed class LaterVersionException(string kind)
+    : Exception($"The plan of the statement is of a kind that this version does not know: {kind}. Update this node.");
 
 /// <summary>A column and its type, as SQL writes it.</summary>
 /// <param name="Header">The header that it comes from.</param>

@@ -28,6 +28,13 @@ internal sealed record AddQuery(string? Id, Query Query, Source Sink, bool Creat
     /// <summary>As in <see cref="JoinPartitioning.Of"/>. False for queries without joins, and for those of earlier versions.</summary>
     public bool MovesStreams { get; init; }
 
+    /// <summary>Whether it takes the <see cref="Plan.FirstSource"/> of the query that it replaces. Never in plans of earlier versions.</summary>
+    public bool KeepsColumns { get; init; }
+
+    /// <summary>Whether the query also exists on a node that cannot plan it, with a <see cref="Plan.Problem"/>.</summary>
+    /// <remarks>Not in plans of earlier versions: these skipped such a statement, and later statements may have taken its names.</remarks>
+    public bool BindsAll { get; init; }
+
     /// <summary>The query as it was planned to find out its columns; null where it was not.</summary>
     public PlannedQuery? Planned { get; init; }
 }

@@ -2,6 +2,7 @@ using Milena.Sql.Asking;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Types;
+using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
@@ -231,26 +232,47 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         // A query that replaces another takes its place with its name, and so goes on where that one was.
         var replaced = add.CreatesSink ? Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == add.Sink.Name) : null;
         var movesStreams = replaced?.MovesStreams ?? add.MovesStreams;
-        var planned = add.Planned is { } there && movesStreams == add.MovesStreams ? there : new Planner(Find, add.Settings.Functions, movesStreams: movesStreams).Plan(add.Query, add.CreatesSink ? null : add.Sink);
-        planned.Write(add.Sink);
+        var firstSource = add.KeepsColumns ? replaced?.FirstSource ?? replaced?.Sources[0] : null;
+        List<Source> sources = [Find(add.Query.From.Name), .. add.Query.Joins.Select(join => Find(join.Source.Name))];
+        var (topology, problem) = TopologyOf(add, movesStreams, firstSource);
         var id = replaced?.Id ?? (Queries.Any(query => query.Id == add.Id) ? (add with { Id = null }).IdAt(number) : add.IdAt(number));
-        var plan = new Plan(id, planned.Builder.Build(), add.Sink, planned.From.Sources)
+        var plan = new Plan(id, topology, add.Sink, sources)
         {
             Query = add.Query,
             CreatesSink = add.CreatesSink,
             Text = text,
             Settings = add.Settings,
             MovesStreams = movesStreams,
+            FirstSource = firstSource,
+            Problem = problem,
             // What the replaced query has not read yet is for the new one.
             Begins = replaced is null ? add.Begins : replaced.Begins,
             // One of that name may have ended, and its offsets and state are still in the cluster.
-            Group = replaced?.Group ?? (_groups.Add(id) ? id : $"{id}_{number}"),
+            Group = replaced?.Group ?? (_groups.Contains(id) ? $"{id}_{number}" : id),
         };
         _groups.Add(plan.Group);
         End(replaced is null ? [] : [replaced], isReplaced: true);
         Catalog = (add.CreatesSink ? Catalog.With(add.Sink, plan.Sources) : Catalog) with { Queries = [.. Queries, plan] };
         host.Start(plan);
         return plan;
+    }
+
+    /// <summary>A query that another node has planned for the same columns exists on every node, also on one that cannot plan it.</summary>
+    /// <returns>An empty topology, and the reason, where this node cannot.</returns>
+    private (Topology Topology, string? Problem) TopologyOf(AddQuery add, bool movesStreams, Source? firstSource)
+    {
+        try
+        {
+            var planner = new Planner(Find, add.Settings.Functions, movesStreams: movesStreams);
+            var planned = add.Planned is { } there && movesStreams == add.MovesStreams && firstSource is null ? there
+                : planner.Plan(add.Query, add.CreatesSink ? null : add.Sink, firstSource: firstSource);
+            planned.Write(add.Sink);
+            return (planned.Builder.Build(), null);
+        }
+        catch (SqlException e) when (add.BindsAll && !Trouble.IsPassing(e))
+        {
+            return (new StreamsBuilder().Build(), e.Message);
+        }
     }
 
     /// <summary>The columns of the results were worked out from those of the sources. If these are others now, values would get into wrong columns.</summary>

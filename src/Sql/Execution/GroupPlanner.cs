@@ -1,3 +1,4 @@
+using Milena.Client;
 using Milena.Sql.Analysis;
 using Milena.Sql.Formats;
 using Milena.Sql.Functions;
@@ -21,9 +22,12 @@ internal sealed class GroupPlanner
     private readonly List<string> _groupTexts;
     private readonly List<(string Text, Aggregate Aggregate, Compiled[] Arguments)> _aggregates = [];
     private readonly Scope _scope;
+    private readonly ISerde<object?[]> _rows;
 
-    public GroupPlanner(FunctionCatalog functions, Input input, Query query, List<ResultItem> items)
+    /// <param name="firstSource">As <see cref="Execution.Plan.FirstSource"/>.</param>
+    public GroupPlanner(FunctionCatalog functions, Input input, Query query, List<ResultItem> items, Source? firstSource)
     {
+        _rows = firstSource is null ? input.Rows : new FirstColumns(new SourceInput(firstSource, alias: "").Scope.Columns, input.Scope.Columns);
         (_functions, _input, _query, _items) = (functions, input, query, items);
         CheckBounds();
         var compiler = new ExpressionCompiler(input.Scope, functions);
@@ -116,14 +120,14 @@ internal sealed class GroupPlanner
     {
         var table = _input.Table(builder);
         return (where is null ? table : table.Filter((_, row) => Planner.Holds(where, row)))
-            .GroupBy((_, row) => (HasAll(row) ? Planner.KeyOf(_groups, row)! : null!, row), Store.Keys, _input.Rows, Topic)
+            .GroupBy((_, row) => (HasAll(row) ? Planner.KeyOf(_groups, row)! : null!, row), Store.Keys, _rows, Topic)
             .Aggregate(Initial, (key, row, state) => Apply(key, row, state, isRemoved: false), (key, row, state) => Apply(key, row, state, isRemoved: true), Store);
     }
 
     private KGroupedStream<SqlKey, object?[]> Grouped(StreamsBuilder builder, Compiled? where)
     {
         var rows = _input.Stream(builder).Filter((_, row) => row is not null && Planner.Holds(where, row) && HasAll(row));
-        return IsByKey ? rows.GroupByKey(Store.Keys, _input.Rows) : rows.GroupBy((_, row) => Planner.KeyOf(_groups, row)!, Store.Keys, _input.Rows, Topic);
+        return IsByKey ? rows.GroupByKey(Store.Keys, _rows) : rows.GroupBy((_, row) => Planner.KeyOf(_groups, row)!, Store.Keys, _rows, Topic);
     }
 
     private KTable<Windowed<SqlKey>, object?[]> OfWindows(KGroupedStream<SqlKey, object?[]> groups, WindowClause window)

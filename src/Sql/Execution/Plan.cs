@@ -26,6 +26,15 @@ internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnly
     /// <inheritdoc cref="AddQuery.MovesStreams"/>
     public bool MovesStreams { get; init; }
 
+    /// <summary>
+    /// The stream as it was when the first query of this name began, whose columns the rows have on the way to their groups. Null where they
+    /// have those of <see cref="Sources"/>.
+    /// </summary>
+    public Source? FirstSource { get; init; }
+
+    /// <summary>Why this node cannot run it, though its statement was accepted: a function is missing here. The topology is empty then.</summary>
+    public string? Problem { get; init; }
+
     /// <summary>Names what it keeps in the cluster: its offsets and its own topics. No other query has ever had it, but one that it has replaced.</summary>
     public string Group { get; init; } = Id;
 }

@@ -14,8 +14,9 @@ internal sealed class Planner(Func<string, Source> sourceOf, FunctionCatalog fun
 {
     /// <param name="into">What the results are inserted into; null for a stream or table of their own.</param>
     /// <param name="isForReader">Whether the rows go to a reader, who gets the columns that are asked for, with or without the key among them.</param>
+    /// <param name="firstSource">As <see cref="Execution.Plan.FirstSource"/>.</param>
     /// <exception cref="SqlException">The query makes no sense, or is of a kind that cannot run yet.</exception>
-    public PlannedQuery Plan(Query query, Source? into = null, bool isForReader = false)
+    public PlannedQuery Plan(Query query, Source? into = null, bool isForReader = false, Source? firstSource = null)
     {
         var input = InputOf(query);
         var rules = new QueryRules(query, input, functions);
@@ -42,7 +43,7 @@ internal sealed class Planner(Func<string, Source> sourceOf, FunctionCatalog fun
         }
 
         var where = query.Where is null ? null : new ExpressionCompiler(input.Scope, functions).Condition(query.Where);
-        var planned = query.GroupBy.Count > 0 ? new GroupPlanner(functions, input, query, items).Plan(new StreamsBuilder(), where)
+        var planned = query.GroupBy.Count > 0 ? new GroupPlanner(functions, input, query, items, firstSource).Plan(new StreamsBuilder(), where)
             : input.IsTable ? PlanTable(input, items, where)
             : PlanStream(input, newKey, items, where);
         return planned.Values.Count > 0 ? planned with { Names = names, KeyOfValue = keys } : throw new SqlException("The projection contains no value columns.");

@@ -23,13 +23,17 @@ internal static class Replacement
         if (catalog.Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == change.Sink.Name) is { } before)
         {
             Check(before.Query, change.Query, change.Settings.Functions);
-            // Joins and tables keep whole rows of their sources, by the places of their columns.
+            // Joins and tables keep whole rows of their sources, which would lack the values of new columns for good.
             var keepsRows = before.Sources.Count > 1 || before.Sources.Any(source => source.IsTable);
-            if (!isOld && keepsRows && before.Sources.FirstOrDefault(source => catalog.Find(source.Name).Schema != source.Schema) is { } changed)
+            var first = before.FirstSource is { } stream ? [stream] : before.Sources;
+            var changed = isOld ? null : first.FirstOrDefault(source => !HasSameRows(source, catalog.Find(source.Name)));
+            if (changed is not null && keepsRows)
             {
                 throw new SqlException(
                     $"Query is not upgradeable. {changed.Name} has got other columns since it began, and it keeps rows with the earlier ones. Drop {change.Sink.Name} first to begin anew.");
             }
+
+            return changed is not null && change.Query.GroupBy.Count > 0 ? change with { KeepsColumns = true } : change;
         }
 
         return change;
@@ -57,6 +61,8 @@ internal static class Replacement
             throw new SqlException($"Cannot upgrade data source: DataSource '`{before.Name}`' has {what} = {from} which is not upgradeable to {to}");
         }
     }
+
+    private static bool HasSameRows(Source one, Source other) => one.Schema == other.Schema && one.Window == other.Window;
 
     /// <summary>Filters and results may change. What is kept between records may not: groups, what is added up for them, and records that wait for partners.</summary>
     private static void Check(Query before, Query after, FunctionCatalog functions)

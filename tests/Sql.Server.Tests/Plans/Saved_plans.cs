@@ -15,7 +15,7 @@ namespace Milena.Sql.Server.Tests.Plans;
 /// </remarks>
 public sealed class Saved_plans
 {
-    private const string Newest = "2.jsonl";
+    private const string Newest = "3.jsonl";
 
     private static readonly Guid OrdersTopic = new("0e2fd1f5-3c0f-4e0a-9d57-1a4a3ad3c8f1");
 
@@ -93,6 +93,20 @@ public sealed class Saved_plans
         engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(saved.ToJsonString()), statement), 1, statement.Text);
         engine.Execute(statement);
         Assert.Equal(isNew, !engine.Queries.Single().Topology.Describe().Contains("SourceKeyed", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_query_that_an_earlier_version_skipped_for_a_missing_function_leaves_its_name_free()
+    {
+        using var host = HostWithTopics();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        engine.Execute(engine.Parse("CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');").Single());
+        var later = engine.Parse("CREATE STREAM doubled AS SELECT n * 2 AS n FROM orders;").Single();
+        var saved = JsonNode.Parse(SavedPlan.Write(engine.Prepare(later, engine.Settings)!))!.AsObject();
+        Assert.True(saved.Remove("bindsAll"));
+        var skipped = engine.Parse("CREATE STREAM doubled AS SELECT TWICE(n) AS n FROM orders;").Single();
+        Assert.Throws<SqlException>(() => engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(saved.ToJsonString()), skipped), 1, skipped.Text));
+        engine.Execute(later);
     }
 
     private static TestHost HostWithTopics()
