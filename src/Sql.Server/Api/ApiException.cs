@@ -11,6 +11,7 @@ internal sealed class ApiException(int code, string message, Exception? inner = 
     public const int NotLoggedIn = 40100;
     public const int Forbidden = 40301;
     public const int NotFound = 40400;
+    public const int TooLarge = 41300;
     public const int ServerError = 50000;
     public const int CatchUpTimeout = 50301;
     public const int NotReady = 50302;

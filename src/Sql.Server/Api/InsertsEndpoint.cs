@@ -5,7 +5,6 @@ using System.Threading.Channels;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
-using Milena.Client;
 using Milena.Security;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
@@ -83,8 +82,7 @@ internal static class InsertsEndpoint
             }
 
             object? ValueOf(Column column) => values.TryGetValue(column.Name, out var value) ? ApiValues.Read(value, column) : null;
-            var record = RowInsertion.RecordOf(sink, values.Keys, ValueOf);
-            await node.Client.SendAsync(record.Topic, record.Key, record.Value, timestamp: record.TimestampMs is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : null, cancellation: cancellation);
+            await node.InsertAsync(RowInsertion.RecordOf(sink, values.Keys, ValueOf), cancellation);
         }
     }
 

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Milena.Client;
 using Milena.Http;
+using Milena.Model;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
@@ -64,6 +65,10 @@ internal static class SqlRoutes
         ApiException known => known,
         RefusedException refused => new ApiException(refused.ErrorCode >= ApiException.BadRequest ? refused.ErrorCode : refused.Status * 100, e.Message, e),
         Schemas.RegistryException { ErrorCode: HttpAccess.Forbidden } => new ApiException(ApiException.Forbidden, e.Message, e),
+        ClientException { Code: ErrorCode.MessageTooLarge } =>
+            new ApiException(ApiException.TooLarge, "The statement or row is larger than its topic takes (max.message.bytes).", e),
+        _ when e.GetBaseException() is OutOfMemoryException =>
+            new ApiException(ApiException.ServerError, "The node is short of memory. Try again, or ask for less.", e),
         SqlException => new ApiException(ApiException.BadRequest, e.Message, e),
         ClientException or Schemas.RegistryException => new ApiException(ApiException.ServerError, e.Message, e),
         _ => null,

@@ -15,6 +15,9 @@ namespace Milena.Sql.Server.Api;
 /// <summary><c>POST /ksql</c>: all statements but queries.</summary>
 internal static class StatementsEndpoint
 {
+    /// <summary>Rows of one request that may be on their way.</summary>
+    private const int MostWaitingRows = 1000;
+
     public static async Task HandleAsync(HttpContext context, SqlNode node)
     {
         var request = await KsqlRequest.ReadAsync(context);
@@ -27,24 +30,46 @@ internal static class StatementsEndpoint
         var entities = new List<byte[]>();
         var texts = StatementTexts.Split(request.Given);
         CheckAll(texts, node, session);
-        foreach (var text in texts)
+        // Rows for one stream or table that follow each other share batches. Any other statement waits until they are written.
+        var rows = new List<(InsertValues Insert, Task Written)>();
+        async Task WriteRowsAsync()
+        {
+            var sent = rows;
+            rows = [];
+            await Task.WhenAll(sent.Select(row => row.Written)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (var (insert, written) in sent)
+            {
+                await BlameAsync(insert, entities, () => written);
+            }
+        }
+
+        try
         {
             // Each is read when those before it are done: it may need a type or variable of theirs.
-            foreach (var statement in Parse(node, text, session, entities))
+            foreach (var statement in texts.SelectMany(text => Parse(node, text, session, entities)))
             {
-                try
+                if (rows is [var (first, _), ..] && ((statement as InsertValues)?.Name != first.Name || rows.Count == MostWaitingRows))
                 {
-                    if (await ExecuteAsync(statement, node, session, context.Rights(), context.RequestAborted) is { } entity)
+                    await WriteRowsAsync();
+                }
+
+                await BlameAsync(statement, entities, async () =>
+                {
+                    if (statement is InsertValues insert)
+                    {
+                        rows.Add((insert, InsertAsync(insert, node, session, context.Rights(), context.RequestAborted)));
+                    }
+                    else if (await ExecuteAsync(statement, node, session, context.Rights(), context.RequestAborted) is { } entity)
                     {
                         entities.Add(entity);
                     }
-                }
-                catch (Exception e) when (e is SqlException or ClientException or RegistryException or RefusedException)
-                {
-                    var code = e is SqlException ? ApiException.BadStatement : SqlRoutes.ErrorOf(e)!.Code;
-                    throw new ApiException(code, e.Message, e) { Statement = ShownText.Of(statement), Entities = entities };
-                }
+                });
             }
+        }
+        finally
+        {
+            // Also after a refusal: the rows before it are written, or the first that is not is named in its place.
+            await WriteRowsAsync();
         }
 
         await ApiJson.AnswerAsync(context, ApiJson.Bytes(writer =>
@@ -53,6 +78,29 @@ internal static class StatementsEndpoint
             entities.ForEach(entity => writer.WriteRawValue(entity, skipInputValidation: true));
             writer.WriteEndArray();
         }));
+    }
+
+    /// <summary>Has an error of the work name its statement.</summary>
+    private static async Task BlameAsync(Statement statement, List<byte[]> entities, Func<Task> work)
+    {
+        try
+        {
+            await work();
+        }
+        catch (Exception e) when (e is SqlException or ClientException or RegistryException or RefusedException)
+        {
+            var error = SqlRoutes.ErrorOf(e)!;
+            var code = e is SqlException && error.Code == ApiException.BadRequest ? ApiException.BadStatement : error.Code;
+            throw new ApiException(code, error.Message, e) { Statement = ShownText.Of(statement), Entities = entities };
+        }
+    }
+
+    /// <returns>Completes when the row is written. A row that does not fit its columns is refused at once.</returns>
+    private static Task InsertAsync(InsertValues insert, SqlNode node, Session session, UserRights rights, CancellationToken cancellation)
+    {
+        var sink = node.Engine.Find(insert.Name);
+        rights.Require(Operation.Write, sink.Topic);
+        return node.InsertAsync(RowInsertion.RecordOf(insert, sink, node.Engine.Settings.With(session.Settings)), cancellation);
     }
 
     /// <summary>Finds mistakes in the text of later statements before the first one is carried out, as far as they do not depend on it.</summary>
@@ -86,12 +134,6 @@ internal static class StatementsEndpoint
         {
             case Select or PrintTopic:
                 throw new ApiException(ApiException.QueryEndpoint, "The following statement types should be issued to the websocket endpoint '/query':\n\t* PRINT\n\t* SELECT") { Statement = statement.Text + ";" };
-            case InsertValues insert:
-                var sink = node.Engine.Find(insert.Name);
-                rights.Require(Operation.Write, sink.Topic);
-                var record = RowInsertion.RecordOf(insert, sink, node.Engine.Settings.With(session.Settings));
-                await node.Client.SendAsync(record.Topic, record.Key, record.Value, timestamp: record.TimestampMs is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : null, cancellation: cancellation);
-                return null;
             case TerminateQuery { Id: { } id } when node.Readers.Running.FirstOrDefault(query => query.Id.Equals(id, StringComparison.OrdinalIgnoreCase)) is { } query:
                 rights.CheckEnd(node.Readers.UserOf(query.Id));
                 return JsonSerializer.SerializeToUtf8Bytes(new TerminatedQuery(ShownText.Of(statement), query.Id, node.Readers.Close(query.Id)), EntityJson.Relaxed.Entity);

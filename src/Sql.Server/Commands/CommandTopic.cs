@@ -1,6 +1,8 @@
 using System.Numerics;
+using System.Text;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Http;
 using Milena.Model;
 using Milena.Sql.Server.Running;
 
@@ -63,8 +65,14 @@ internal sealed partial class CommandTopic(MilenaClient client, string topic, in
 
     /// <returns>The offset that the record has.</returns>
     /// <exception cref="ClientException">The cluster does not take it.</exception>
-    public async Task<long> WriteAsync(string key, byte[] value, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation) =>
-        (await _producer.SendAsync(topic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), headers, partition: 0, cancellation: cancellation)).Offset;
+    /// <exception cref="RefusedException">The record is too large.</exception>
+    public async Task<long> WriteAsync(string key, byte[] value, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
+    {
+        var bytes = Encoding.UTF8.GetByteCount(key) + value.Length + headers.Sum(header => header.Value?.Length ?? 0);
+        RecordSize.Check("statement with its plan", bytes);
+        var (keys, values) = (Serdes.For<string>(), Serdes.For<byte[]>());
+        return (await _producer.SendAsync(topic, key, value, keys, values, headers, partition: 0, cancellation: cancellation)).Offset;
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
@@ -132,6 +133,16 @@ internal sealed partial class SqlNode : IAsyncDisposable
             answer.Rows.Select(row => new ResultRow(row)));
     }
 
+    /// <summary>Sends a row. Rows of one partition are written in the order of the calls.</summary>
+    /// <returns>Completes when the row is written.</returns>
+    /// <exception cref="RefusedException">The row is too large.</exception>
+    public Task InsertAsync(InsertedRecord row, CancellationToken cancellation)
+    {
+        RecordSize.Check("row", (long)(row.Key?.Length ?? 0) + (row.Value?.Length ?? 0));
+        var time = row.TimestampMs is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : (DateTimeOffset?)null;
+        return _client.SendAsync(row.Topic, row.Key, row.Value, timestamp: time, cancellation: cancellation).AsTask();
+    }
+
     /// <summary>Only for new statements: those of a topic that is taken over may name what was true once.</summary>
     /// <exception cref="SqlException">The topic was there before, and has other partitions than the statement says.</exception>
     private void CheckPartitions(Statement statement, Change? change)
@@ -163,6 +174,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
         var id = CommandId.Of(statement) ?? throw new SqlException(statement is AssertValues or AssertSource
             ? "ASSERT VALUES, NULL VALUES, STREAM and TABLE belong to tests, which 'milena sql test' runs, and not to a server."
             : $"{statement.GetType().Name} is not supported yet.");
+        // Before a topic is made for it.
+        RecordSize.Check("statement", Encoding.UTF8.GetByteCount(statement.Text));
         await _submitting.WaitAsync(cancellation);
         try
         {

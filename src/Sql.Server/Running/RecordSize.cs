@@ -1,0 +1,25 @@
+using Microsoft.AspNetCore.Http;
+using Milena.Client;
+using Milena.Http;
+
+namespace Milena.Sql.Server.Running;
+
+/// <summary>Statements and inserted rows become records, which have to fit into a request of the node's producer.</summary>
+internal static class RecordSize
+{
+    /// <summary>For the headers of the batch and of the record.</summary>
+    private const int Framing = 128;
+
+    private static readonly int Limit = new ProducerOptions().MaxRequestBytes;
+
+    /// <param name="what">What the record holds, for the message.</param>
+    /// <exception cref="RefusedException">It does not fit.</exception>
+    public static void Check(string what, long bytes)
+    {
+        if (bytes + Framing > Limit)
+        {
+            throw new RefusedException(
+                StatusCodes.Status413PayloadTooLarge, $"The {what} has {bytes} bytes, too many for a request of {Limit} (max.request.size).");
+        }
+    }
+}
