@@ -21,22 +21,22 @@ internal sealed partial class CommandTopic(MilenaClient client, string topic, in
     /// <summary>ksqlDB writes in transactions.</summary>
     private readonly Consumer<string, byte[]> _consumer = client.CreateConsumer<string, byte[]>(options: new ConsumerOptions { ReadCommitted = true });
 
-    private long _end;
+    /// <summary>Null until the topic is open.</summary>
+    private long? _end;
 
     /// <summary>Whether all is read that was written before this node started. After the last statement, there may be offsets without a record.</summary>
     public bool IsAtEnd => _consumer.Position(_partition) >= _end;
 
-    /// <summary>Creates the topic where it is missing. Does not give up while the cluster does not answer.</summary>
+    /// <summary>Creates the topic where it is missing, and begins to read it, once. Does not give up while the cluster does not answer.</summary>
     public async Task OpenAsync(CancellationToken cancellation)
     {
-        for (var tries = 1; ; tries++)
+        for (var tries = 1; _end is null; tries++)
         {
             try
             {
                 await CreateAsync(cancellation);
                 _consumer.Assign(new Dictionary<TopicPartition, long> { [_partition] = 0 });
                 _end = (await _consumer.EndOffsetsAsync([_partition], cancellation))[_partition];
-                return;
             }
             catch (ClientException e)
             {

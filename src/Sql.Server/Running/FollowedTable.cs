@@ -42,7 +42,7 @@ internal sealed class FollowedTable : IAsyncDisposable
         (_client, _topic) = (client, topic);
         _windowLength = window is null ? 0 : window.Kind == "SESSION" ? 2 * BytesOfTime : BytesOfTime;
         _consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading);
-        _following = Task.Run(FollowAsync);
+        _following = SupervisedLoop.Ends(Fail).Start(FollowAsync, _stopping.Token);
     }
 
     /// <summary>Whether it has windows that the topic may no longer have: nothing tells when they expire there.</summary>
@@ -82,7 +82,9 @@ internal sealed class FollowedTable : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await _following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _following;
+        _opened.TrySetCanceled();
+        _changed.TrySetCanceled();
         await _consumer.DisposeAsync();
     }
 
@@ -104,7 +106,7 @@ internal sealed class FollowedTable : IAsyncDisposable
                 }
             }
 
-            await (await Task.WhenAny(changed, _following)).WaitAsync(cancellation);
+            await changed.WaitAsync(cancellation);
         }
     }
 
@@ -134,42 +136,44 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     private async Task FollowAsync()
     {
-        try
+        var topic = await _client.Admin.DescribeTopicAsync(_topic, cancellation: _stopping.Token);
+        _topicId = topic.Id;
+        var partitions = Enumerable.Range(0, topic.Partitions.Count).Select(partition => new TopicPartition(_topic, partition));
+        foreach (var (partition, offset) in await _consumer.BeginningOffsetsAsync(partitions, _stopping.Token))
         {
-            var topic = await _client.Admin.DescribeTopicAsync(_topic, cancellation: _stopping.Token);
-            _topicId = topic.Id;
-            foreach (var (partition, offset) in await _consumer.BeginningOffsetsAsync(Enumerable.Range(0, topic.Partitions.Count).Select(partition => new TopicPartition(_topic, partition)), _stopping.Token))
-            {
-                _positions[partition] = offset;
-            }
+            _positions[partition] = offset;
+        }
 
-            _consumer.Assign(_positions);
-            _opened.SetResult();
-            while (true)
+        _consumer.Assign(_positions);
+        _opened.SetResult();
+        while (true)
+        {
+            var records = await _consumer.NextOrNoneAsync(_stopping.Token);
+            lock (_lock)
             {
-                var records = await _consumer.NextOrNoneAsync(_stopping.Token);
-                lock (_lock)
+                foreach (var record in records)
                 {
-                    foreach (var record in records)
-                    {
-                        Take(record);
-                    }
-
-                    foreach (var partition in _consumer.Assignment)
-                    {
-                        _positions[partition] = _consumer.Position(partition) ?? _positions[partition];
-                    }
-
-                    _changed.SetResult();
-                    _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                    Take(record);
                 }
+
+                foreach (var partition in _consumer.Assignment)
+                {
+                    _positions[partition] = _consumer.Position(partition) ?? _positions[partition];
+                }
+
+                (var changed, _changed) = (_changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+                changed.SetResult();
             }
         }
-        catch (Exception e)
+    }
+
+    /// <summary>Questions that wait, and the next one, hear of it.</summary>
+    private void Fail(Exception error)
+    {
+        lock (_lock)
         {
-            // Questions that wait, and the next one, hear of it.
-            _opened.TrySetException(e);
-            throw;
+            _opened.TrySetException(error);
+            _changed.TrySetException(error);
         }
     }
 

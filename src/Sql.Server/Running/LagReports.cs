@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Model;
 using Milena.Sql.Execution;
 using Milena.Streams;
 
@@ -17,6 +18,7 @@ internal sealed partial class LagReports(string self, OtherNodes others, Func<IR
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<string, StoreLags> _told = [];
+    private bool _wasLagging;
 
     /// <summary>Takes the report of another node. One that takes part in no query is left out.</summary>
     /// <exception cref="ClientException">The cluster does not tell which nodes do.</exception>
@@ -42,28 +44,23 @@ internal sealed partial class LagReports(string self, OtherNodes others, Func<IR
         DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
 
     /// <summary>Reports while there is something to fetch, and once more when all is there.</summary>
-    public async Task RunAsync(CancellationToken stopping)
+    public Task Start(CancellationToken stopping) =>
+        SupervisedLoop.GoesOn((error, _) => NotTold(logger, error.Message)).Start(() => ReportAsync(stopping), stopping);
+
+    private async Task ReportAsync(CancellationToken stopping)
     {
-        var wasLagging = false;
-        while (!stopping.IsCancellationRequested)
+        while (true)
         {
-            await Task.Delay(Interval, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Interval, stopping);
             var own = Of(self);
             var isLagging = own.Stores.Count > 0;
-            if ((isLagging || wasLagging) && !stopping.IsCancellationRequested)
+            if (isLagging || _wasLagging)
             {
-                try
-                {
-                    await others.RefreshAsync(queries(), stopping);
-                    await others.ReportAsync(new LagReport(self, own), stopping);
-                }
-                catch (Exception e) when (e is ClientException or OperationCanceledException)
-                {
-                    NotTold(logger, e.Message);
-                }
+                await others.RefreshAsync(queries(), stopping);
+                await others.ReportAsync(new LagReport(self, own), stopping);
             }
 
-            wasLagging = isLagging;
+            _wasLagging = isLagging;
         }
     }
 

@@ -156,32 +156,22 @@ internal sealed partial class Leftovers(MilenaClient client, ISchemaRegistry sch
         }
     }
 
-    private async Task KeepTryingAsync(string what, Func<Task> delete)
-    {
-        while (true)
-        {
-            try
-            {
-                await delete();
-                return;
-            }
-            catch (ClientException e) when (e.IsRetriable || e.Code == ErrorCode.NonEmptyGroup)
-            {
-                await Task.Delay(RetryPause, _stopping.Token);
-            }
-            catch (ClientException e)
-            {
-                Stays(logger, what, e.Message);
-                return;
-            }
-        }
-    }
+    private Task KeepTryingAsync(string what, Func<Task> delete) => SupervisedLoop
+        .GoesOn((error, _) => NotYet(logger, what, error.Message))
+        .Unless(
+            error => error is not ClientException { Code: ErrorCode.NonEmptyGroup } && !Trouble.IsPassing(error),
+            error => Stays(logger, what, error.Message))
+        .Pausing(RetryPause, RetryPause)
+        .RunAsync(delete, _stopping.Token);
 
     private void Keep(Task task)
     {
         _running[task] = true;
         task.ContinueWith(ended => _running.TryRemove(ended, out _), TaskScheduler.Default);
     }
+
+    [LoggerMessage(Level = LogLevel.Debug, Message = "{What} cannot be deleted yet: {Reason}")]
+    private static partial void NotYet(ILogger log, string what, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{What} cannot be deleted, and stays in the cluster: {Reason}")]
     private static partial void Stays(ILogger log, string what, string reason);

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Http;
+using Milena.Model;
 using Milena.Schemas;
 using Milena.Security;
 using Milena.Sql.Execution;
@@ -20,8 +21,6 @@ internal sealed partial class SqlNode : IAsyncDisposable
 {
     /// <summary>How many of the last outcomes are kept by the numbers of their statements, for those that wait for them.</summary>
     private const int Recent = 1000;
-
-    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
     private readonly MilenaClient _client;
     private readonly SqlOptions _options;
@@ -45,6 +44,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private TaskCompletionSource _applied = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _next;
 
+    /// <summary>The statements that were read last. The first <see cref="_carried"/> of them are carried out.</summary>
+    private IReadOnlyList<ConsumedRecord<string, byte[]>> _read = [];
+    private int _carried;
+
     /// <param name="schemasOf">The schemas with the rights of a user; null where each may use all.</param>
     /// <param name="address">Of this node, as clients reach it.</param>
     public SqlNode(MilenaClient client, ISchemaRegistry schemas, Func<HttpCaller, ISchemaRegistry>? schemasOf, SqlOptions options, string address, ILoggerFactory logs)
@@ -60,10 +63,13 @@ internal sealed partial class SqlNode : IAsyncDisposable
         Others = new OtherNodes(client, address, options);
         Address = address;
         Lags = new LagReports(address, Others, () => Engine.Queries, () => _host.Queries.SelectMany(query => query.Value.Restoring.Select(progress => (query.Key, progress))), _logger);
-        _reporting = Lags.RunAsync(_stopping.Token);
+        _reporting = Lags.Start(_stopping.Token);
         (_queries, _topics) = (new QueryView(address, _host, Readers, () => Engine.Catalog, Others), new ClusterTopics(client));
         Printer = new TopicPrinter(client, schemas);
-        _following = Task.Run(FollowAsync);
+        _following = options.QueriesFile is { } file
+            ? SupervisedLoop.Ends(FailFile).Start(() => RunFileAsync(file), _stopping.Token)
+            : SupervisedLoop.GoesOn((error, pause) => Waiting(_logger, _next, options.CommandTopic, pause, error.Message))
+                .Start(FollowAsync, _stopping.Token);
     }
 
     public Engine Engine { get; }
@@ -237,6 +243,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     {
         await _stopping.CancelAsync();
         await Task.WhenAll(_following, _reporting);
+        _ready.TrySetCanceled();
         await Task.WhenAll(_deleting.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _topic.DisposeAsync();
         await _reader.DisposeAsync();
@@ -310,56 +317,48 @@ internal sealed partial class SqlNode : IAsyncDisposable
         return task;
     }
 
+    /// <summary>A statement that meets trouble on this node waits, and so do all behind it: the other nodes have carried it out.</summary>
     private async Task FollowAsync()
     {
-        try
+        await _topic.OpenAsync(_stopping.Token);
+        while (true)
         {
-            if (_options.QueriesFile is { } file)
+            for (; _carried < _read.Count; _carried++)
             {
-                _host.CaughtUp([]);
-                await new StatementsFile(file, Engine, _host, _logger).RunAsync(_stopping.Token);
+                var record = _read[_carried];
+                var outcome = Carry(record);
+                lock (_lock)
+                {
+                    _outcomes[outcome.CommandId] = _recent[record.Offset] = outcome;
+                    _recent.Remove(record.Offset - Recent);
+                    _next = record.Offset + 1;
+                    _applied.SetResult();
+                    _applied = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                }
+            }
+
+            if (!_ready.Task.IsCompleted && _topic.IsAtEnd)
+            {
+                _host.CaughtUp(Engine.Sources.Select(source => source.Topic));
                 _ready.SetResult();
-                return;
             }
 
-            await _topic.OpenAsync(_stopping.Token);
-            while (true)
-            {
-                if (!_ready.Task.IsCompleted && _topic.IsAtEnd)
-                {
-                    await WithClusterAsync(
-                        () =>
-                        {
-                            _host.CaughtUp(Engine.Sources.Select(source => source.Topic));
-                            return true;
-                        });
-                    _ready.SetResult();
-                }
+            (_read, _carried) = (await _topic.NextAsync(_stopping.Token), 0);
+        }
+    }
 
-                foreach (var record in await _topic.NextAsync(_stopping.Token))
-                {
-                    var outcome = await WithClusterAsync(() => Carry(record));
-                    lock (_lock)
-                    {
-                        _outcomes[outcome.CommandId] = _recent[record.Offset] = outcome;
-                        _recent.Remove(record.Offset - Recent);
-                        _next = record.Offset + 1;
-                        _applied.SetResult();
-                        _applied = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                    }
-                }
-            }
-        }
-        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
-        {
-            _ready.TrySetCanceled();
-        }
-        catch (Exception e) when (_options.QueriesFile is not null && e is (SqlException or ClientException or IOException or UnauthorizedAccessException))
-        {
-            // Requests get it too.
-            FileFails(_logger, e.Message);
-            _ready.TrySetException(e is SqlException ? e : new SqlException(e.Message, e));
-        }
+    private async Task RunFileAsync(string file)
+    {
+        _host.CaughtUp([]);
+        await new StatementsFile(file, Engine, _host, _logger).RunAsync(_stopping.Token);
+        _ready.SetResult();
+    }
+
+    /// <summary>Requests get the reason too.</summary>
+    private void FailFile(Exception error)
+    {
+        FileFails(_logger, error.Message);
+        _ready.TrySetException(error is SqlException ? error : new SqlException(error.Message, error));
     }
 
     /// <summary>Those of SQL, and those that users have put into a folder.</summary>
@@ -378,28 +377,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
             }
         });
 
-    /// <summary>Without an answer of the cluster, statements wait: other nodes have carried them out.</summary>
-    private async Task<T> WithClusterAsync<T>(Func<T> work)
-    {
-        while (true)
-        {
-            try
-            {
-                return work();
-            }
-            catch (ClientException e) when (e.IsRetriable)
-            {
-                Waiting(_logger, _next, _options.CommandTopic, e.Message);
-                await Task.Delay(RetryPause, _stopping.Token);
-            }
-        }
-    }
-
-    /// <summary>Whatever a record holds, the next ones are carried out too.</summary>
-    /// <exception cref="ClientException">The cluster does not answer. Nothing was changed.</exception>
+    /// <summary>Refuses only what every node refuses: whatever a record holds, the next ones are carried out too.</summary>
+    /// <exception cref="Exception">The trouble is this node's own. Nothing was changed.</exception>
     private Outcome Carry(ConsumedRecord<string, byte[]> record)
     {
-        var id = record.Key?.Trim('"') ?? "";
+        var (id, before) = (record.Key?.Trim('"') ?? "", Engine.Catalog);
         try
         {
             var command = JsonSerializer.Deserialize(record.Value ?? [], CommandJson.Default.Command)!;
@@ -408,7 +390,6 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 throw new SqlException("There is not exactly one statement in the record.");
             }
 
-            var before = Engine.Catalog;
             // Without a plan it is one of ksqlDB's.
             var plan = record.Headers.FirstOrDefault(header => header.Key == SavedPlan.Header).Value;
             var change = plan is null ? Engine.Prepare(statement, Engine.Settings.With(command.Settings), isOld: true) : SavedPlan.Read(plan, statement);
@@ -434,8 +415,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
             return new Outcome(id, record.Offset, Outcome.Success, change is null ? Messages.OfNothing(statement, before) : Messages.Of(change, before, query), query?.Id);
         }
-        catch (Exception e) when (e is not ClientException { IsRetriable: true })
+        catch (Exception e) when ((e is not LaterVersionException && !Trouble.IsPassing(e)) || !ReferenceEquals(before, Engine.Catalog))
         {
+            // A statement that has changed the catalog already is not tried again: it could begin its query twice.
             NotDone(_logger, record.Offset, _options.CommandTopic, e.Message);
             return new Outcome(id, record.Offset, Outcome.Error, e.Message);
         }
@@ -453,6 +435,6 @@ internal sealed partial class SqlNode : IAsyncDisposable
     [LoggerMessage(Level = LogLevel.Warning, Message = "The SQL statement at offset {Offset} of {Topic} is not carried out: {Reason}")]
     private static partial void NotDone(ILogger log, long offset, string topic, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The SQL statement at offset {Offset} of {Topic} waits for the cluster: {Reason}")]
-    private static partial void Waiting(ILogger log, long offset, string topic, string reason);
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The SQL statement at offset {Offset} of {Topic} waits {Pause} for another try: {Reason}")]
+    private static partial void Waiting(ILogger log, long offset, string topic, TimeSpan pause, string reason);
 }

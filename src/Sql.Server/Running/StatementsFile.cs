@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Milena.Client;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 
@@ -78,7 +77,7 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
 
                 return;
             }
-            catch (ClientException e) when (e.IsRetriable)
+            catch (Exception e) when (Trouble.IsPassing(e))
             {
                 Waiting(logger, number + 1, path, e.Message);
                 await Task.Delay(RetryPause, cancellation);
@@ -86,6 +85,6 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "SQL statement {Number} of {File} waits for the cluster: {Reason}")]
+    [LoggerMessage(Level = LogLevel.Warning, Message = "SQL statement {Number} of {File} waits, and is tried again: {Reason}")]
     private static partial void Waiting(ILogger log, int number, string file, string reason);
 }
