@@ -104,7 +104,15 @@ public sealed class MilenaNode : IAsyncDisposable
             http,
             logs);
         _connect = new ConnectService(connectPort, configuration.Connect, configuration.PluginPath, () => CreateServiceClient(new ClientOptions { ClientId = "connect", Logs = logs }), schemas, http, system, time, logs);
-        _sql = new SqlService(sqlPort, configuration.Sql, _connect, () => CreateServiceClient(new ClientOptions { ClientId = "sql", AllowTopicCreation = false, Logs = logs }), schemas, http, logs);
+        _sql = new SqlService(
+            sqlPort,
+            configuration.NodeId,
+            configuration.Sql,
+            _connect,
+            () => CreateServiceClient(new ClientOptions { ClientId = "sql", AllowTopicCreation = false, Logs = logs }),
+            schemas,
+            http,
+            logs);
         var alerts = configuration.Alerts is not { } watching ? null : new AlertsService(
             watching,
             configuration.NodeId,

@@ -24,6 +24,10 @@ public sealed record SqlOptions
     /// <summary>Where others reach this server, if not where it listens (<c>ksql.advertised.listener</c>). By it, nodes know each other.</summary>
     public Uri? AdvertisedAddress { get; init; }
 
+    /// <summary>Names this server for good, and no other of its service id; null for no name.</summary>
+    /// <remarks>A server that comes back by its name ends the members and transactions that it has left, which hold queries up otherwise.</remarks>
+    public string? NodeName { get; init; }
+
     /// <summary>Queries that may go on for readers at once (<c>ksql.max.push.queries</c>). Each reads its topics by itself.</summary>
     public int MaxReaders { get; init; } = 100;
 

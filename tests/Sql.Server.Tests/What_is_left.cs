@@ -96,14 +96,6 @@ public sealed class What_is_left(MilenaFixture milena) : IClassFixture<MilenaFix
     }
 
     [Fact]
-    public void Pauses_grow_and_begin_anew_after_a_long_healthy_run()
-    {
-        var pauses = new RetryPauses(TimeSpan.FromSeconds(15), TimeSpan.FromMinutes(1));
-        Assert.Equal([15, 30, 60, 60], Enumerable.Range(0, 4).Select(_ => pauses.Next(TimeSpan.FromSeconds(50)).TotalSeconds));
-        Assert.Equal([15, 30], new[] { 61, 1 }.Select(ran => pauses.Next(TimeSpan.FromSeconds(ran)).TotalSeconds));
-    }
-
-    [Fact]
     public async Task A_topic_that_was_made_anew_meanwhile_stays()
     {
         await using var sql = await StartAsync("meanwhile_");

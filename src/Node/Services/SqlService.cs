@@ -10,7 +10,14 @@ namespace Milena.Node.Services;
 /// <param name="connectors">They are what statements about connectors mean, unless the settings name others.</param>
 /// <param name="connect">Makes a client of this node.</param>
 internal sealed class SqlService(
-    HttpPort port, IReadOnlyDictionary<string, string> settings, ConnectService connectors, Func<MilenaClient> connect, SchemasService schemas, NodeHttp http, ILoggerFactory logs) : INodeService
+    HttpPort port,
+    int nodeId,
+    IReadOnlyDictionary<string, string> settings,
+    ConnectService connectors,
+    Func<MilenaClient> connect,
+    SchemasService schemas,
+    NodeHttp http,
+    ILoggerFactory logs) : INodeService
 {
     private MilenaClient? _client;
     private Task? _ending;
@@ -34,7 +41,7 @@ internal sealed class SqlService(
         {
             options = SqlOptions.Of(settings);
             options = settings.ContainsKey("ksql.connect.url") || connectors.Server is not { } worker ? options : options with { ConnectUrl = worker.Address, ConnectHandler = http.HandlerFor(NodeAuthorizer.ServiceOf(Name)) };
-            options = options with { NodesHandler = http.PeerHandler };
+            options = options with { NodesHandler = http.PeerHandler, NodeName = $"node{nodeId}" };
         }
         catch (FormatException e)
         {

@@ -13,7 +13,9 @@ namespace Milena.Sql.Server.Running;
 internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry schemas, SqlOptions options, string address, ILoggerFactory logs) : IStreamHost, IAsyncDisposable
 {
     private readonly ConcurrentDictionary<string, PersistentQuery> _queries = [];
-    private readonly ConcurrentBag<Task> _ending = [];
+
+    /// <summary>The end of the last part that was stopped, by the query's id.</summary>
+    private readonly ConcurrentDictionary<string, Task> _ending = [];
     private readonly ILogger _logger = logs.CreateLogger("Milena.Sql");
     private readonly Leftovers _leftovers = new(client, schemas, logs.CreateLogger("Milena.Sql"));
 
@@ -74,7 +76,8 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
 
     public void Start(Plan plan)
     {
-        var query = _queries[plan.Id] = new PersistentQuery(plan, client, options, address, logs);
+        var before = _ending.GetValueOrDefault(plan.Id, Task.CompletedTask);
+        var query = _queries[plan.Id] = new PersistentQuery(plan, before, client, options, address, logs);
         if (_hasCaughtUp)
         {
             query.Start();
@@ -85,7 +88,7 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
     {
         if (_queries.TryRemove(query, out var ended))
         {
-            _ending.Add(ended.DisposeAsync().AsTask());
+            _ending[query] = ended.DisposeAsync().AsTask();
         }
     }
 
@@ -160,7 +163,7 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_queries.Values.Select(query => query.DisposeAsync().AsTask()));
-        await Task.WhenAll(_ending);
+        await Task.WhenAll(_ending.Values);
         await _leftovers.DisposeAsync();
     }
 

@@ -7,11 +7,13 @@ using Milena.Streams;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>This node's part of a query that goes on. The other nodes' parts are members of the same group.</summary>
-internal sealed partial class PersistentQuery(Plan plan, MilenaClient client, SqlOptions options, string address, ILoggerFactory logs) : IAsyncDisposable
+/// <param name="before">Completes when this node's part of the query that was replaced or paused has ended. Both have one name in the group.</param>
+internal sealed partial class PersistentQuery(Plan plan, Task before, MilenaClient client, SqlOptions options, string address, ILoggerFactory logs)
+    : IAsyncDisposable
 {
     private readonly ILogger _logger = logs.CreateLogger("Milena.Sql");
     private readonly CancellationTokenSource _stopping = new();
-    private Task _running = Task.CompletedTask;
+    private Task? _running;
     private volatile StreamsApplication? _application;
 
     /// <summary>The group's name, which begins those of the query's own topics.</summary>
@@ -26,73 +28,56 @@ internal sealed partial class PersistentQuery(Plan plan, MilenaClient client, Sq
     /// <summary>The state that this node has to fetch before it can go on.</summary>
     public IReadOnlyCollection<RestoreProgress> Restoring => _application?.Restoring ?? [];
 
-    public void Start() => _running = Task.Run(RunAsync);
+    public void Start() =>
+        _running ??= SupervisedLoop.GoesOn(Fail).Pausing(options.FirstRetryPause, options.LongestRetryPause).Start(RunAsync, _stopping.Token);
 
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await _running;
+        await (_running ?? before);
         _stopping.Dispose();
     }
 
     private async Task RunAsync()
     {
-        var pauses = new RetryPauses(options.FirstRetryPause, options.LongestRetryPause);
-        while (!_stopping.IsCancellationRequested)
+        await before;
+        _stopping.Token.ThrowIfCancellationRequested();
+        if (plan.Problem is { } problem)
         {
-            var began = TimeProvider.System.GetTimestamp();
-            TimeSpan pause;
-            try
-            {
-                await TakePlaceAsync();
-                var application = plan.Topology.Start(client, ApplicationId, QueryOptions.Of(plan, new SqlSettings(options.Settings), logs) with { ApplicationServer = options.NodeSecret is { } secret ? $"{secret}@{address}" : address });
-                _application = application;
-                await using (application)
-                {
-                    HasFailed = false;
-                    await application.Completion.WaitAsync(_stopping.Token);
-                }
-
-                pause = pauses.Next(TimeProvider.System.GetElapsedTime(began));
-            }
-            catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
-            {
-                return;
-            }
-            catch (Exception e)
-            {
-                pause = pauses.Next(TimeProvider.System.GetElapsedTime(began));
-                // Whatever it is, it must not end the other queries.
-                (HasFailed, LastError) = (true, (DateTimeOffset.UtcNow, e.Message));
-                Failed(_logger, plan.Id, pause, e.Message);
-            }
-
-            await Task.Delay(pause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw new SqlException(problem);
         }
+
+        var running = QueryOptions.Of(plan, new SqlSettings(options.Settings), logs) with
+        {
+            ApplicationServer = options.NodeSecret is { } secret ? $"{secret}@{address}" : address,
+            InstanceId = options.NodeName,
+            GivesUpPlace = true,
+            FirstOffsets = plan.Begins is { Count: > 0 } ? FirstOffsetsAsync : null,
+        };
+        await using var application = _application = plan.Topology.Start(client, ApplicationId, running);
+        HasFailed = false;
+        await application.Completion.WaitAsync(_stopping.Token);
     }
 
-    /// <summary>Has the group begin where the statement said. After that, it goes on where it was.</summary>
-    private async Task TakePlaceAsync()
+    private void Fail(Exception error, TimeSpan pause)
     {
-        if (plan.Begins is not { Count: > 0 } begins)
+        (LastError, HasFailed) = ((DateTimeOffset.UtcNow, error.Message), true);
+        Failed(_logger, plan.Id, pause, error.Message);
+    }
+
+    /// <summary>Where the statement said that the query begins.</summary>
+    /// <remarks>Without topics that were made again since: all of their records came after the statement.</remarks>
+    private async Task<IReadOnlyDictionary<TopicPartition, long>> FirstOffsetsAsync(CancellationToken cancellation)
+    {
+        var there = await client.Admin.DescribeTopicsAsync([.. plan.Begins!.Keys], cancellation: cancellation);
+        if (there.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } failure)
         {
-            return;
+            throw failure;
         }
 
-        var committed = await client.Admin.ListGroupOffsetsAsync(ApplicationId, _stopping.Token);
-        // With a topic, the cluster forgets the offsets of groups. All that is in a later one of its name came after the statement.
-        var there = (await client.Admin.DescribeTopicsAsync([.. begins.Keys], cancellation: _stopping.Token)).Values;
-        var missing = begins.Where(topic => there.TryGetValue(topic.Key, out var found) && (topic.Value.Id ?? found.Id) == found.Id).SelectMany(topic => topic.Value.Offsets.Select((offset, partition) => KeyValuePair.Create(new TopicPartition(topic.Key, partition), offset)))
-            .Where(begin => !committed.ContainsKey(begin.Key)).ToDictionary();
-        if (missing.Count > 0)
-        {
-            var altered = await client.Admin.AlterGroupOffsetsAsync(ApplicationId, missing, _stopping.Token);
-            // A group with members refuses it: another node was faster, and its part of the query is at work already.
-            if (altered.Errors.Values.FirstOrDefault(error => error.Code is not (ErrorCode.UnknownMemberId or ErrorCode.RebalanceInProgress or ErrorCode.UnknownTopicOrPartition)) is { } error)
-            {
-                throw error;
-            }
-        }
+        return plan.Begins.Where(topic => there.Values.TryGetValue(topic.Key, out var found) && (topic.Value.Id ?? found.Id) == found.Id)
+            .SelectMany(topic => topic.Value.Offsets.Select((offset, partition) => (new TopicPartition(topic.Key, partition), offset)))
+            .ToDictionary();
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The query {Query} has failed, and starts again in {Pause}: {Reason}")]

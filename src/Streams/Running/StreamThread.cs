@@ -19,6 +19,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
     private readonly SemaphoreSlim _turn = new(1, 1);
     private readonly Dictionary<TaskId, RunningTask> _tasks = [];
     private readonly ProcessedRecords _processed = new(setup);
+    private readonly NamedMember _member = new(setup, number);
     private Consumer<byte[], byte[]> _consumer = null!;
     private Producer _producer = null!;
     private ProducerOutput _output = null!;
@@ -58,7 +59,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
             AutoCommitInterval = TimeSpan.Zero,
             Assignors = [new TaskAssignor(setup, topics, standbys.Describe)],
             OffsetReset = setup.Options.OffsetReset,
-            InstanceId = number == 0 || setup.Options.InstanceId is null ? setup.Options.InstanceId : $"{setup.Options.InstanceId}-{number + 1}",
+            InstanceId = _member.Name,
         });
         var membership = new MembershipCheck(setup, () => MemberId);
         (_lag, _commits) = (_consumer.Lag, setup.Options.ExactlyOnce
@@ -66,6 +67,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
             : new PlainCommits(setup, _consumer, producer, _output, _processed, membership));
         try
         {
+            await _member.RemoveAsync(stopping);
             await _commits.BeginAsync(stopping);
             Subscribe();
             await WorkAsync(stopping);
@@ -90,6 +92,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
             }
             finally
             {
+                await _member.LeaveAsync();
                 // Also where a store or a processor cannot be closed: the next run would take the old tasks up.
                 await ending.CancelAsync();
                 await CloseAsync([.. _tasks.Values.SelectMany(task => task.Task.Partitions)], mayCommit: false);
@@ -331,10 +334,16 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
         }
 
         var atEnd = new List<TopicPartition>();
-        foreach (var partition in partitions.Where(partition => !committed.ContainsKey(partition)))
+        var fresh = partitions.Where(partition => !committed.ContainsKey(partition)).ToList();
+        var first = fresh.Count > 0 && setup.Options.FirstOffsets is { } find ? await find(_ending) : null;
+        foreach (var partition in fresh)
         {
             var source = setup.Parts.SelectMany(part => part.Sources).First(source => source.Reads(partition.Topic, setup.Names));
-            if ((source.OffsetReset ?? setup.Options.OffsetReset) == OffsetReset.Latest)
+            if (first is not null && first.TryGetValue(partition, out var offset))
+            {
+                BeginAt(partition, offset);
+            }
+            else if ((source.OffsetReset ?? setup.Options.OffsetReset) == OffsetReset.Latest)
             {
                 atEnd.Add(partition);
             }
@@ -348,10 +357,15 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
         {
             foreach (var (partition, end) in await _consumer.EndOffsetsAsync(atEnd, _ending))
             {
-                _consumer.Seek(partition, end);
-                _tasks[setup.TaskOf(partition)].Task.QueueOf(partition).BeginAt(end);
+                BeginAt(partition, end);
             }
         }
+    }
+
+    private void BeginAt(TopicPartition partition, long offset)
+    {
+        _consumer.Seek(partition, offset);
+        _tasks[setup.TaskOf(partition)].Task.QueueOf(partition).BeginAt(offset);
     }
 
     /// <summary>Ends tasks that others get next. One of whose topics only some are gone, as when one was deleted, goes on with the rest.</summary>

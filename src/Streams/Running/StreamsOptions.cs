@@ -84,6 +84,13 @@ public sealed record StreamsOptions
     /// <summary>Names this instance for good: it keeps its tasks while it is away for less than the session time-out (<c>group.instance.id</c>).</summary>
     public string? InstanceId { get; init; }
 
+    /// <summary>Whether the <see cref="InstanceId"/> keeps no tasks, and only serves to end what an earlier run has left behind.</summary>
+    internal bool GivesUpPlace { get; init; }
+
+    /// <summary>Where partitions begin for which the group has committed nothing. Those that it leaves out go by <see cref="OffsetReset"/>.</summary>
+    /// <remarks>The member that has a partition applies it, so no instance can move a partition back that another has read meanwhile.</remarks>
+    internal Func<CancellationToken, Task<IReadOnlyDictionary<Model.TopicPartition, long>>>? FirstOffsets { get; init; }
+
     /// <summary>How records are read. Commits, assignors and the above are the application's own.</summary>
     public ConsumerOptions Consumer { get; init; } = new() { MaxBatchRecords = 2000 };
 
