@@ -40,6 +40,8 @@ internal static class QueryOptions
         // What another query has written and not committed would count twice where that one begins again.
         Consumer = Reading,
         OnUnreadable = failed => Trouble.IsPassing(failed.Error) || FailsOnUnreadable(settings) ? ErrorResponse.Fail : ErrorResponse.Continue,
+        // A query that has failed shows why, and starts again by itself.
+        OnFailure = _ => FailureResponse.Stop,
         Logs = logs,
     };
 

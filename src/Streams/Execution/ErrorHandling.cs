@@ -17,7 +17,7 @@ public enum ErrorResponse
 /// <param name="Error">Why it cannot be used.</param>
 public sealed record FailedRecord(ConsumedRecord<byte[], byte[]> Record, Exception Error);
 
-/// <summary>Decides about records that cannot be read, or whose processing throws.</summary>
+/// <summary>Decides about records that cannot be read, or whose processing throws. A record that is not to blame is never left out.</summary>
 internal sealed class ErrorHandling(Func<FailedRecord, ErrorResponse> unreadable, Func<FailedRecord, ErrorResponse> unprocessed, Action<FailedRecord> deadLetter)
 {
     public static ErrorHandling Fails { get; } = new(_ => ErrorResponse.Fail, _ => ErrorResponse.Fail, _ => { });
@@ -30,7 +30,7 @@ internal sealed class ErrorHandling(Func<FailedRecord, ErrorResponse> unreadable
 
     private bool LeaveOut(Func<FailedRecord, ErrorResponse> decide, FailedRecord failed)
     {
-        if (decide(failed) == ErrorResponse.Fail)
+        if (!Blame.IsOfRecord(failed.Error) || decide(failed) == ErrorResponse.Fail)
         {
             return false;
         }

@@ -74,8 +74,9 @@ public sealed record StreamsOptions
     /// <summary>Gets the records that are left out, with headers that tell why (<c>errors.dead.letter.queue.topic.name</c>).</summary>
     public string? DeadLetterTopic { get; init; }
 
-    /// <summary>Decides when a thread has failed: by default the application stops (<c>StreamsUncaughtExceptionHandler</c>). Lost connections and rebalances are no failures.</summary>
-    public Func<Exception, FailureResponse> OnFailure { get; init; } = _ => FailureResponse.Stop;
+    /// <summary>Decides when a thread has failed (<c>StreamsUncaughtExceptionHandler</c>). Lost connections and rebalances are no failures.</summary>
+    /// <remarks>By default the application stops, unless the memory was short or a step did not reach the cluster: then the thread tries again.</remarks>
+    public Func<Exception, FailureResponse> OnFailure { get; init; } = error => Blame.IsPassing(error) ? FailureResponse.Restart : FailureResponse.Stop;
 
     /// <summary>Hears how far the state of tasks is fetched, to show it: at the beginning, at each step and at the end of each partition of a store (<c>StateRestoreListener</c>).</summary>
     /// <remarks>It is called from several threads. What it throws ends the thread whose task is fetched.</remarks>

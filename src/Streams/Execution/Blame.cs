@@ -1,0 +1,20 @@
+using Milena.Client;
+
+namespace Milena.Streams;
+
+/// <summary>Tells failures that a record has caused from those that would have hit any record. Only the first kind may leave a record out.</summary>
+internal static class Blame
+{
+    /// <summary>Whether the same work may succeed later: the memory was short, or the cluster did not answer.</summary>
+    public static bool IsPassing(Exception error) => Has(error, static cause => cause is OutOfMemoryException or ClientException { IsRetriable: true });
+
+    public static bool IsOfRecord(Exception error) => !IsPassing(error) && !Has(error, IsOfProgram);
+
+    private static bool IsOfProgram(Exception cause) =>
+        cause is TypeLoadException or TypeInitializationException or FileLoadException or BadImageFormatException or ThreadInterruptedException;
+
+    /// <summary>Serializers and functions wrap what they catch.</summary>
+    private static bool Has(Exception? error, Func<Exception, bool> isIt) =>
+        error is not null
+        && (isIt(error) || (error is AggregateException all ? all.InnerExceptions.Any(one => Has(one, isIt)) : Has(error.InnerException, isIt)));
+}
