@@ -47,13 +47,13 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
 
     protected abstract Task WriteAsync(List<RunningTask> tasks);
 
-    protected void Committed(IEnumerable<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
+    protected void Committed(IReadOnlyCollection<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
     {
         foreach (var task in tasks)
         {
             task.Committed(positions);
         }
 
-        processed.Delete(positions);
+        processed.Delete(tasks, positions);
     }
 }

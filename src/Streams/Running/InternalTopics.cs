@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Model;
@@ -63,6 +62,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
             var topics = setup.Topology.InternalTopics.Keys.Select(topic => Repartition(topic, partitions[setup.Names.Of(topic)])).Concat(changelogs.Select(one => one.Topic)).ToList();
             await CreateAsync([.. topics.Where(topic => !there.ContainsKey(topic.Name))], cancellation);
             await GrowAsync([.. growing.Where(one => there[one.Topic.Name] < one.Topic.Partitions).Select(one => one.Topic)], cancellation);
+            await ChangelogRetention.LiftAsync(setup, [.. there.Keys.Except(_own)], cancellation);
             _own.UnionWith(topics.Select(topic => topic.Name));
             // One that is gone may come again with another number.
             _read = partitions.Concat(_read.Where(topic => !partitions.ContainsKey(topic.Key))).ToDictionary();
@@ -177,11 +177,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         var tasks = setup.TopicsOf(part, partitions.Keys).Select(topic => partitions[topic]).DefaultIfEmpty(0).Max();
         foreach (var store in part.Stores.Select(name => setup.Topology.Stores[name]).Where(store => store is { IsLogged: true, IsGlobal: false } && tasks > 0))
         {
-            // A day more than is needed: the brokers' clock is not that of the records.
-            KeyValuePair<string, string>[] own = store.Retention is { } retention
-                ? [new("cleanup.policy", "compact,delete"), new("retention.ms", ((long)retention.TotalMilliseconds + 86_400_000).ToString(CultureInfo.InvariantCulture))]
-                : [new("cleanup.policy", "compact")];
-            yield return Topic(setup.Names.ChangelogOf(store.Name), tasks, setup.Options.ReplicationFactor, own.Concat(store.TopicSettings));
+            yield return Topic(setup.Names.ChangelogOf(store.Name), tasks, setup.Options.ReplicationFactor, ChangelogRetention.SettingsOf(store));
         }
     }
 

@@ -4,37 +4,63 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Deletes records that the application has written for itself, once it has processed them: their topics keep all others for good.</summary>
+/// <summary>Deletes records that the application has written for itself, once it needs them no more: their topics keep all others for good.</summary>
+/// <remarks>Those are repartitioned records that it has processed, and changes of windows that its stores have let go of.</remarks>
 internal sealed partial class ProcessedRecords(ApplicationSetup setup)
 {
+    /// <summary>Changes stay a day longer than their windows: the changes of a session that earlier versions wrote may be older than its end.</summary>
+    private const long MarginMs = 86_400_000;
+
     private readonly HashSet<string> _topics = [.. setup.Topology.InternalTopics.Keys.Select(setup.Names.Of)];
     private readonly Dictionary<TopicPartition, long?> _processed = [];
+    private readonly Dictionary<TopicPartition, OffsetSpec> _firstKept = [];
     private Task _deleting = Task.CompletedTask;
     private long _deletedAt = setup.Options.Time.GetTimestamp();
 
     /// <summary>Deletes what lies before these positions, not more often than the options say. Nothing waits for it.</summary>
-    public void Delete(IReadOnlyDictionary<TopicPartition, CommittedOffset> committed)
+    /// <param name="tasks">They have committed just now, and processed nothing since.</param>
+    public void Delete(IEnumerable<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed)
     {
         foreach (var (partition, position) in committed.Where(one => _topics.Contains(one.Key.Topic)))
         {
             _processed[partition] = position.Offset;
         }
 
-        if (_processed.Count > 0 && _deleting.IsCompleted && setup.Options.Time.GetElapsedTime(_deletedAt) >= setup.Options.PurgeInterval)
+        foreach (var task in tasks.Where(running => running.IsAnnounced).Select(running => running.Task))
+        {
+            foreach (var (name, store) in task.Stores)
+            {
+                if (store is ExpiringStore { FirstMs: > MarginMs and var firstMs } && setup.Topology.Stores[name].IsPurged)
+                {
+                    var changelog = new TopicPartition(setup.Names.ChangelogOf(name), task.Id.Partition);
+                    _firstKept[changelog] = OffsetSpec.At(DateTimeOffset.FromUnixTimeMilliseconds(firstMs - MarginMs));
+                }
+            }
+        }
+
+        if (_processed.Count + _firstKept.Count > 0 && _deleting.IsCompleted && setup.Options.Time.GetElapsedTime(_deletedAt) >= setup.Options.PurgeInterval)
         {
             _deletedAt = setup.Options.Time.GetTimestamp();
-            _deleting = DeleteAsync(new Dictionary<TopicPartition, long?>(_processed));
+            _deleting = DeleteAsync(_processed.ToDictionary(), _firstKept.ToDictionary());
+            _firstKept.Clear();
             _processed.Clear();
         }
     }
 
-    private async Task DeleteAsync(Dictionary<TopicPartition, long?> before)
+    private async Task DeleteAsync(Dictionary<TopicPartition, long?> before, Dictionary<TopicPartition, OffsetSpec> firstKept)
     {
         try
         {
+            var found = await setup.Client.Admin.ListOffsetsAsync(firstKept);
+            foreach (var (partition, first) in found.Values.Where(one => one.Value.Offset > 0))
+            {
+                before[partition] = first.Offset;
+            }
+
             (await setup.Client.Admin.DeleteRecordsAsync(before)).ThrowIfFailed();
+            found.ThrowIfFailed();
         }
-        catch (Exception e) when (e is ClientException or ObjectDisposedException or OperationCanceledException)
+        catch (Exception e)
         {
             // The next time deletes these too.
             NotDeleted(setup.Logger, setup.ApplicationId, e.Message);

@@ -131,7 +131,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         foreach (var record in await consumer.NextBatchAsync(Patience, stopping))
         {
             var (copy, store) = _stores[record.TopicPartition];
-            store.RestoreRoomy(record.Key, record.Value, record.Timestamp.ToUnixTimeMilliseconds());
+            Changelog.Restore(store, record);
             copy.Positions[record.TopicPartition] = record.Offset + 1;
         }
 

@@ -67,7 +67,7 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
         {
             foreach (var record in await consumer.NextBatchAsync(Patience, cancellation))
             {
-                stores[record.TopicPartition].RestoreRoomy(record.Key, record.Value, record.Timestamp.ToUnixTimeMilliseconds());
+                Changelog.Restore(stores[record.TopicPartition], record);
             }
 
             var isTime = setup.Options.Time.GetElapsedTime(toldAt) >= TellEvery;

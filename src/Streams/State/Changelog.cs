@@ -1,3 +1,6 @@
+using System.Buffers.Binary;
+using Milena.Client;
+
 namespace Milena.Streams;
 
 /// <summary>The topic that keeps what one store holds, and the partition of its task.</summary>
@@ -8,16 +11,36 @@ namespace Milena.Streams;
 /// <param name="maxWaitingBytes">Zero writes each change at once.</param>
 internal sealed class Changelog(IOutput output, string topic, int partition, long maxWaitingBytes)
 {
+    private const string LimitHeader = "milena.limit";
+
     private readonly Dictionary<byte[], (ReadOnlyMemory<byte>? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)> _waiting = new(ByteKeys.Instance);
     private long _bytes;
 
+    /// <summary>The headers that tell of a limit. They are made anew only when it has changed.</summary>
+    private (long LimitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers) _told = (long.MaxValue, []);
+
     public string Topic => topic;
+
+    /// <summary>As <see cref="ExpiringStore.Limit"/> was told. Each record that is written carries it.</summary>
+    public long LimitMs { get; set; } = long.MaxValue;
 
     /// <summary>Whether more waits than there is room for.</summary>
     public bool IsFull => maxWaitingBytes > 0 && _bytes > maxWaitingBytes;
 
     /// <summary>Whether anything waits.</summary>
     public bool HasChanges => _waiting.Count > 0;
+
+    /// <summary>Gives a store a record of its changelog, whose value <see cref="RoomyBytes"/> has read.</summary>
+    public static void Restore(IManagedStore store, ConsumedRecord<byte[], byte[]> record)
+    {
+        if (store is ExpiringStore expiring)
+        {
+            var limit = record.Headers.Count == 0 ? null : record.Headers.FirstOrDefault(header => header.Key == LimitHeader).Value;
+            expiring.Limit(limit is { Length: sizeof(long) } ? BinaryPrimitives.ReadInt64BigEndian(limit) : long.MaxValue);
+        }
+
+        store.RestoreRoomy(record.Key, record.Value, record.Timestamp.ToUnixTimeMilliseconds());
+    }
 
     /// <param name="key">May change after the call.</param>
     /// <param name="value">Null where the entry is gone.</param>
@@ -27,7 +50,7 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     {
         if (maxWaitingBytes == 0)
         {
-            output.Log(topic, partition, key, value, timestampMs, headers ?? []);
+            Log(key, value, timestampMs, headers ?? []);
             return;
         }
 
@@ -46,7 +69,7 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
             _bytes -= key.Length + (before.Value?.Length ?? 0);
         }
 
-        output.Log(topic, partition, key, value, timestampMs, []);
+        Log(key, value, timestampMs, []);
     }
 
     /// <summary>Has a change be the last of its key at the next commit.</summary>
@@ -63,10 +86,23 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     {
         foreach (var (key, (value, timestampMs, headers)) in _waiting)
         {
-            output.Log(topic, partition, key, value, timestampMs, headers);
+            Log(key, value, timestampMs, headers);
         }
 
         _waiting.Clear();
         _bytes = 0;
+    }
+
+    /// <param name="headers">Stores that have a limit have no headers of their own.</param>
+    private void Log(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    {
+        if (LimitMs != long.MaxValue && LimitMs != _told.LimitMs)
+        {
+            var limit = new byte[sizeof(long)];
+            BinaryPrimitives.WriteInt64BigEndian(limit, LimitMs);
+            _told = (LimitMs, [new(LimitHeader, limit)]);
+        }
+
+        output.Log(topic, partition, key, value, timestampMs, LimitMs == long.MaxValue ? headers : _told.Headers);
     }
 }

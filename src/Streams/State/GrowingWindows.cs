@@ -8,7 +8,7 @@ namespace Milena.Streams;
 /// The index by time stays in memory.
 /// </remarks>
 /// <param name="isOrderedByTime">As for <see cref="MemoryWindows"/>.</param>
-internal sealed class GrowingWindows(string name, StateMemory memory, long retentionMs, bool isOrderedByTime = false) : WindowEntries
+internal sealed class GrowingWindows(string name, StateMemory memory, long retentionMs, bool isOrderedByTime = false) : WindowEntries(retentionMs)
 {
     /// <summary>What an entry of the index costs besides its key, about.</summary>
     private const int IndexOverhead = 100;
@@ -19,15 +19,10 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     private readonly long _segmentMs = Math.Max(LeastSegmentMs, retentionMs / 4);
     private readonly SortedList<long, Generations<WindowPage, WindowPage>> _segments = [];
     private readonly SortedSet<(long StartMs, byte[]? Key)>? _byTime = isOrderedByTime ? new(WindowOrder.Instance) : null;
-    private readonly Lock _lock = new();
-    private long _latestMs = -1;
-
-    /// <summary>The earliest beginning that is still kept.</summary>
-    private long FirstMs => _latestMs - retentionMs + 1;
 
     public override byte[]? Get(ReadOnlySpan<byte> key, long startMs)
     {
-        lock (_lock)
+        lock (Lock)
         {
             return startMs >= FirstMs && _segments.GetValueOrDefault(startMs / _segmentMs)?.Get(key) is { } page && page.Windows.IndexOfWindow(startMs) is >= 0 and var index
                 ? page.Windows[index].Value
@@ -37,7 +32,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
 
     public override bool Put(ReadOnlySpan<byte> key, long startMs, byte[]? value)
     {
-        lock (_lock)
+        lock (Lock)
         {
             if (!Take(startMs))
             {
@@ -65,7 +60,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
 
     public override void Add(ReadOnlySpan<byte> key, long startMs, byte[] value)
     {
-        lock (_lock)
+        lock (Lock)
         {
             if (Take(startMs))
             {
@@ -80,7 +75,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
 
     public override IReadOnlyList<(long StartMs, byte[] Value)> Fetch(ReadOnlySpan<byte> key, long fromMs, long toMs)
     {
-        lock (_lock)
+        lock (Lock)
         {
             var first = Math.Max(fromMs, FirstMs);
             var found = new List<(long, byte[])>();
@@ -98,7 +93,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
 
     public override IReadOnlyList<(byte[] Key, long StartMs, byte[] Value)> FetchAll(long fromMs, long toMs)
     {
-        lock (_lock)
+        lock (Lock)
         {
             var first = Math.Max(fromMs, FirstMs);
             if (first > toMs)
@@ -120,7 +115,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
 
     public override void Close()
     {
-        lock (_lock)
+        lock (Lock)
         {
             foreach (var segment in _segments.Values)
             {
@@ -132,19 +127,14 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         }
     }
 
-    /// <summary>Lets go of what is too old now.</summary>
-    /// <returns>False for a window that is.</returns>
-    private bool Take(long startMs)
+    protected override void LetGo()
     {
-        _latestMs = Math.Max(_latestMs, startMs);
         while (_segments.Count > 0 && _segments.GetKeyAtIndex(0) < FirstMs / _segmentMs)
         {
             _segments.GetValueAtIndex(0).Close();
             _segments.RemoveAt(0);
             Forget(FirstMs);
         }
-
-        return startMs >= FirstMs;
     }
 
     private Generations<WindowPage, WindowPage> SegmentOf(long startMs)

@@ -4,7 +4,8 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>The records of one side of a join of streams, by their key and time. Several may have the same.</summary>
-internal sealed class JoinWindowStore<TKey, TValue>(string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog) : IManagedStore
+internal sealed class JoinWindowStore<TKey, TValue>(string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
+    : ExpiringStore(entries, changelog), IManagedStore
 {
     /// <summary>Behind the key in the changelog: the time, and a number that tells equal ones apart.</summary>
     private const int WindowBytes = sizeof(long) + sizeof(int);
@@ -24,17 +25,17 @@ internal sealed class JoinWindowStore<TKey, TValue>(string name, WindowEntries e
         {
             using var valueBytes = _values.Write(value.Value);
             entry = valueBytes.Span.ToArray();
-            entries.Add(keyBytes.Span, timestampMs, entry);
+            Entries.Add(keyBytes.Span, timestampMs, entry);
         }
 
-        if (changelog is not null)
+        if (Changelog is not null)
         {
             _number = (_number + 1) & int.MaxValue;
             var logged = new byte[keyBytes.Span.Length + WindowBytes];
             keyBytes.Span.CopyTo(logged);
             BinaryPrimitives.WriteInt64BigEndian(logged.AsSpan(keyBytes.Span.Length), timestampMs);
             BinaryPrimitives.WriteInt32BigEndian(logged.AsSpan(keyBytes.Span.Length + sizeof(long)), _number);
-            changelog.Write(logged, entry?.AsMemory(), timestampMs);
+            Changelog.Write(logged, entry?.AsMemory(), timestampMs);
         }
     }
 
@@ -42,7 +43,7 @@ internal sealed class JoinWindowStore<TKey, TValue>(string name, WindowEntries e
     public IEnumerable<(long TimestampMs, TValue Value)> Fetch(TKey key, long fromMs, long toMs)
     {
         using var bytes = _keys.Write(key);
-        return entries.Fetch(bytes.Span, fromMs, toMs).Select(entry => (entry.StartMs, _values.Read(entry.Value)));
+        return Entries.Fetch(bytes.Span, fromMs, toMs).Select(entry => (entry.StartMs, _values.Read(entry.Value)));
     }
 
     public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
@@ -50,9 +51,7 @@ internal sealed class JoinWindowStore<TKey, TValue>(string name, WindowEntries e
         _number = BinaryPrimitives.ReadInt32BigEndian(key[^sizeof(int)..]);
         if (value is not null)
         {
-            entries.Add(key[..^WindowBytes], BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]), value);
+            Entries.Add(key[..^WindowBytes], BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]), value);
         }
     }
-
-    public void Close() => entries.Close();
 }

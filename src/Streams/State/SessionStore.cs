@@ -17,7 +17,7 @@ public interface IReadOnlySessionStore<TKey, TValue> : IStateStore
 /// <summary>A value for each key and session.</summary>
 /// <remarks>Sessions of a key never overlap, so that each has an end of its own: entries are found by it, and hold the beginning in front of the value.</remarks>
 internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
-    : IReadOnlySessionStore<TKey, TValue>, IManagedStore
+    : ExpiringStore(entries, changelog), IReadOnlySessionStore<TKey, TValue>, IManagedStore
 {
     private const int TimeBytes = sizeof(long);
 
@@ -32,19 +32,19 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
     public Maybe<TValue> Get(TKey key, Window session)
     {
         using var bytes = _keys.Write(key);
-        return entries.Get(bytes.Span, session.EndMs) is { } found && StartOf(found) == session.StartMs ? new Maybe<TValue>(Read(found)) : default;
+        return Entries.Get(bytes.Span, session.EndMs) is { } found && StartOf(found) == session.StartMs ? new Maybe<TValue>(Read(found)) : default;
     }
 
     /// <summary>The sessions of a key that reach into a span of time, the earliest first.</summary>
     public IReadOnlyList<(Window Window, TValue Value)> Find(TKey key, long fromMs, long toMs)
     {
         using var bytes = _keys.Write(key);
-        return [.. entries.Fetch(bytes.Span, fromMs, long.MaxValue).TakeWhile(entry => StartOf(entry.Value) <= toMs).Select(entry => (new Window(StartOf(entry.Value), entry.StartMs), Read(entry.Value)))];
+        return [.. Entries.Fetch(bytes.Span, fromMs, long.MaxValue).TakeWhile(entry => StartOf(entry.Value) <= toMs).Select(entry => (new Window(StartOf(entry.Value), entry.StartMs), Read(entry.Value)))];
     }
 
     /// <summary>All sessions that end between two times, both included: by their ends, their beginnings and the bytes of their keys.</summary>
     public IEnumerable<(Windowed<TKey> Key, Maybe<TValue> Value)> FetchAll(long fromMs, long toMs) =>
-        entries.FetchAll(fromMs, toMs).OrderBy(entry => entry.StartMs).ThenBy(entry => StartOf(entry.Value))
+        Entries.FetchAll(fromMs, toMs).OrderBy(entry => entry.StartMs).ThenBy(entry => StartOf(entry.Value))
             .Select(entry => (new Windowed<TKey>(_keys.Read(entry.Key), new Window(StartOf(entry.Value), entry.StartMs)), new Maybe<TValue>(Read(entry.Value))));
 
     /// <param name="value">None takes the session away.</param>
@@ -58,14 +58,15 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
             entry = EntryOf(session.StartMs, valueBytes.Span);
         }
 
-        entries.Put(keyBytes.Span, session.EndMs, entry);
-        if (changelog is not null)
+        Entries.Put(keyBytes.Span, session.EndMs, entry);
+        if (Changelog is not null)
         {
             var sessionKey = new byte[keyBytes.Span.Length + WindowBytes];
             keyBytes.Span.CopyTo(sessionKey);
             BinaryPrimitives.WriteInt64BigEndian(sessionKey.AsSpan(keyBytes.Span.Length), session.EndMs);
             BinaryPrimitives.WriteInt64BigEndian(sessionKey.AsSpan(keyBytes.Span.Length + TimeBytes), session.StartMs);
-            changelog.Write(sessionKey, entry?.AsMemory(TimeBytes), timestampMs);
+            // The changelog is cut by the times of its records, and a session is kept by its end.
+            Changelog.Write(sessionKey, entry?.AsMemory(TimeBytes), Math.Max(timestampMs, session.EndMs));
         }
     }
 
@@ -74,13 +75,11 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
         var keyBytes = key[..^WindowBytes];
         var (end, start) = (BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]), BinaryPrimitives.ReadInt64BigEndian(key[^TimeBytes..]));
         // A session that has grown backwards has the same end as the one that went.
-        if (value is not null || (entries.Get(keyBytes, end) is { } found && StartOf(found) == start))
+        if (value is not null || (Entries.Get(keyBytes, end) is { } found && StartOf(found) == start))
         {
-            entries.Put(keyBytes, end, value is null ? null : EntryOf(start, value));
+            Entries.Put(keyBytes, end, value is null ? null : EntryOf(start, value));
         }
     }
-
-    public void Close() => entries.Close();
 
     bool IReadOnlySessionStore<TKey, TValue>.TryGet(TKey key, Window session, [MaybeNullWhen(false)] out TValue value)
     {

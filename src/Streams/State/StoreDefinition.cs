@@ -20,6 +20,10 @@ internal abstract class StoreDefinition(string name)
     /// <summary>Settings of that topic, besides those that follow from the kind of store.</summary>
     public IReadOnlyDictionary<string, string> TopicSettings { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>Whether the application deletes what the store has let go of from that topic. Its settings may leave that to the brokers.</summary>
+    public bool IsPurged => IsLogged && Retention is not null && !TopicSettings.ContainsKey("retention.ms")
+        && TopicSettings.GetValueOrDefault("cleanup.policy", "delete").Contains("delete", StringComparison.Ordinal);
+
     public abstract IManagedStore Create(TaskContext context, Changelog? changelog);
 }
 

@@ -1,8 +1,34 @@
 namespace Milena.Streams;
 
 /// <summary>Bytes by a key and the beginning of a window, for one writer and any number of readers. What is older than the retention goes.</summary>
-internal abstract class WindowEntries
+internal abstract class WindowEntries(long retentionMs)
 {
+    private long _latestMs = -1;
+    private long _limitMs = long.MaxValue;
+
+    /// <summary>The earliest beginning that is still kept.</summary>
+    public long FirstMs => ReachedMs - retentionMs + 1;
+
+    protected long RetentionMs => retentionMs;
+
+    /// <summary>The time from which the retention is counted: the latest beginning, as far as the limit has allowed. It never moves back.</summary>
+    protected long ReachedMs { get; private set; } = -1;
+
+    protected Lock Lock { get; } = new();
+
+    /// <summary>Keeps what is within the retention of this time, whatever later windows come.</summary>
+    public void Limit(long timeMs)
+    {
+        if (timeMs != _limitMs)
+        {
+            lock (Lock)
+            {
+                _limitMs = timeMs;
+                Take(_latestMs);
+            }
+        }
+    }
+
     public abstract byte[]? Get(ReadOnlySpan<byte> key, long startMs);
 
     /// <summary>The entries keep the array.</summary>
@@ -20,24 +46,31 @@ internal abstract class WindowEntries
     public abstract IReadOnlyList<(byte[] Key, long StartMs, byte[] Value)> FetchAll(long fromMs, long toMs);
 
     public abstract void Close();
+
+    /// <summary>Hears of a window, and lets go of what is too old now. Called under the lock.</summary>
+    /// <returns>False for a window that is too old itself.</returns>
+    protected bool Take(long startMs)
+    {
+        _latestMs = Math.Max(_latestMs, startMs);
+        ReachedMs = Math.Max(ReachedMs, Math.Min(_latestMs, _limitMs));
+        LetGo();
+        return startMs >= FirstMs;
+    }
+
+    protected abstract void LetGo();
 }
 
 /// <summary>Windows in memory.</summary>
 /// <param name="isOrderedByTime">Keeps an index by time, so that <see cref="FetchAll"/> costs as much as it finds, and not as much as there is.</param>
-internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = false) : WindowEntries
+internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = false) : WindowEntries(retentionMs)
 {
     private readonly SortedSet<(long StartMs, byte[]? Key)>? _byTime = isOrderedByTime ? new(WindowOrder.Instance) : null;
     private readonly Dictionary<byte[], List<(long StartMs, byte[] Value)>> _byKey = new(ByteKeys.Instance);
-    private readonly Lock _lock = new();
-    private long _latestMs = -1;
     private long _sweptMs = -1;
-
-    /// <summary>The earliest beginning that is still kept.</summary>
-    private long FirstMs => _latestMs - retentionMs + 1;
 
     public override byte[]? Get(ReadOnlySpan<byte> key, long startMs)
     {
-        lock (_lock)
+        lock (Lock)
         {
             return startMs >= FirstMs && Find(key) is { } windows && windows.IndexOfWindow(startMs) is >= 0 and var index ? windows[index].Value : null;
         }
@@ -45,11 +78,9 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
 
     public override bool Put(ReadOnlySpan<byte> key, long startMs, byte[]? value)
     {
-        lock (_lock)
+        lock (Lock)
         {
-            _latestMs = Math.Max(_latestMs, startMs);
-            Sweep();
-            if (startMs < FirstMs)
+            if (!Take(startMs))
             {
                 return false;
             }
@@ -83,11 +114,9 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
 
     public override void Add(ReadOnlySpan<byte> key, long startMs, byte[] value)
     {
-        lock (_lock)
+        lock (Lock)
         {
-            _latestMs = Math.Max(_latestMs, startMs);
-            Sweep();
-            if (startMs < FirstMs)
+            if (!Take(startMs))
             {
                 return;
             }
@@ -104,7 +133,7 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
 
     public override IReadOnlyList<(long StartMs, byte[] Value)> Fetch(ReadOnlySpan<byte> key, long fromMs, long toMs)
     {
-        lock (_lock)
+        lock (Lock)
         {
             var first = Math.Max(fromMs, FirstMs);
             return first > toMs || Find(key) is not { } windows ? [] : windows.Between(first, toMs);
@@ -114,7 +143,7 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
     public override IReadOnlyList<(byte[] Key, long StartMs, byte[] Value)> FetchAll(long fromMs, long toMs)
     {
         List<(byte[] Key, long StartMs, byte[] Value)> found;
-        lock (_lock)
+        lock (Lock)
         {
             var first = Math.Max(fromMs, FirstMs);
             if (first > toMs)
@@ -136,7 +165,7 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
 
     public override void Close()
     {
-        lock (_lock)
+        lock (Lock)
         {
             _byKey.Clear();
             _byTime?.Clear();
@@ -156,14 +185,14 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
     private List<(long StartMs, byte[] Value)>? Find(ReadOnlySpan<byte> key) => _byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var windows) ? windows : null;
 
     /// <summary>Lets go of what is too old, each time that a quarter of the retention has passed.</summary>
-    private void Sweep()
+    protected override void LetGo()
     {
-        if (_latestMs - _sweptMs < Math.Max(1, retentionMs / 4))
+        if (ReachedMs - _sweptMs < Math.Max(1, RetentionMs / 4))
         {
             return;
         }
 
-        _sweptMs = _latestMs;
+        _sweptMs = ReachedMs;
         while (_byTime?.Min is { Key: not null } earliest && earliest.StartMs < FirstMs)
         {
             _byTime.Remove(earliest);
@@ -171,7 +200,7 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
 
         foreach (var (key, windows) in _byKey)
         {
-            windows.RemoveAll(window => window.StartMs < FirstMs);
+            windows.RemoveBefore(FirstMs);
             if (windows.Count == 0)
             {
                 // Removing does not disturb the enumeration.

@@ -36,6 +36,14 @@ internal static class WindowLists
         /// <summary>Adds a value behind those that its time has already.</summary>
         public void AddWindow(long startMs, byte[] value) => windows.Insert(windows.CountUntil(startMs), (startMs, value));
 
+        public void RemoveBefore(long startMs)
+        {
+            if (windows.Count > 0 && windows[0].StartMs < startMs)
+            {
+                windows.RemoveRange(0, windows.CountUntil(startMs - 1));
+            }
+        }
+
         /// <summary>Those that begin between two times, both included.</summary>
         public List<(long StartMs, byte[] Value)> Between(long fromMs, long toMs)
         {

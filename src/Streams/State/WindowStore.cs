@@ -6,7 +6,7 @@ namespace Milena.Streams;
 
 /// <summary>A value with its time for each key and window.</summary>
 internal sealed class WindowStore<TKey, TValue>(string name, WindowEntries entries, TimeSpan size, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
-    : IReadOnlyWindowStore<TKey, TValue>, IManagedStore
+    : ExpiringStore(entries, changelog), IReadOnlyWindowStore<TKey, TValue>, IManagedStore
 {
     private const int TimeBytes = RoomyBytes.Room;
 
@@ -21,7 +21,7 @@ internal sealed class WindowStore<TKey, TValue>(string name, WindowEntries entri
     public Stamped<TValue> Get(TKey key, long startMs)
     {
         using var bytes = _keys.Write(key);
-        return entries.Get(bytes.Span, startMs) is { } found ? Read(found) : default;
+        return Entries.Get(bytes.Span, startMs) is { } found ? Read(found) : default;
     }
 
     /// <param name="value">None takes the window's value away.</param>
@@ -35,13 +35,13 @@ internal sealed class WindowStore<TKey, TValue>(string name, WindowEntries entri
             entry = Stamp(valueBytes.Span, timestampMs);
         }
 
-        entries.Put(keyBytes.Span, startMs, entry);
-        if (changelog is not null)
+        Entries.Put(keyBytes.Span, startMs, entry);
+        if (Changelog is not null)
         {
             var windowedKey = new byte[keyBytes.Span.Length + WindowBytes];
             keyBytes.Span.CopyTo(windowedKey);
             BinaryPrimitives.WriteInt64BigEndian(windowedKey.AsSpan(keyBytes.Span.Length), startMs);
-            changelog.Write(windowedKey, entry?.AsMemory(TimeBytes), timestampMs);
+            Changelog.Write(windowedKey, entry?.AsMemory(TimeBytes), timestampMs);
         }
     }
 
@@ -49,15 +49,15 @@ internal sealed class WindowStore<TKey, TValue>(string name, WindowEntries entri
     public IReadOnlyList<(long StartMs, Stamped<TValue> Value)> Fetch(TKey key, long fromMs, long toMs)
     {
         using var bytes = _keys.Write(key);
-        return [.. entries.Fetch(bytes.Span, fromMs, toMs).Select(entry => (entry.StartMs, Read(entry.Value)))];
+        return [.. Entries.Fetch(bytes.Span, fromMs, toMs).Select(entry => (entry.StartMs, Read(entry.Value)))];
     }
 
     /// <summary>All values of windows that begin between two times, both included.</summary>
     public IEnumerable<(Windowed<TKey> Key, Stamped<TValue> Value)> FetchAll(long fromMs, long toMs) =>
-        entries.FetchAll(fromMs, toMs).Select(entry => (new Windowed<TKey>(_keys.Read(entry.Key), WindowAt(entry.StartMs)), Read(entry.Value)));
+        Entries.FetchAll(fromMs, toMs).Select(entry => (new Windowed<TKey>(_keys.Read(entry.Key), WindowAt(entry.StartMs)), Read(entry.Value)));
 
     public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs) =>
-        entries.Put(key[..^WindowBytes], BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]), value is null ? null : Stamp(value, timestampMs));
+        Entries.Put(key[..^WindowBytes], BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]), value is null ? null : Stamp(value, timestampMs));
 
     public void RestoreRoomy(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
     {
@@ -66,10 +66,8 @@ internal sealed class WindowStore<TKey, TValue>(string name, WindowEntries entri
             BinaryPrimitives.WriteInt64BigEndian(value, timestampMs);
         }
 
-        entries.Put(key[..^WindowBytes], BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]), value);
+        Entries.Put(key[..^WindowBytes], BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]), value);
     }
-
-    public void Close() => entries.Close();
 
     bool IReadOnlyWindowStore<TKey, TValue>.TryGet(TKey key, DateTimeOffset start, [MaybeNullWhen(false)] out TValue value)
     {

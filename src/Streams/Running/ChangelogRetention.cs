@@ -1,0 +1,53 @@
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+
+namespace Milena.Streams;
+
+/// <summary>Keeps brokers from deleting changes of windows, sessions and joins: their clock says nothing of what a store still needs.</summary>
+/// <remarks><see cref="ProcessedRecords"/> deletes them by the times of records.</remarks>
+internal static partial class ChangelogRetention
+{
+    private static readonly KeyValuePair<string, string>[] Unlimited = [new("retention.ms", "-1"), new("retention.bytes", "-1")];
+
+    /// <summary>The settings of a store's topic. Of two with one name, the later one holds.</summary>
+    public static IEnumerable<KeyValuePair<string, string>> SettingsOf(StoreDefinition store) => store.Retention is null
+        ? [new("cleanup.policy", "compact"), .. store.TopicSettings]
+        : [new("cleanup.policy", "compact,delete"), new("message.timestamp.type", "CreateTime"), .. Unlimited, .. store.TopicSettings];
+
+    /// <summary>Takes the limits from topics that an earlier version, or Kafka Streams, has made. Where that is refused, the log says so.</summary>
+    /// <exception cref="ClientException">The cluster does not answer.</exception>
+    public static async Task LiftAsync(ApplicationSetup setup, IReadOnlyCollection<string> existing, CancellationToken cancellation)
+    {
+        var stores = setup.Topology.Stores.Values.Where(store => store.IsPurged && existing.Contains(setup.Names.ChangelogOf(store.Name)))
+            .ToDictionary(store => ConfigResource.Topic(setup.Names.ChangelogOf(store.Name)));
+        if (stores.Count == 0)
+        {
+            return;
+        }
+
+        var found = await setup.Client.Admin.DescribeConfigsAsync(stores.Keys, cancellation: cancellation);
+        var changes = new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>>();
+        foreach (var (topic, settings) in found.Values)
+        {
+            var limits = Unlimited.Where(one => !stores[topic].TopicSettings.ContainsKey(one.Key) && settings.GetValueOrDefault(one.Key)?.Value != one.Value);
+            if (limits.Select(one => ConfigChange.Set(one.Key, one.Value)).ToList() is { Count: > 0 } lifted)
+            {
+                changes[topic] = lifted;
+            }
+        }
+
+        var altered = changes.Count > 0 ? await setup.Client.Admin.AlterConfigsAsync(changes, cancellation: cancellation) : null;
+        foreach (var (topic, error) in found.Errors.Concat(altered?.Errors.ToList() ?? []))
+        {
+            if (error.IsRetriable)
+            {
+                throw error;
+            }
+
+            NotLifted(setup.Logger, topic.Name, error.Message);
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "Brokers may delete open windows from the topic {Topic}, unless its retention.ms is set to -1: {Reason}")]
+    private static partial void NotLifted(ILogger logger, string topic, string reason);
+}
