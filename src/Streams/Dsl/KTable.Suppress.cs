@@ -19,6 +19,7 @@ public sealed partial class KTable<TKey, TValue>
             new StoreDefinition<SuppressBuffer<TKey, TValue>>(store, (buffer, context, changelog) => new SuppressBuffer<TKey, TValue>(buffer, new MemoryBuffer(), keys, values, context, changelog))
             {
                 IsLogged = config.IsLogged,
+                AwaitsWindows = suppressed.UntilClose,
                 TopicSettings = config.TopicSettings,
             },
             node);

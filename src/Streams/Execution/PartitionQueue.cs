@@ -15,6 +15,9 @@ internal abstract class PartitionQueue(TopicPartition partition)
 
     public abstract int Count { get; }
 
+    /// <summary>Null unless it is of a <see cref="TimedTopic"/>.</summary>
+    public Watermark? Watermark { get; set; }
+
     /// <summary>The time of the next record.</summary>
     public abstract long HeadTimestampMs { get; }
 
@@ -56,6 +59,8 @@ internal sealed class PartitionQueue<TKey, TValue>(
 
     public override void Add(ConsumedRecord<byte[], byte[]> record)
     {
+        var headers = record.Headers;
+        var origin = Watermark is null ? null : Origin.Take(Watermark.Topic, ref headers);
         Record<TKey, TValue> read;
         try
         {
@@ -63,7 +68,7 @@ internal sealed class PartitionQueue<TKey, TValue>(
                 record.Key is null ? default : new Maybe<TKey>(_keys.Read(record.Key, record.Headers)),
                 record.Value is null ? default : new Maybe<TValue>(_values.Read(record.Value, record.Headers)),
                 record.Timestamp.ToUnixTimeMilliseconds(),
-                record.Headers);
+                headers);
             if (timestamps is not null)
             {
                 read = new Record<TKey, TValue>(read.MaybeKey, read.MaybeValue, timestamps(read, DateTimeOffset.FromUnixTimeMilliseconds(LatestMs)).ToUnixTimeMilliseconds(), read.Headers);
@@ -72,17 +77,17 @@ internal sealed class PartitionQueue<TKey, TValue>(
         catch (Exception e)
         {
             // Those before it come first: its own turn decides.
-            _waiting.Enqueue(new Waiting(new Record<TKey, TValue>(default, default, Math.Max(0, LatestMs), []), record, e));
+            _waiting.Enqueue(new Waiting(new Record<TKey, TValue>(default, default, Math.Max(0, LatestMs), []), record, e, null));
             return;
         }
 
         LatestMs = Math.Max(LatestMs, read.TimestampMs);
-        _waiting.Enqueue(new Waiting(read, record, null));
+        _waiting.Enqueue(new Waiting(read, record, null, origin));
     }
 
     public override void Process()
     {
-        var (record, raw, error) = _waiting.Dequeue();
+        var (record, raw, error, origin) = _waiting.Dequeue();
         (context.InHand, context.Source) = (raw, (Partition, raw.Offset));
         if (error is not null)
         {
@@ -102,7 +107,9 @@ internal sealed class PartitionQueue<TKey, TValue>(
         {
             context.RecordTimeMs = record.TimestampMs;
             context.StreamTimeMs = Math.Max(context.StreamTimeMs, record.TimestampMs);
+            context.Watermarks.WriterMs = origin is { } from ? Watermark!.Hear(from.Writer, Math.Min(record.TimestampMs, from.LimitMs)) : -1;
             Process(record);
+            context.Watermarks.WriterMs = -1;
         }
 
         (DoneOffset, DoneEpoch, DoneTimeMs) = (raw.Offset + 1, raw.LeaderEpoch, Math.Max(DoneTimeMs, record.TimestampMs));
@@ -120,5 +127,5 @@ internal sealed class PartitionQueue<TKey, TValue>(
         }
     }
 
-    private readonly record struct Waiting(Record<TKey, TValue> Record, ConsumedRecord<byte[], byte[]> Raw, Exception? Error);
+    private readonly record struct Waiting(Record<TKey, TValue> Record, ConsumedRecord<byte[], byte[]> Raw, Exception? Error, Origin? Origin);
 }

@@ -19,6 +19,9 @@ internal sealed class StreamTask
     private readonly TopicNames _names;
     private readonly ErrorHandling _errors;
 
+    /// <summary>The limit that the steps have heard of.</summary>
+    private long _limitMs = -1;
+
     /// <param name="definitions">The steps of one part.</param>
     public StreamTask(Topology topology, IEnumerable<NodeDefinition> definitions, TaskContext context, ErrorHandling errors)
     {
@@ -95,7 +98,11 @@ internal sealed class StreamTask
     }
 
     /// <summary>Called once, when the stores hold what they held before.</summary>
-    public void Open() => _nodes.ForEach(node => node.Open(Context));
+    public void Open()
+    {
+        Context.Watermarks.Open(Context.StepTimes);
+        _nodes.ForEach(node => node.Open(Context));
+    }
 
     /// <returns>Whether a source reads that topic.</returns>
     public bool Reads(string topic) => Find(topic) is not null;
@@ -107,6 +114,7 @@ internal sealed class StreamTask
         if (!_queues.ContainsKey(partition))
         {
             _queues.Add(partition, source.CreateQueue(_sources[source], partition, Context, _errors));
+            _queues[partition].Watermark = Context.Watermarks.Add(source, partition);
             _inOrder = [.. _queues.Values];
         }
     }
@@ -149,9 +157,11 @@ internal sealed class StreamTask
         return hasGoneOn || next is not null;
     }
 
+    /// <summary>Does what is due without a record: closes windows whose slowest source has moved on, and calls scheduled actions.</summary>
     /// <returns>Whether a scheduled action was called.</returns>
     public bool Punctuate()
     {
+        FollowWatermarks();
         (Context.InHand, Context.Source) = (null, null);
         return Context.Punctuations.CallDue(Context.StreamTimeMs);
     }
@@ -180,6 +190,26 @@ internal sealed class StreamTask
         foreach (var store in _stores.Values)
         {
             store.Close();
+        }
+    }
+
+    private void FollowWatermarks()
+    {
+        PartitionQueue? timed = null;
+        foreach (var queue in _inOrder)
+        {
+            queue.Watermark?.Follow(queue.DoneOffset ?? 0, Context.StreamTimeMs);
+            timed = queue.Watermark is null ? timed : queue;
+        }
+
+        if (timed is not null && Context.Watermarks.LimitMs > _limitMs)
+        {
+            _limitMs = Context.Watermarks.LimitMs;
+            // A result that fails may be left out, as if a record had closed its window. Its dead letter has no key and no value.
+            var (partition, offset, time) = (timed.Partition, timed.DoneOffset ?? 0, DateTimeOffset.FromUnixTimeMilliseconds(_limitMs));
+            var none = new ConsumedRecord<byte[], byte[]>(partition.Topic, partition.Partition, offset, time, null, null, []);
+            (Context.InHand, Context.Source, Context.RecordTimeMs) = (none, null, _limitMs);
+            _nodes.ForEach(node => node.CloseDue());
         }
     }
 

@@ -58,6 +58,8 @@ internal sealed class TaskContext(string applicationId, TaskId id, IOutput outpu
     /// <summary>The latest times that steps have seen, each of its own records. They are kept with the offsets too.</summary>
     public StepTimes StepTimes { get; } = new();
 
+    public Watermarks Watermarks { get; init; } = new([]);
+
     /// <summary>Decides about records whose processing fails. The task sets it.</summary>
     public ErrorHandling Errors { get; set; } = ErrorHandling.Fails;
 

@@ -12,6 +12,11 @@ internal abstract class Node
     {
     }
 
+    /// <summary>Gives on what has waited for windows that are closed now, since <see cref="Watermarks.LimitMs"/> has moved on.</summary>
+    public virtual void CloseDue()
+    {
+    }
+
     /// <summary>Gives on what it has held back.</summary>
     /// <returns>Whether there was something.</returns>
     public virtual bool Flush() => false;

@@ -40,15 +40,24 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
         }
 
         _latestMs = Math.Max(_latestMs, record.TimestampMs);
-        var closedUntil = _latestMs - _closesAfterMs;
-        // First, as the store lets go of sessions when it hears of later ones.
+        CloseDue(record.Headers);
+        Add(record, Math.Min(_latestMs, _context.Watermarks.LateLimitMs) - _closesAfterMs);
+    }
+
+    public override void CloseDue() => CloseDue([]);
+
+    private void CloseDue(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    {
+        var limitMs = _context.Watermarks.LimitMs;
+        var closedUntil = Math.Min(_latestMs, limitMs) - _closesAfterMs;
+        // First, as the store lets go of sessions when it hears of later times.
         if (aggregation.Emit == EmitStrategy.OnWindowClose && closedUntil > _emittedUntilMs)
         {
             foreach (var (key, value) in _store.FetchAll(_emittedUntilMs, closedUntil - 1))
             {
                 try
                 {
-                    Forward(record, key, value, default);
+                    Forward(headers, key, value, default);
                 }
                 catch (Exception e) when (e is not StreamsException)
                 {
@@ -59,7 +68,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
             _context.EmittedUntilMs[aggregation.Store] = _emittedUntilMs = closedUntil;
         }
 
-        Add(record, closedUntil);
+        _store.Limit(limitMs);
     }
 
     private void Add(in Record<TKey, TValue> record, long closedUntilMs)
@@ -97,12 +106,12 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
     {
         if (aggregation.Emit == EmitStrategy.OnWindowUpdate)
         {
-            Forward(record, new Windowed<TKey>(record.Key, window), value, aggregation.View.TellsOldValues ? old : default);
+            Forward(record.Headers, new Windowed<TKey>(record.Key, window), value, aggregation.View.TellsOldValues ? old : default);
         }
     }
 
-    private void Forward(in Record<TKey, TValue> record, in Windowed<TKey> key, in Maybe<TResult> value, in Maybe<TResult> old) =>
-        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key), new Maybe<Change<TResult>>(new Change<TResult>(value, old)), key.Window.EndMs, record.Headers));
+    private void Forward(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Maybe<TResult> value, in Maybe<TResult> old) =>
+        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key), new Maybe<Change<TResult>>(new Change<TResult>(value, old)), key.Window.EndMs, headers));
 }
 
 /// <summary>A table whose keys have sessions.</summary>

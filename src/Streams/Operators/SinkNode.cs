@@ -13,13 +13,17 @@ internal sealed class SinkNode<TKey, TValue>(Func<Record<TKey, TValue>, string> 
     private readonly ArrayBufferWriter<byte> _key = new();
     private IOutput _output = null!;
 
-    public override void Open(TaskContext context) => _output = context.Output;
+    /// <summary>Null unless it writes to a <see cref="TimedTopic"/>.</summary>
+    private OriginHeaders? _origin;
+
+    public override void Open(TaskContext context) =>
+        (_output, _origin) = (context.Output, context.Watermarks.WrittenBy(Name) is { } timed ? new OriginHeaders(timed, context) : null);
 
     public override void Receive(in Record<TKey, TValue> record)
     {
         var topic = topicOf(record);
         var partition = _windowed is not null && record.HasKey ? PartitionOf(topic, record.Key) : partitioner?.Invoke(topic, record.Key, record.Value, _output.PartitionsOf(topic));
-        _output.Send(topic, partition, record, keys, values);
+        _output.Send(topic, partition, _origin is null ? record : record.WithHeaders(_origin.AddTo(record.Headers)), keys, values);
     }
 
     /// <summary>All windows of a key lie in one partition, so that the next application finds them together.</summary>

@@ -6,14 +6,16 @@ namespace Milena.Streams;
 internal sealed class JoinWindow<TKey, TValue>(string store) : Operator<TKey, TValue, TKey, TValue>
 {
     private JoinWindowStore<TKey, TValue> _store = null!;
+    private Watermarks _watermarks = null!;
 
-    public override void Open(TaskContext context) => _store = context.Store<JoinWindowStore<TKey, TValue>>(store);
+    public override void Open(TaskContext context) => (_store, _watermarks) = (context.Store<JoinWindowStore<TKey, TValue>>(store), context.Watermarks);
 
     public override void Receive(in Record<TKey, TValue> record)
     {
         Forward(record);
         if (record.HasKey)
         {
+            _store.Limit(_watermarks.LimitMs);
             _store.Add(record.Key, record.MaybeValue, record.TimestampMs);
         }
     }
@@ -36,6 +38,9 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
     private JoinWindowStore<TKey, TOther> _others = null!;
     private UnmatchedStore<TKey>? _unmatched;
     private TaskContext _context = null!;
+
+    /// <summary>The time by which records have no hope of a partner.</summary>
+    private long NowMs => Math.Min(_unmatched!.LatestMs, _context.Watermarks.LimitMs);
 
     public override void Open(TaskContext context)
     {
@@ -70,7 +75,7 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
 
         if (_unmatched is not null && _unmatched.LatestMs == timestamp)
         {
-            ForwardClosed(record);
+            ForwardClosed(timestamp, record.Headers);
         }
 
         var isAlone = true;
@@ -88,7 +93,7 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
         }
 
         // The other side's store may have let go of what a late record could have met: waiting would not help it.
-        if (_unmatched is null || until < _unmatched.LatestMs)
+        if (_unmatched is null || until < NowMs)
         {
             ForwardAlone(record);
             return;
@@ -98,24 +103,32 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
         _unmatched.Add(record.Key, timestamp, isThis, bytes.Span, timestamp);
     }
 
+    public override void CloseDue()
+    {
+        if (_unmatched is not null)
+        {
+            ForwardClosed(NowMs, []);
+        }
+    }
+
     private void ForwardAlone(in Record<TKey, TValue> record) => Forward(record.With(Maybe.Of(join(record.Key, record.Value, default!))));
 
     /// <summary>Lets the records of both sides go on that have no partner, and can get none any more.</summary>
-    private void ForwardClosed(in Record<TKey, TValue> record)
+    private void ForwardClosed(long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        if (_unmatched!.NextMs == long.MaxValue || _unmatched.NextMs + _afterMs + windows.GraceMs >= _unmatched.LatestMs)
+        if (_unmatched!.NextMs == long.MaxValue || _unmatched.NextMs + _afterMs + windows.GraceMs >= NowMs)
         {
             return;
         }
 
-        foreach (var closed in _unmatched.FindClosed(windows.AfterMs + windows.GraceMs, windows.BeforeMs + windows.GraceMs))
+        foreach (var closed in _unmatched.FindClosed(NowMs, windows.AfterMs + windows.GraceMs, windows.BeforeMs + windows.GraceMs))
         {
             foreach (var value in closed.Values)
             {
                 try
                 {
                     var result = closed.IsThis == isThis ? join(closed.Key, _values.Read(value), default!) : join(closed.Key, default!, _otherValues.Read(value));
-                    Forward(new Record<TKey, TResult>(new Maybe<TKey>(closed.Key), Maybe.Of(result), closed.TimestampMs, record.Headers));
+                    Forward(new Record<TKey, TResult>(new Maybe<TKey>(closed.Key), Maybe.Of(result), closed.TimestampMs, headers));
                 }
                 catch (Exception e) when (e is not StreamsException)
                 {
@@ -124,7 +137,7 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
             }
 
             // Only now: a task that fails before finds them again.
-            _unmatched.Remove(closed.Entry, record.TimestampMs);
+            _unmatched.Remove(closed.Entry, timestampMs);
         }
     }
 }

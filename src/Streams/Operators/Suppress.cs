@@ -23,7 +23,13 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
     {
         _latestMs = Math.Max(_latestMs, record.TimestampMs);
         _buffer.Put(suppressed.UntilClose ? ((IWindowed)record.Key!).Window.EndMs : record.TimestampMs, record);
-        while (_buffer.FirstTimeMs <= _latestMs - waitMs)
+        CloseDue();
+    }
+
+    public override void CloseDue()
+    {
+        var nowMs = suppressed.UntilClose ? Math.Min(_latestMs, _context.Watermarks.LimitMs) : _latestMs;
+        while (_buffer.FirstTimeMs <= nowMs - waitMs)
         {
             EmitFirst();
         }

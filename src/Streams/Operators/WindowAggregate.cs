@@ -22,8 +22,8 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
     /// <summary>From a window's beginning to its end.</summary>
     protected long SizeMs => sizeMs;
 
-    /// <summary>Windows that end before this time are closed.</summary>
-    protected long ClosedUntilMs => _latestMs - graceMs;
+    /// <summary>Windows that end before this time are closed for the record in hand.</summary>
+    protected long ClosedUntilMs => Math.Min(_latestMs, Context.Watermarks.LateLimitMs) - graceMs;
 
     public override void Open(TaskContext context)
     {
@@ -43,14 +43,11 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         }
 
         _latestMs = Math.Max(_latestMs, record.TimestampMs);
-        if (aggregation.Emit == EmitStrategy.OnWindowClose)
-        {
-            // First, as the store lets go of windows when it hears of later ones.
-            EmitClosed(record);
-        }
-
+        CloseDue(record.Headers);
         Add(record);
     }
+
+    public sealed override void CloseDue() => CloseDue([]);
 
     /// <returns>False for a record that goes no further, which is counted.</returns>
     protected abstract bool Takes(in Record<TKey, TValue> record);
@@ -72,13 +69,25 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         Store.Put(record.Key, startMs, value.Maybe, value.TimestampMs);
         if (aggregation.Emit == EmitStrategy.OnWindowUpdate)
         {
-            Forward(record, new Windowed<TKey>(record.Key, new Window(startMs, Milliseconds.Add(startMs, sizeMs))), value, aggregation.View.TellsOldValues ? old : default);
+            Forward(record.Headers, new Windowed<TKey>(record.Key, new Window(startMs, Milliseconds.Add(startMs, sizeMs))), value, aggregation.View.TellsOldValues ? old : default);
         }
     }
 
-    private void EmitClosed(in Record<TKey, TValue> record)
+    private void CloseDue(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        var lastStart = LastStartBefore(ClosedUntilMs);
+        var limitMs = Context.Watermarks.LimitMs;
+        if (aggregation.Emit == EmitStrategy.OnWindowClose)
+        {
+            // First, as the store lets go of windows when it hears of later times.
+            EmitClosed(Math.Min(_latestMs, limitMs) - graceMs, headers);
+        }
+
+        Store.Limit(limitMs);
+    }
+
+    private void EmitClosed(long closedUntilMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    {
+        var lastStart = LastStartBefore(closedUntilMs);
         if (lastStart <= _emittedStartMs)
         {
             return;
@@ -88,7 +97,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         {
             try
             {
-                Forward(record, key, value, default);
+                Forward(headers, key, value, default);
             }
             catch (Exception e) when (e is not StreamsException)
             {
@@ -97,11 +106,11 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         }
 
         _emittedStartMs = lastStart;
-        Context.EmittedUntilMs[aggregation.Store] = ClosedUntilMs;
+        Context.EmittedUntilMs[aggregation.Store] = closedUntilMs;
     }
 
-    private void Forward(in Record<TKey, TValue> record, in Windowed<TKey> key, in Stamped<TResult> value, in Maybe<TResult> old) =>
-        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key), new Maybe<Change<TResult>>(new Change<TResult>(value.Maybe, old)), value.TimestampMs, record.Headers));
+    private void Forward(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Stamped<TResult> value, in Maybe<TResult> old) =>
+        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key), new Maybe<Change<TResult>>(new Change<TResult>(value.Maybe, old)), value.TimestampMs, headers));
 }
 
 /// <summary>Adds up for windows at regular times.</summary>

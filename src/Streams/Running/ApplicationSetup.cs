@@ -30,6 +30,8 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
 
     public TopicNames Names { get; } = topology.NamesFor(applicationId);
 
+    public IReadOnlyList<TimedTopic> TimedTopics { get; } = TimedTopic.Of(topology);
+
     public ILogger Logger { get; } = options.Logs.CreateLogger("Milena.Streams");
 
     public StateMemory Memory { get; } = new(options.Disk, options.StateMemoryBytes);

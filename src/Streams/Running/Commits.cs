@@ -40,6 +40,9 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
         return CommitNowAsync(all, ending);
     }
 
+    /// <summary>Commits the tasks that others wait for to close their windows, where that is due before the next commit of all.</summary>
+    public virtual Task ReportAsync(IReadOnlyCollection<RunningTask> all) => Task.CompletedTask;
+
     /// <summary>Drops what tasks have written since the last commit, as far as that can be done. The thread has lost all of them.</summary>
     public virtual Task DropAsync(CancellationToken cancellation) => Task.CompletedTask;
 

@@ -8,8 +8,26 @@ internal sealed partial class PlainCommits(
     ApplicationSetup setup, Consumer<byte[], byte[]> consumer, Producer producer, ProducerOutput output, ProcessedRecords processed, MembershipCheck membership)
     : Commits(setup, output, processed)
 {
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
+
     private readonly ApplicationSetup _setup = setup;
     private readonly ProducerOutput _output = output;
+
+    /// <summary>The parts of the topology that write to a <see cref="TimedTopic"/>.</summary>
+    private readonly HashSet<int> _awaited = [.. setup.Parts.Where(part => setup.TimedTopics.Any(topic => part.Nodes.Contains(topic.Sink))).Select(part => part.Id)];
+    private long _reportedAt = setup.Options.Time.GetTimestamp();
+
+    public override Task ReportAsync(IReadOnlyCollection<RunningTask> all)
+    {
+        if (_awaited.Count == 0 || _setup.Options.Time.GetElapsedTime(_reportedAt) < ReportInterval)
+        {
+            return Task.CompletedTask;
+        }
+
+        _reportedAt = _setup.Options.Time.GetTimestamp();
+        var tasks = all.Where(running => _awaited.Contains(running.Task.Id.Part) && running.Uncommitted().Any()).ToList();
+        return tasks.Count == 0 ? Task.CompletedTask : CommitNowAsync(all, tasks);
+    }
 
     public override ValueTask EnsureAsync() => membership.EnsureAsync();
 

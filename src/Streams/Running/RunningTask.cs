@@ -6,7 +6,7 @@ namespace Milena.Streams;
 /// <summary>A task of this instance, from the moment that its state is fetched.</summary>
 internal sealed class RunningTask
 {
-    private readonly Dictionary<TopicPartition, long> _committed = [];
+    private readonly Dictionary<TopicPartition, CommittedOffset> _committed = [];
     private readonly CancellationTokenSource _closing;
     private readonly Task _restoring;
     private bool _isOpen;
@@ -44,15 +44,15 @@ internal sealed class RunningTask
         return _isOpen = true;
     }
 
-    /// <summary>Where its partitions go on, of those that have changed.</summary>
+    /// <summary>Where its partitions go on, of those that have changed. Behind a watermark, windows also close without a record.</summary>
     public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> Uncommitted() =>
-        _isOpen ? Task.Positions.Where(position => _committed.GetValueOrDefault(position.Key, -1) != position.Value.Offset) : [];
+        _isOpen ? Task.Positions.Where(position => !IsCommitted(position.Key, position.Value)) : [];
 
     public void Committed(IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
     {
         foreach (var (partition, position) in positions.Where(position => Task.Partitions.Contains(position.Key)))
         {
-            _committed[partition] = position.Offset;
+            _committed[partition] = position;
         }
     }
 
@@ -78,4 +78,8 @@ internal sealed class RunningTask
         Task.Close();
         _closing.Dispose();
     }
+
+    private bool IsCommitted(TopicPartition partition, CommittedOffset position) =>
+        _committed.TryGetValue(partition, out var before) && before.Offset == position.Offset
+        && (Task.QueueOf(partition).Watermark is null || before.Metadata == position.Metadata);
 }

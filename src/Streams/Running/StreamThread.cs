@@ -166,10 +166,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
                 }
 
                 isBusy = await ProcessAsync();
-                if (_commits.AreDue)
-                {
-                    await _commits.CommitAsync(_tasks.Values);
-                }
+                await (_commits.AreDue ? _commits.CommitAsync(_tasks.Values) : _commits.ReportAsync(_tasks.Values));
             }
             catch (Exception e) when (e is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
@@ -330,7 +327,13 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
         foreach (var (partition, position) in committed)
         {
             var task = _tasks[setup.TaskOf(partition)].Task;
-            task.QueueOf(partition).GoOn(TaskTimes.Read(position.Metadata, task.Context));
+            var queue = task.QueueOf(partition);
+            queue.GoOn(TaskTimes.Read(position.Metadata, task.Context));
+            if (queue.Watermark is not null)
+            {
+                // Its windows may close before the next record comes, which is committed with this offset.
+                queue.BeginAt(position.Offset);
+            }
         }
 
         var atEnd = new List<TopicPartition>();

@@ -177,7 +177,14 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                 _threads = [.. Enumerable.Range(0, _setup.Options.Threads).Select(number => new StreamThread(number, _setup, _topics, factory, standbys, _restorer, Changed))];
             }
 
-            await RunAllAsync([.. _threads.Select(KeepRunningAsync), KeepTryingAsync(() => standbys.RunAsync(_stopping.Token), IsAway, NotCopying), global]);
+            var writers = new WriterWatch(_setup, () => _threads.SelectMany(thread => thread.Tasks).SelectMany(task => task.Task.Context.Watermarks.All));
+            await RunAllAsync(
+            [
+                .. _threads.Select(KeepRunningAsync),
+                KeepTryingAsync(() => standbys.RunAsync(_stopping.Token), IsAway, NotCopying),
+                KeepTryingAsync(() => writers.RunAsync(_stopping.Token), e => !_stopping.IsCancellationRequested, NotWatching),
+                global,
+            ]);
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
@@ -283,6 +290,10 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} cannot copy the state of other instances' tasks, and goes on with it in {Pause}")]
     private static partial void NotCopying(ILogger logger, Exception error, string application, TimeSpan pause);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The application {Application} cannot tell how far its sources are. Windows may stay open, and it tries again in {Pause}")]
+    private static partial void NotWatching(ILogger logger, Exception error, string application, TimeSpan pause);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "A thread of the application {Application} has failed. It goes on at the last commit in {Pause}")]
     private static partial void Restarting(ILogger logger, Exception error, string application, TimeSpan pause);

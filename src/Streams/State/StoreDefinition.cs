@@ -17,6 +17,12 @@ internal abstract class StoreDefinition(string name)
     /// <summary>For a table with windows: how long after its end a window is closed.</summary>
     public TimeSpan? ClosesAfter { get; init; }
 
+    /// <summary>For the buffer of a table: whether its changes wait until their windows close.</summary>
+    public bool AwaitsWindows { get; init; }
+
+    /// <summary>Whether its step closes something as the times of records pass.</summary>
+    public bool FollowsTime => Retention is not null || ClosesAfter is not null || AwaitsWindows;
+
     /// <summary>Settings of that topic, besides those that follow from the kind of store.</summary>
     public IReadOnlyDictionary<string, string> TopicSettings { get; init; } = new Dictionary<string, string>();
 

@@ -62,7 +62,7 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
     /// The next search comes when the last record that was looked at has no hope left, as in Kafka Streams. So results come in its order, and a record is looked at about twice,
     /// however many wait.
     /// </remarks>
-    public IReadOnlyList<Unmatched<TKey>> FindClosed(long thisMs, long otherMs)
+    public IReadOnlyList<Unmatched<TKey>> FindClosed(long nowMs, long thisMs, long otherMs)
     {
         NextMs = long.MaxValue;
         var closed = new List<Unmatched<TKey>>();
@@ -76,7 +76,7 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
                 break;
             }
 
-            if (timestampMs + (isThis ? thisMs : otherMs) >= LatestMs)
+            if (timestampMs + (isThis ? thisMs : otherMs) >= nowMs)
             {
                 isThisOpen |= isThis;
                 isOtherOpen |= !isThis;

@@ -1,0 +1,71 @@
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Streams;
+
+/// <summary>Finds out whether records lie between a position and the end of its partition.</summary>
+/// <remarks>Offsets alone do not tell: the last ones may be markers of transactions, aborted, compacted away or deleted.</remarks>
+/// <param name="consumer">Reads as the tasks do, and is used for nothing else.</param>
+internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
+{
+    private const int MostWaits = 100;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Where each position stood at the last call, and what is known of the offsets behind it.</summary>
+    private readonly Dictionary<TopicPartition, Known> _known = [];
+
+    /// <summary>Partitions are read only behind positions that stand still.</summary>
+    /// <returns>The partitions that are known to have no record in their range.</returns>
+    public async Task<HashSet<TopicPartition>> FindNoneAsync(
+        IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
+    {
+        var doubtful = new List<TopicPartition>();
+        foreach (var (partition, (from, end)) in ranges)
+        {
+            if (!_known.TryGetValue(partition, out var known) || known.From != from)
+            {
+                _known[partition] = new Known(from, from, HasRecord: false);
+            }
+            else if (!known.HasRecord && known.NoneUntil < end)
+            {
+                doubtful.Add(partition);
+            }
+        }
+
+        if (doubtful.Count > 0)
+        {
+            await ReadAsync(doubtful, ranges, cancellation);
+        }
+
+        return [.. ranges.Where(range => _known[range.Key].NoneUntil >= range.Value.End).Select(range => range.Key)];
+    }
+
+    private async Task ReadAsync(List<TopicPartition> left, IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
+    {
+        var starts = await consumer.BeginningOffsetsAsync(left, cancellation);
+        consumer.Assign(left.ToDictionary(partition => partition, partition => Math.Max(starts[partition], _known[partition].NoneUntil)));
+        for (var waits = 0; left.Count > 0 && waits < MostWaits; waits++)
+        {
+            var firsts = (await consumer.NextBatchAsync(Patience, cancellation)).DistinctBy(record => record.TopicPartition)
+                .ToDictionary(record => record.TopicPartition, record => record.Offset);
+            foreach (var partition in left.ToList())
+            {
+                var hasRecord = firsts.TryGetValue(partition, out var first);
+                var noneUntil = hasRecord ? first : consumer.Position(partition) ?? _known[partition].NoneUntil;
+                _known[partition] = _known[partition] with { NoneUntil = noneUntil, HasRecord = hasRecord };
+                // Without a lag and before the end, a transaction is open.
+                if (hasRecord || noneUntil >= ranges[partition].End || consumer.Lag(partition) == 0)
+                {
+                    left.Remove(partition);
+                    consumer.Unassign(partition);
+                }
+            }
+        }
+
+        consumer.Unassign(left);
+    }
+
+    /// <param name="HasRecord">Whether one lies at <paramref name="NoneUntil"/>.</param>
+    private sealed record Known(long From, long NoneUntil, bool HasRecord);
+}
