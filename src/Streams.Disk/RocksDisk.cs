@@ -4,7 +4,7 @@ using RocksDbSharp;
 
 namespace Milena.Streams.Disk;
 
-/// <summary>Keeps state that outgrows the memory in RocksDB. Its files are gone when the application has ended: the cluster has the state.</summary>
+/// <summary>Keeps state that outgrows the memory in RocksDB. In a folder that was given, the state also stays over restarts.</summary>
 public sealed partial class RocksDisk : IStateDisk
 {
     private readonly string _folder;
@@ -13,6 +13,7 @@ public sealed partial class RocksDisk : IStateDisk
     /// <param name="folder">Gets a folder for each store that needs one. Several processes may share it. Null for one in the system's temporary folder.</param>
     public RocksDisk(string? folder = null)
     {
+        Folder = folder;
         _folder = folder ?? Path.Combine(Path.GetTempPath(), "milena-streams");
         if (Directory.Exists(_folder))
         {
@@ -23,10 +24,16 @@ public sealed partial class RocksDisk : IStateDisk
         }
     }
 
+    public string? Folder { get; }
+
     [GeneratedRegex(@"-\d+-[0-9a-f]{32}$")]
     private static partial Regex Own { get; }
 
-    public IDiskMap Open(string name) => new Map(Path.Combine(_folder, $"{name}-{Environment.ProcessId}-{Guid.NewGuid():N}"));
+    public IDiskMap Open(string name) => new Map(PathOf(name), kept: null);
+
+    public IDiskMap Reopen(string name, string path) => new Map(PathOf(name), path);
+
+    private string PathOf(string name) => Path.Combine(_folder, $"{name}-{Environment.ProcessId}-{Guid.NewGuid():N}");
 
     /// <summary>Leaves those alone that a process has open: a database has a lock, which the system takes from a process that ends.</summary>
     private static void DeleteAbandoned(string path)
@@ -59,13 +66,19 @@ public sealed partial class RocksDisk : IStateDisk
         private readonly WriteOptions _unlogged = new WriteOptions().DisableWal(1);
         private bool _isClosed;
 
-        public Map(string path)
+        /// <param name="kept">The files to go on with; null for none.</param>
+        public Map(string path, string? kept)
         {
             _path = path;
             var table = new BlockBasedTableOptions().SetFilterPolicy(BloomFilterPolicy.Create(10, false));
-            Directory.CreateDirectory(path);
-            var options = new DbOptions().SetCreateIfMissing().SetWriteBufferSize(WriteBufferBytes).SetBlockBasedTableFactory(table);
-            // Its files are deleted then.
+            Directory.CreateDirectory(kept is null ? path : Path.GetDirectoryName(path)!);
+            if (kept is not null)
+            {
+                Directory.Move(kept, path);
+            }
+
+            var options = new DbOptions().SetCreateIfMissing(kept is null).SetWriteBufferSize(WriteBufferBytes).SetBlockBasedTableFactory(table);
+            // Its files are deleted then, unless they were flushed to be kept.
             Native.Instance.rocksdb_options_set_avoid_flush_during_shutdown(options.Handle, 1);
             _database = RocksDb.Open(options, path);
         }
@@ -108,10 +121,35 @@ public sealed partial class RocksDisk : IStateDisk
             }
         }
 
+        public void Keep(string path)
+        {
+            _database.Flush(new FlushOptions().SetWaitForFlush(true));
+            Close();
+            Directory.Move(_path, path);
+        }
+
         public void Dispose()
+        {
+            Close();
+            try
+            {
+                Directory.Delete(_path, recursive: true);
+            }
+            catch (DirectoryNotFoundException)
+            {
+                // It was kept, or a process that has just started takes it for abandoned.
+            }
+        }
+
+        private void Close()
         {
             lock (_scans)
             {
+                if (_isClosed)
+                {
+                    return;
+                }
+
                 _isClosed = true;
                 foreach (var scan in _scans)
                 {
@@ -120,15 +158,6 @@ public sealed partial class RocksDisk : IStateDisk
 
                 _scans.Clear();
                 _database.Dispose();
-            }
-
-            try
-            {
-                Directory.Delete(_path, recursive: true);
-            }
-            catch (DirectoryNotFoundException)
-            {
-                // A process that has just started takes it for abandoned.
             }
         }
 

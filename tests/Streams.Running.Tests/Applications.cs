@@ -293,8 +293,8 @@ public sealed class Applications(BrokerFixture milena) : IClassFixture<BrokerFix
             Assert.Equal(2000, app.KeyValueStore<string, long>("counts").All().Count(entry => entry.Value == 3));
         }
 
-        Assert.Empty(Directory.GetDirectories(folder));
-        Directory.Delete(folder);
+        Assert.Equal([$"{Name("count")}.state"], Directory.GetDirectories(folder).Select(Path.GetFileName));
+        Directory.Delete(folder, recursive: true);
     }
 
     [Fact]

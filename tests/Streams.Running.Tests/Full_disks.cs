@@ -47,7 +47,7 @@ public sealed class Full_disks
 
         Assert.Equal(Keys, app.KeyValueStore<string, string>(table).All().Count());
         await app.DisposeAsync();
-        Directory.Delete(folder);
+        Directory.Delete(folder, recursive: true);
     }
 
     private static async Task<(int ExitCode, string Error)> RunAsync(string program, IEnumerable<string> arguments, CancellationToken cancellation)

@@ -178,9 +178,16 @@ internal sealed class StreamTask
     /// <summary>Writes the changes of its stores that wait.</summary>
     public void WriteStores() => _changelogs.ForEach(changelog => changelog.Flush());
 
-    public void Close()
+    /// <param name="keep">Called before the stores are closed, unless they have changes that were not written before this call.</param>
+    public void Close(Action? keep = null)
     {
+        var written = _changelogs.Sum(changelog => changelog.Written);
         _nodes.ForEach(node => node.Close());
+        if (!HasChanges && written == _changelogs.Sum(changelog => changelog.Written))
+        {
+            keep?.Invoke();
+        }
+
         CloseStores();
     }
 

@@ -25,12 +25,18 @@ internal sealed class MembershipCheck(ApplicationSetup setup, Func<string?> memb
     public async ValueTask EnsureAsync()
     {
         var now = Moment.Now(setup.Options.Time);
-        if (now.Since(_confirmed, setup.Options.Time) <= _trust)
+        if (now.Since(_confirmed, setup.Options.Time) > _trust)
         {
-            return;
+            await AskAsync(CancellationToken.None);
         }
+    }
 
-        var group = await setup.Client.Admin.DescribeGroupAsync(setup.ApplicationId);
+    /// <summary>Asks the group whether the thread is a member.</summary>
+    /// <inheritdoc cref="EnsureAsync" path="/exception"/>
+    public async Task AskAsync(CancellationToken cancellation)
+    {
+        var now = Moment.Now(setup.Options.Time);
+        var group = await setup.Client.Admin.DescribeGroupAsync(setup.ApplicationId, cancellation: cancellation);
         if (!group.Members.Any(member => member.Id == memberId()))
         {
             throw new TasksTakenException($"The group {setup.ApplicationId} has given the tasks of this instance to others, as it did not hear from it.");

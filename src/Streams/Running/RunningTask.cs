@@ -13,12 +13,14 @@ internal sealed class RunningTask
 
     public RunningTask(ThreadTask task, EmptyPartitions empty, StateRestorer restorer, CancellationToken ending)
     {
-        (Task, Empty) = (task.Task, empty);
+        (Made, Empty) = (task, empty);
         _closing = CancellationTokenSource.CreateLinkedTokenSource(ending);
         _restoring = System.Threading.Tasks.Task.Run(() => restorer.RestoreAsync(task, _closing.Token), CancellationToken.None);
     }
 
-    public StreamTask Task { get; }
+    public ThreadTask Made { get; }
+
+    public StreamTask Task => Made.Task;
 
     public EmptyPartitions Empty { get; }
 
@@ -71,11 +73,12 @@ internal sealed class RunningTask
         return left;
     }
 
-    public async Task CloseAsync()
+    /// <inheritdoc cref="StreamTask.Close" path="/param"/>
+    public async Task CloseAsync(Action keep)
     {
         await _closing.CancelAsync();
         await _restoring.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Task.Close();
+        Task.Close(keep);
         _closing.Dispose();
     }
 

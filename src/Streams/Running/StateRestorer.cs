@@ -16,6 +16,9 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
 
     private readonly ConcurrentDictionary<TopicPartition, RestoreProgress> _running = new();
 
+    /// <summary>What need not be fetched.</summary>
+    public LocalState Local { get; } = new(setup);
+
     /// <summary>What is fetched now.</summary>
     public IReadOnlyCollection<RestoreProgress> Running => [.. _running.Values];
 
@@ -37,6 +40,7 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
             await using var all = setup.Client.CreateConsumer<byte[], byte[]>();
             var ends = await all.EndOffsetsAsync(stores.Keys, cancellation);
             var starts = await consumer.BeginningOffsetsAsync(stores.Keys, cancellation);
+            await Local.LoadAsync(task, starts, ends, cancellation);
             foreach (var (partition, store) in stores)
             {
                 var start = Math.Max(starts[partition], task.Positions.GetValueOrDefault(partition));

@@ -24,6 +24,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
     private Producer _producer = null!;
     private ProducerOutput _output = null!;
     private Commits _commits = null!;
+    private MembershipCheck _membership = null!;
     private CancellationTokenSource _reading = null!;
     private Func<TopicPartition, long?> _lag = null!;
     private Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>>? _next;
@@ -57,11 +58,11 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
         _consumer = setup.Client.CreateConsumer<byte[], byte[]>(setup.ApplicationId, setup.Reading with
         {
             AutoCommitInterval = TimeSpan.Zero,
-            Assignors = [new TaskAssignor(setup, topics, standbys.Describe)],
+            Assignors = [new TaskAssignor(setup, topics, Describe)],
             OffsetReset = setup.Options.OffsetReset,
             InstanceId = _member.Name,
         });
-        var membership = new MembershipCheck(setup, () => MemberId);
+        var membership = _membership = new MembershipCheck(setup, () => MemberId);
         (_lag, _commits) = (_consumer.Lag, setup.Options.ExactlyOnce
             ? new TransactionalCommits(setup, _consumer, producer, _output, _processed, membership)
             : new PlainCommits(setup, _consumer, producer, _output, _processed, membership));
@@ -104,6 +105,9 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
     public void Rejoin() => _consumer.Rejoin();
 
     public void Dispose() => _turn.Dispose();
+
+    /// <summary>State on the local disk draws its tasks as a copy does. With standby copies, these alone count: others plan theirs by them.</summary>
+    private MemberNote Describe() => setup.Options.StandbyCopies > 0 ? standbys.Describe() : standbys.Describe() with { Copies = restorer.Local.Tasks() };
 
     private void Subscribe()
     {
@@ -378,11 +382,13 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
         try
         {
             var tasks = partitions.Select(setup.TaskOf).Distinct().Where(_tasks.ContainsKey).Select(id => _tasks[id]).ToList();
+            var positions = new Dictionary<TopicPartition, KeptPosition>();
             if (mayCommit && _mayCommit && _failed is null)
             {
                 try
                 {
                     await _commits.CommitAsync(_tasks.Values, tasks);
+                    positions = await restorer.Local.PositionsAsync(tasks.Where(task => task.IsRestored).Select(task => task.Made), _membership);
                 }
                 catch (TasksTakenException e) when (!setup.Options.ExactlyOnce)
                 {
@@ -403,9 +409,11 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
                 if (task.Task.Partitions.Count == 0)
                 {
                     _tasks.Remove(task.Task.Id);
+                    // First, so that no query takes the keys of a closed store for missing ones.
+                    Tasks = [.. _tasks.Values];
                     try
                     {
-                        await task.CloseAsync();
+                        await task.CloseAsync(() => restorer.Local.Save(task.Made, positions));
                     }
                     catch (Exception e)
                     {
@@ -419,7 +427,6 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
                 }
             }
 
-            Tasks = [.. _tasks.Values];
             notClosed?.Throw();
         }
         catch (Exception e)

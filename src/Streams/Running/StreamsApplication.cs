@@ -183,6 +183,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                 .. _threads.Select(KeepRunningAsync),
                 KeepTryingAsync(() => standbys.RunAsync(_stopping.Token), IsAway, NotCopying),
                 KeepTryingAsync(() => writers.RunAsync(_stopping.Token), e => !_stopping.IsCancellationRequested, NotWatching),
+                KeepTryingAsync(() => _restorer.Local.CleanUpAsync(() => State == StreamsState.Running, _stopping.Token), e => !_stopping.IsCancellationRequested, NotCleaned),
                 global,
             ]);
         }
@@ -294,6 +295,9 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     [LoggerMessage(
         Level = LogLevel.Warning, Message = "The application {Application} cannot tell how far its sources are. Windows may stay open, and it tries again in {Pause}")]
     private static partial void NotWatching(ILogger logger, Exception error, string application, TimeSpan pause);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} cannot delete local state that it does not need, and goes on with it in {Pause}")]
+    private static partial void NotCleaned(ILogger logger, Exception error, string application, TimeSpan pause);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "A thread of the application {Application} has failed. It goes on at the last commit in {Pause}")]
     private static partial void Restarting(ILogger logger, Exception error, string application, TimeSpan pause);

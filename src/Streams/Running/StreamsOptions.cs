@@ -52,6 +52,10 @@ public sealed record StreamsOptions
     /// <summary>Takes state that outgrows <see cref="StateMemoryBytes"/>; without one, all state stays in memory.</summary>
     public IStateDisk? Disk { get; init; }
 
+    /// <summary>Where the state of tasks stays when they end in order, so that a start fetches only what has changed since (<c>state.dir</c>).</summary>
+    /// <remarks>Null for the folder of the <see cref="Disk"/>; without one, nothing stays. It has to be in the same file system as that folder.</remarks>
+    public string? StateDirectory { get; init; }
+
     /// <summary>Memory for the state of this instance, where there is a <see cref="Disk"/>.</summary>
     public long StateMemoryBytes { get; init; } = 256 << 20;
 

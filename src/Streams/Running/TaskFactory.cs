@@ -26,6 +26,9 @@ internal sealed record ThreadTask(StreamTask Task, ThreadOutput Output)
     /// <summary>Up to which offset its stores hold what is in their topics. Those that are left out hold nothing yet.</summary>
     public Dictionary<Model.TopicPartition, long> Positions { get; } = [];
 
+    /// <summary>The ids that these topics had when its state was fetched, for the stores that may be kept on the local disk.</summary>
+    public Dictionary<Model.TopicPartition, Guid> TopicIds { get; } = [];
+
     /// <summary>Its stores, by the partitions of their topics.</summary>
     public Dictionary<Model.TopicPartition, IManagedStore> LoggedStores(ApplicationSetup setup) => Task.Stores.Where(store => setup.Topology.Stores[store.Key].IsLogged)
         .ToDictionary(store => new Model.TopicPartition(setup.Names.ChangelogOf(store.Key), Task.Id.Partition), store => store.Value);

@@ -20,7 +20,29 @@ internal abstract class ByteMap
     /// <param name="to">Null for the last.</param>
     public abstract IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from = null, byte[]? to = null);
 
+    /// <inheritdoc cref="IKeptStore.Save"/>
+    public virtual void Save(StateWriter writer) => Save(writer, [.. Scan()]);
+
+    /// <inheritdoc cref="IKeptStore.Load"/>
+    public virtual void Load(StateReader reader)
+    {
+        for (var left = reader.ReadInt32(); left > 0; left--)
+        {
+            Put(reader.ReadBytes(), reader.ReadBytes()!);
+        }
+    }
+
     public abstract void Close();
+
+    protected static void Save(StateWriter writer, IReadOnlyCollection<KeyValuePair<byte[], byte[]>> entries)
+    {
+        writer.Write(entries.Count);
+        foreach (var (key, value) in entries)
+        {
+            writer.WriteBytes(key);
+            writer.WriteBytes(value);
+        }
+    }
 }
 
 /// <summary>A map in memory. Looking an entry up is fast; a scan sorts all that lies in its range.</summary>
@@ -68,6 +90,21 @@ internal sealed class MemoryMap : ByteMap
 
         found.Sort(static (one, other) => one.Key.AsSpan().SequenceCompareTo(other.Key));
         return found;
+    }
+
+    public override void Save(StateWriter writer) => Save(writer, _entries);
+
+    public override void Load(StateReader reader)
+    {
+        lock (_lock)
+        {
+            var count = reader.ReadInt32();
+            _entries.EnsureCapacity(count);
+            for (var i = 0; i < count; i++)
+            {
+                _entries.Add(reader.ReadBytes()!, reader.ReadBytes()!);
+            }
+        }
     }
 
     public override void Close()

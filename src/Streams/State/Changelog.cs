@@ -27,6 +27,9 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     /// <summary>Whether more waits than there is room for.</summary>
     public bool IsFull => maxWaitingBytes > 0 && _bytes > maxWaitingBytes;
 
+    /// <summary>How many records it has written.</summary>
+    public long Written { get; private set; }
+
     /// <summary>Whether anything waits.</summary>
     public bool HasChanges => _waiting.Count > 0;
 
@@ -103,6 +106,7 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
             _told = (LimitMs, [new(LimitHeader, limit)]);
         }
 
+        Written++;
         output.Log(topic, partition, key, value, timestampMs, LimitMs == long.MaxValue ? headers : _told.Headers);
     }
 }

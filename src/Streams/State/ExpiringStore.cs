@@ -6,6 +6,8 @@ internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelo
     /// <summary>The time of the earliest entries that it keeps.</summary>
     public long FirstMs => entries.FirstMs;
 
+    public string Shape => $"{GetType().Name} {entries.Shape}";
+
     protected WindowEntries Entries => entries;
 
     protected Changelog? Changelog => changelog;
@@ -17,6 +19,10 @@ internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelo
         entries.Limit(timeMs);
         changelog?.LimitMs = timeMs;
     }
+
+    public virtual void Save(StateWriter writer) => entries.Save(writer);
+
+    public virtual void Load(StateReader reader) => entries.Load(reader);
 
     public void Close() => entries.Close();
 }

@@ -109,6 +109,37 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         }
     }
 
+    /// <summary>Saves the files that it has, and the entries in memory that these lack.</summary>
+    public void Save(StateWriter writer)
+    {
+        lock (_lock)
+        {
+            writer.WriteMap(_disk);
+            _disk?.Dispose();
+            _disk = null;
+            var inMemory = _old.Entries.Where(old => !_young.Entries.ContainsKey(old.Key)).Concat(_young.Entries);
+            foreach (var (key, entry) in inMemory.Where(entry => !entry.Value.IsWritten))
+            {
+                writer.WriteBytes(key);
+                writer.WriteBytes(entry.Value is { } value ? TFormat.Write(value) : null);
+            }
+
+            writer.WriteBytes(null);
+        }
+    }
+
+    public void Load(StateReader reader)
+    {
+        lock (_lock)
+        {
+            _disk = reader.ReadMap() is { } kept ? memory.OpenDisk(name, kept) : null;
+            while (reader.ReadBytes() is { } key)
+            {
+                Put(key, reader.ReadBytes() is { } value ? TFormat.Read(value) : null);
+            }
+        }
+    }
+
     public void Close()
     {
         lock (_lock)

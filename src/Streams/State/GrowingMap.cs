@@ -16,6 +16,10 @@ internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
 
     public override IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from = null, byte[]? to = null) => _entries.Scan(from, to);
 
+    public override void Save(StateWriter writer) => _entries.Save(writer);
+
+    public override void Load(StateReader reader) => _entries.Load(reader);
+
     public override void Close() => _entries.Close();
 
     private readonly struct Format : IDiskFormat<byte[]>

@@ -20,6 +20,8 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     private readonly SortedList<long, Generations<WindowPage, WindowPage>> _segments = [];
     private readonly SortedSet<(long StartMs, byte[]? Key)>? _byTime = isOrderedByTime ? new(WindowOrder.Instance) : null;
 
+    public override string Shape => $"disk {RetentionMs} {_segmentMs} {_byTime is not null}";
+
     public override byte[]? Get(ReadOnlySpan<byte> key, long startMs)
     {
         lock (Lock)
@@ -124,6 +126,39 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
 
             _segments.Clear();
             Forget(long.MaxValue);
+        }
+    }
+
+    protected override void SaveEntries(StateWriter writer)
+    {
+        writer.Write(_segments.Count);
+        foreach (var (number, segment) in _segments)
+        {
+            writer.Write(number * _segmentMs);
+            segment.Save(writer);
+        }
+
+        foreach (var (startMs, key) in _byTime ?? [])
+        {
+            writer.WriteBytes(key);
+            writer.Write(startMs);
+        }
+
+        writer.WriteBytes(null);
+    }
+
+    protected override void LoadEntries(StateReader reader)
+    {
+        for (var left = reader.ReadInt32(); left > 0; left--)
+        {
+            var segment = SegmentOf(reader.ReadInt64());
+            segment.Load(reader);
+            MakeRoom(segment);
+        }
+
+        while (reader.ReadBytes() is { } key)
+        {
+            Index(key, reader.ReadInt64(), isThere: true);
         }
     }
 

@@ -6,11 +6,11 @@ internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
 {
     public long Count => disk.Count;
 
-    public static GuardedDisk Open(IStateDisk disk, string name)
+    public static GuardedDisk Open(IStateDisk disk, string name, string? kept)
     {
         try
         {
-            return new GuardedDisk(name, disk.Open(name));
+            return new GuardedDisk(name, kept is null ? disk.Open(name) : disk.Reopen(name, kept));
         }
         catch (Exception e) when (e is not StreamsException)
         {
@@ -43,6 +43,8 @@ internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
     }
 
     public IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to) => disk.Scan(from, to);
+
+    public void Keep(string path) => disk.Keep(path);
 
     public void Dispose() => disk.Dispose();
 

@@ -6,6 +6,13 @@ public interface IStateDisk
     /// <summary>Opens an empty map.</summary>
     /// <param name="name">Names it among those of this process.</param>
     IDiskMap Open(string name);
+
+    /// <summary>Where state stays over restarts unless <see cref="StreamsOptions.StateDirectory"/> says it; null for a disk that keeps nothing.</summary>
+    string? Folder => null;
+
+    /// <summary>Opens a map with the files that <see cref="IDiskMap.Keep"/> has left, and takes them away from there.</summary>
+    /// <exception cref="NotSupportedException">This disk keeps nothing.</exception>
+    IDiskMap Reopen(string name, string path) => throw new NotSupportedException($"{GetType().Name} keeps no state over restarts.");
 }
 
 /// <summary>Bytes by bytes on a disk, for one writer and any number of readers.</summary>
@@ -24,4 +31,8 @@ public interface IDiskMap : IDisposable
     /// <param name="from">Null for the first.</param>
     /// <param name="to">Null for the last.</param>
     IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to);
+
+    /// <summary>Closes the map, and leaves its files, with all that was written, in a new folder. It is disposed afterwards.</summary>
+    /// <exception cref="NotSupportedException">This disk keeps nothing.</exception>
+    void Keep(string path) => throw new NotSupportedException($"{GetType().Name} keeps no state over restarts.");
 }

@@ -5,7 +5,7 @@ namespace Milena.Streams;
 
 /// <summary>The records of one side of a join of streams, by their key and time. Several may have the same.</summary>
 internal sealed class JoinWindowStore<TKey, TValue>(string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
-    : ExpiringStore(entries, changelog), IManagedStore
+    : ExpiringStore(entries, changelog), IKeptStore
 {
     /// <summary>Behind the key in the changelog: the time, and a number that tells equal ones apart.</summary>
     private const int WindowBytes = sizeof(long) + sizeof(int);
@@ -44,6 +44,18 @@ internal sealed class JoinWindowStore<TKey, TValue>(string name, WindowEntries e
     {
         using var bytes = _keys.Write(key);
         return Entries.Fetch(bytes.Span, fromMs, toMs).Select(entry => (entry.StartMs, _values.Read(entry.Value)));
+    }
+
+    public override void Save(StateWriter writer)
+    {
+        writer.Write(_number);
+        base.Save(writer);
+    }
+
+    public override void Load(StateReader reader)
+    {
+        _number = reader.ReadInt32();
+        base.Load(reader);
     }
 
     public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)

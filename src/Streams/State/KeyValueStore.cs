@@ -6,7 +6,7 @@ namespace Milena.Streams;
 
 /// <summary>A value with its time for each key.</summary>
 internal class KeyValueStore<TKey, TValue>(string name, ByteMap entries, ISerde<TKey> keys, ISerde<TValue> values, TaskContext context, Changelog? changelog)
-    : IKeyValueStore<TKey, TValue>, IManagedStore
+    : IKeyValueStore<TKey, TValue>, IKeptStore
 {
     private protected const int TimeBytes = RoomyBytes.Room;
 
@@ -16,6 +16,8 @@ internal class KeyValueStore<TKey, TValue>(string name, ByteMap entries, ISerde<
     public string Name => name;
 
     public long Count => entries.Count;
+
+    public virtual string? Shape => entries.GetType().Name;
 
     public Stamped<TValue> Get(TKey key)
     {
@@ -57,6 +59,10 @@ internal class KeyValueStore<TKey, TValue>(string name, ByteMap entries, ISerde<
 
         RestoreEntry(key, value, timestampMs);
     }
+
+    public void Save(StateWriter writer) => entries.Save(writer);
+
+    public void Load(StateReader reader) => entries.Load(reader);
 
     public virtual void Close() => entries.Close();
 

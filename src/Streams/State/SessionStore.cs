@@ -17,7 +17,7 @@ public interface IReadOnlySessionStore<TKey, TValue> : IStateStore
 /// <summary>A value for each key and session.</summary>
 /// <remarks>Sessions of a key never overlap, so that each has an end of its own: entries are found by it, and hold the beginning in front of the value.</remarks>
 internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
-    : ExpiringStore(entries, changelog), IReadOnlySessionStore<TKey, TValue>, IManagedStore
+    : ExpiringStore(entries, changelog), IReadOnlySessionStore<TKey, TValue>, IKeptStore
 {
     private const int TimeBytes = sizeof(long);
 

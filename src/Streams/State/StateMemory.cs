@@ -13,7 +13,8 @@ internal sealed class StateMemory(IStateDisk? disk, long maxBytes)
 
     public void Add(long bytes) => Interlocked.Add(ref _bytes, bytes);
 
-    public IDiskMap OpenDisk(string name) => GuardedDisk.Open(disk!, name);
+    /// <param name="kept">The files to go on with; null for an empty map.</param>
+    public IDiskMap OpenDisk(string name, string? kept = null) => GuardedDisk.Open(disk!, name, kept);
 
     public ByteMap CreateMap(string name) => disk is null ? new MemoryMap() : new GrowingMap(name, this);
 

@@ -9,6 +9,8 @@ internal sealed class VersionedStore<TKey, TValue>(string name, ByteMap latest, 
 {
     private readonly Versions _versions = new((long)history.TotalMilliseconds);
 
+    public override string? Shape => null;
+
     public override Stamped<TValue> GetAsOf(TKey key, long timestampMs)
     {
         using var bytes = Keys.Write(key);

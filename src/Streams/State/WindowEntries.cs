@@ -9,6 +9,9 @@ internal abstract class WindowEntries(long retentionMs)
     /// <summary>The earliest beginning that is still kept.</summary>
     public long FirstMs => ReachedMs - retentionMs + 1;
 
+    /// <inheritdoc cref="IKeptStore.Shape"/>
+    public abstract string Shape { get; }
+
     protected long RetentionMs => retentionMs;
 
     /// <summary>The time from which the retention is counted: the latest beginning, as far as the limit has allowed. It never moves back.</summary>
@@ -45,7 +48,33 @@ internal abstract class WindowEntries(long retentionMs)
     /// <summary>As above, of all keys; those of one time in the order of their bytes.</summary>
     public abstract IReadOnlyList<(byte[] Key, long StartMs, byte[] Value)> FetchAll(long fromMs, long toMs);
 
+    /// <inheritdoc cref="IKeptStore.Save"/>
+    public void Save(StateWriter writer)
+    {
+        lock (Lock)
+        {
+            writer.Write(_latestMs);
+            writer.Write(_limitMs);
+            writer.Write(ReachedMs);
+            SaveEntries(writer);
+        }
+    }
+
+    /// <inheritdoc cref="IKeptStore.Load"/>
+    public void Load(StateReader reader)
+    {
+        lock (Lock)
+        {
+            (_latestMs, _limitMs, ReachedMs) = (reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64());
+            LoadEntries(reader);
+        }
+    }
+
     public abstract void Close();
+
+    protected abstract void SaveEntries(StateWriter writer);
+
+    protected abstract void LoadEntries(StateReader reader);
 
     /// <summary>Hears of a window, and lets go of what is too old now. Called under the lock.</summary>
     /// <returns>False for a window that is too old itself.</returns>
@@ -67,6 +96,8 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
     private readonly SortedSet<(long StartMs, byte[]? Key)>? _byTime = isOrderedByTime ? new(WindowOrder.Instance) : null;
     private readonly Dictionary<byte[], List<(long StartMs, byte[] Value)>> _byKey = new(ByteKeys.Instance);
     private long _sweptMs = -1;
+
+    public override string Shape => $"memory {RetentionMs}";
 
     public override byte[]? Get(ReadOnlySpan<byte> key, long startMs)
     {
@@ -169,6 +200,35 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
         {
             _byKey.Clear();
             _byTime?.Clear();
+        }
+    }
+
+    protected override void SaveEntries(StateWriter writer)
+    {
+        writer.Write(_byKey.Count);
+        foreach (var (key, windows) in _byKey)
+        {
+            writer.WriteBytes(key);
+            writer.Write(windows.Count);
+            foreach (var (startMs, value) in windows)
+            {
+                writer.Write(startMs);
+                writer.WriteBytes(value);
+            }
+        }
+    }
+
+    protected override void LoadEntries(StateReader reader)
+    {
+        for (var keys = reader.ReadInt32(); keys > 0; keys--)
+        {
+            var (key, count) = (reader.ReadBytes()!, reader.ReadInt32());
+            var windows = _byKey[key] = new List<(long StartMs, byte[] Value)>(count);
+            for (var i = 0; i < count; i++)
+            {
+                windows.Add((reader.ReadInt64(), reader.ReadBytes()!));
+                _byTime?.Add((windows[i].StartMs, key));
+            }
         }
     }
 

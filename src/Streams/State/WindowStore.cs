@@ -6,7 +6,7 @@ namespace Milena.Streams;
 
 /// <summary>A value with its time for each key and window.</summary>
 internal sealed class WindowStore<TKey, TValue>(string name, WindowEntries entries, TimeSpan size, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
-    : ExpiringStore(entries, changelog), IReadOnlyWindowStore<TKey, TValue>, IManagedStore
+    : ExpiringStore(entries, changelog), IReadOnlyWindowStore<TKey, TValue>, IKeptStore
 {
     private const int TimeBytes = RoomyBytes.Room;
 

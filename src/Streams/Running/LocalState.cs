@@ -1,0 +1,150 @@
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+using Milena.Client;
+using Milena.Model;
+
+namespace Milena.Streams;
+
+/// <summary>Keeps the stores of tasks that end in order on the local disk, so that the next start fetches only what has changed since.</summary>
+/// <remarks>The changelog stays the home of the state: whatever fails here is logged, and costs no more than the time to fetch it.</remarks>
+internal sealed partial class LocalState(ApplicationSetup setup)
+{
+    /// <summary>How long a task that ends waits for the cluster to say where its changelogs end.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long the state of tasks that run elsewhere stays at least (<c>state.cleanup.delay.ms</c>).</summary>
+    private static readonly TimeSpan CleanupDelay = TimeSpan.FromMinutes(10);
+
+    /// <summary>Null where nothing is kept. Without acknowledgements of all replicas, a changelog's end may lie before what was written to it.</summary>
+    private readonly StateFolder? _folder = (setup.Options.StateDirectory ?? setup.Options.Disk?.Folder) is { } directory && setup.Options.Producer.Acks == -1
+        ? new StateFolder(directory, setup.ApplicationId)
+        : null;
+
+    /// <summary>The tasks of which some state lies here.</summary>
+    public IReadOnlyCollection<TaskId> Tasks()
+    {
+        try
+        {
+            var stores = _folder?.Stores ?? [];
+            return [.. stores.SelectMany(kept => setup.Parts.Where(part => part.Stores.Contains(kept.Store)).Select(part => new TaskId(part.Id, kept.Partition))).Distinct()];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            NotUsed(setup.Logger, setup.ApplicationId, "its tasks", e.Message);
+            return [];
+        }
+    }
+
+    /// <summary>Fills the stores of a task with what lies here, where their changelogs go on from that, and notes the positions in the task.</summary>
+    /// <param name="starts">Where the changelogs begin.</param>
+    /// <param name="ends">Where they end.</param>
+    /// <exception cref="ClientException">The cluster does not answer.</exception>
+    public async Task LoadAsync(
+        ThreadTask task, IReadOnlyDictionary<TopicPartition, long> starts, IReadOnlyDictionary<TopicPartition, long> ends, CancellationToken cancellation)
+    {
+        var stores = StoresOf(task);
+        if (stores.Count == 0)
+        {
+            return;
+        }
+
+        var topics = await setup.Client.Admin.DescribeTopicsAsync([.. stores.Keys.Select(partition => partition.Topic)], cancellation: cancellation);
+        foreach (var (partition, store) in stores)
+        {
+            var id = task.TopicIds[partition] = topics[partition.Topic].Id;
+            // A standby copy may be further.
+            var least = Math.Max(starts[partition], task.Positions.GetValueOrDefault(partition));
+            async Task<bool> FitsAsync(KeptPosition kept) =>
+                kept.TopicId == id && id != Guid.Empty && kept.Offset >= least && kept.Offset <= ends[partition]
+                && (kept.Offset == ends[partition] || await HasTombstonesSinceAsync(partition.Topic, kept.At, cancellation));
+
+            try
+            {
+                if (await _folder!.TakeAsync(store, partition.Partition, FitsAsync) is { } position)
+                {
+                    task.Positions[partition] = position.Offset;
+                }
+            }
+            catch (Exception e) when (!cancellation.IsCancellationRequested)
+            {
+                NotUsed(setup.Logger, setup.ApplicationId, partition.ToString(), e.Message);
+                store.Close();
+                task.Positions.Remove(partition);
+            }
+        }
+    }
+
+    /// <summary>Finds out what the stores of tasks stand for that have committed just now, and process nothing more.</summary>
+    /// <returns>By their changelogs; nothing for stores that cannot be kept.</returns>
+    public async Task<Dictionary<TopicPartition, KeptPosition>> PositionsAsync(IEnumerable<ThreadTask> tasks, MembershipCheck membership)
+    {
+        var ids = tasks.SelectMany(task => task.TopicIds).ToDictionary();
+        if (ids.Count == 0)
+        {
+            return [];
+        }
+
+        using var patience = new CancellationTokenSource(Patience);
+        try
+        {
+            var now = setup.Options.Time.GetUtcNow();
+            var ends = await setup.Client.Admin.ListOffsetsAsync(ids.ToDictionary(one => one.Key, _ => OffsetSpec.Latest), cancellation: patience.Token);
+            // Afterwards: only as long as the thread is a member, no other instance has written behind its own changes.
+            await membership.AskAsync(patience.Token);
+            return ids.ToDictionary(one => one.Key, one => new KeptPosition(one.Value, ends[one.Key].Offset ?? -1, now));
+        }
+        catch (Exception e) when (e is ClientException or TasksTakenException or OperationCanceledException)
+        {
+            NotKept(setup.Logger, setup.ApplicationId, string.Join(", ", ids.Keys), e.Message);
+            return [];
+        }
+    }
+
+    /// <summary>Called before the stores of a task are closed.</summary>
+    public void Save(ThreadTask task, Dictionary<TopicPartition, KeptPosition> positions)
+    {
+        foreach (var (partition, store) in StoresOf(task).Where(one => positions.ContainsKey(one.Key)))
+        {
+            try
+            {
+                _folder!.Save(store, partition.Partition, positions[partition]);
+            }
+            catch (Exception e)
+            {
+                NotKept(setup.Logger, setup.ApplicationId, partition.ToString(), e.Message);
+            }
+        }
+    }
+
+    /// <summary>Deletes the state of tasks that have not come back, until it is cancelled.</summary>
+    /// <param name="hasItsTasks">Whether the tasks of this instance have taken what is theirs.</param>
+    public async Task CleanUpAsync(Func<bool> hasItsTasks, CancellationToken stopping)
+    {
+        while (_folder is not null)
+        {
+            await Task.Delay(CleanupDelay, setup.Options.Time, stopping);
+            if (hasItsTasks())
+            {
+                _folder.DeleteOlder(setup.Options.Time.GetUtcNow() - CleanupDelay);
+            }
+        }
+    }
+
+    private Dictionary<TopicPartition, IKeptStore> StoresOf(ThreadTask task) => _folder is null
+        ? []
+        : task.LoggedStores(setup).Where(one => one.Value is IKeptStore { Shape: not null }).ToDictionary(one => one.Key, one => (IKeptStore)one.Value);
+
+    /// <summary>Whether a topic still tells of all keys that were deleted since a time. Half of the time that it does is left for reading it.</summary>
+    private async Task<bool> HasTombstonesSinceAsync(string topic, DateTimeOffset time, CancellationToken cancellation)
+    {
+        var settings = await setup.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation);
+        return long.TryParse(settings.GetValueOrDefault("delete.retention.ms")?.Value, CultureInfo.InvariantCulture, out var retentionMs)
+            && (setup.Options.Time.GetUtcNow() - time).Duration().TotalMilliseconds < retentionMs / 2;
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} cannot use the local state of {What}, and fetches it: {Reason}")]
+    private static partial void NotUsed(ILogger logger, string application, string what, string reason);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} keeps no local state of {What}, and fetches it next time: {Reason}")]
+    private static partial void NotKept(ILogger logger, string application, string what, string reason);
+}

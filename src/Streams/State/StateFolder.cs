@@ -1,0 +1,146 @@
+using System.IO.Hashing;
+
+namespace Milena.Streams;
+
+/// <summary>What a store held, as its changelog says it.</summary>
+/// <param name="TopicId">That of the changelog: another topic of its name has other records.</param>
+/// <param name="Offset">The store holds what lies before it.</param>
+/// <param name="At">A time at which the changelog ended there.</param>
+internal sealed record KeptPosition(Guid TopicId, long Offset, DateTimeOffset At);
+
+/// <summary>The folder in which the stores of one application lie while no task has them. Several processes may share it.</summary>
+/// <remarks>
+/// A store is a folder that appears whole, by a rename, and is taken by a rename before it is read: what a task works with is never found after
+/// a crash. Nothing is flushed. A checksum tells of a power cut.
+/// </remarks>
+internal sealed class StateFolder(string directory, string applicationId)
+{
+    private const int Version = 1;
+    private const string EntriesFile = "entries";
+    private const string ChecksumFile = "checksum";
+
+    private readonly string _path = Path.Combine(directory, $"{applicationId}.state");
+
+    /// <summary>The stores that lie there, with their partitions.</summary>
+    public IEnumerable<(string Store, int Partition)> Stores => Directory.Exists(_path)
+        ? from name in Directory.GetDirectories(_path).Select(Path.GetFileName)
+          let at = name.LastIndexOf('-')
+          let partition = at > 0 && int.TryParse(name.AsSpan(at + 1), out var number) ? number : -1
+          where partition >= 0
+          select (name[..at], partition)
+        : [];
+
+    /// <exception cref="IOException">The disk fails, or has little room. Nothing is left then.</exception>
+    public void Save(IKeptStore store, int partition, KeptPosition position)
+    {
+        var folder = Directory.CreateDirectory(Temporary()).FullName;
+        try
+        {
+            // The file is smaller than the heap. Others need the disk too, such as the broker of a node that runs SQL.
+            if (new DriveInfo(folder).AvailableFreeSpace < 2 * GC.GetTotalMemory(forceFullCollection: false))
+            {
+                throw new IOException($"The disk of {_path} has little room.");
+            }
+
+            using (var file = Open(folder, FileMode.CreateNew))
+            {
+                using var writer = new StateWriter(file, folder);
+                writer.Write($"{Version} {store.Shape}");
+                writer.Write(position.TopicId.ToString());
+                writer.Write(position.Offset);
+                writer.Write(position.At.ToUnixTimeMilliseconds());
+                store.Save(writer);
+                File.WriteAllBytes(Path.Combine(folder, ChecksumFile), ChecksumOf(file));
+            }
+
+            Delete(PathOf(store, partition));
+            Directory.Move(folder, PathOf(store, partition));
+        }
+        finally
+        {
+            Delete(folder);
+        }
+    }
+
+    /// <summary>Takes away what lies there of a store, and fills the store with it if it fits.</summary>
+    /// <param name="fits">Decides by the position. The store is emptied only after that.</param>
+    /// <returns>Null where the store is as it was.</returns>
+    /// <exception cref="Exception">The files are damaged. The store may hold a part of them.</exception>
+    public async Task<KeptPosition?> TakeAsync(IKeptStore store, int partition, Func<KeptPosition, Task<bool>> fits)
+    {
+        if (!Directory.Exists(PathOf(store, partition)))
+        {
+            return null;
+        }
+
+        var folder = Temporary();
+        Directory.Move(PathOf(store, partition), folder);
+        try
+        {
+            await using var file = Open(folder, FileMode.Open);
+            var checksum = await File.ReadAllBytesAsync(Path.Combine(folder, ChecksumFile));
+            if (!ChecksumOf(file).SequenceEqual(checksum))
+            {
+                throw new InvalidDataException("Its file is damaged.");
+            }
+
+            file.Position = 0;
+            using var reader = new StateReader(file, folder);
+            if (reader.ReadString() != $"{Version} {store.Shape}")
+            {
+                return null;
+            }
+
+            var position = new KeptPosition(Guid.Parse(reader.ReadString()), reader.ReadInt64(), DateTimeOffset.FromUnixTimeMilliseconds(reader.ReadInt64()));
+            if (!await fits(position))
+            {
+                return null;
+            }
+
+            store.Close();
+            store.Load(reader);
+            return position;
+        }
+        finally
+        {
+            Delete(folder);
+        }
+    }
+
+    /// <summary>Deletes the stores that were saved before a time, and what killed processes have left.</summary>
+    public void DeleteOlder(DateTimeOffset time)
+    {
+        foreach (var folder in Directory.Exists(_path) ? Directory.GetDirectories(_path) : [])
+        {
+            if (Directory.GetLastWriteTimeUtc(folder) < time)
+            {
+                Delete(folder);
+            }
+        }
+    }
+
+    public void DeleteAll() => Delete(_path);
+
+    private static FileStream Open(string folder, FileMode mode) =>
+        new(Path.Combine(folder, EntriesFile), mode, FileAccess.ReadWrite, FileShare.None, bufferSize: 1 << 16);
+
+    private static byte[] ChecksumOf(FileStream file)
+    {
+        var hash = new XxHash3();
+        file.Position = 0;
+        hash.Append(file);
+        return hash.GetCurrentHash();
+    }
+
+    private static void Delete(string folder)
+    {
+        if (Directory.Exists(folder))
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    private string PathOf(IKeptStore store, int partition) => Path.Combine(_path, $"{store.Name}-{partition}");
+
+    private string Temporary() => Path.Combine(_path, $"{Guid.NewGuid():N}.tmp");
+}
