@@ -1,5 +1,7 @@
+using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Model;
 
 namespace Milena.Streams;
 
@@ -19,6 +21,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     private IReadOnlyList<StreamThread> _threads = [];
     private StandbyTasks? _standbys;
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Exception? _failure;
     private bool _hasEnded;
 
     internal StreamsApplication(Topology topology, MilenaClient client, string applicationId, StreamsOptions options)
@@ -162,73 +165,62 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
     private async Task RunAsync()
     {
-        try
+        await SupervisedLoop.Ends(Fail).RunAsync(WorkAsync, _stopping.Token);
+        lock (_lock)
         {
-            await KeepTryingAsync(() => _topics.PrepareAsync(_stopping.Token), IsAway, NotReady);
-            var complete = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            // Once the tables are whole, tasks use their stores, which another attempt would replace.
-            var global = KeepTryingAsync(() => _global.RunAsync(complete, _stopping.Token), e => IsAway(e) && !complete.Task.IsCompleted, NotReady);
-            await await Task.WhenAny(complete.Task, global);
-
-            var factory = new TaskFactory(_setup, _global.Stores);
-            using var standbys = _standbys = new StandbyTasks(_setup, factory, () => _threads.FirstOrDefault(thread => thread.HasJoined)?.Rejoin());
-            lock (_lock)
-            {
-                _threads = [.. Enumerable.Range(0, _setup.Options.Threads).Select(number => new StreamThread(number, _setup, _topics, factory, standbys, _restorer, Changed))];
-            }
-
-            var writers = new WriterWatch(_setup, () => _threads.SelectMany(thread => thread.Tasks).SelectMany(task => task.Task.Context.Watermarks.All));
-            await RunAllAsync(
-            [
-                .. _threads.Select(KeepRunningAsync),
-                KeepTryingAsync(() => standbys.RunAsync(_stopping.Token), IsAway, NotCopying),
-                KeepTryingAsync(() => writers.RunAsync(_stopping.Token), e => !_stopping.IsCancellationRequested, NotWatching),
-                KeepTryingAsync(() => _restorer.Local.CleanUpAsync(() => State == StreamsState.Running, _stopping.Token), e => !_stopping.IsCancellationRequested, NotCleaned),
-                global,
-            ]);
+            (Failure, _hasEnded) = (_failure, true);
         }
-        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
-        {
-            // As it was told to.
-        }
-        catch (Exception e)
-        {
-            Failed(_setup.Logger, e, ApplicationId);
-            Failure = e;
-            throw;
-        }
-        finally
-        {
-            lock (_lock)
-            {
-                _hasEnded = true;
-            }
 
-            Changed();
+        Changed();
+        if (Failure is not null)
+        {
+            ExceptionDispatchInfo.Throw(Failure);
         }
     }
 
-    /// <summary>Ends all when one has failed.</summary>
-    private async Task RunAllAsync(List<Task> work)
+    /// <summary>Each loop ends when the application is stopped, which the first failure does too.</summary>
+    private async Task WorkAsync()
     {
-        try
+        var stopping = _stopping.Token;
+        await KeepTryingAsync(() => _topics.PrepareAsync(stopping), IsAway, NotReady);
+        stopping.ThrowIfCancellationRequested();
+        var complete = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        // Once the tables are whole, tasks use their stores, which another attempt would replace.
+        var global = KeepTryingAsync(() => _global.RunAsync(complete, stopping), e => IsAway(e) && !complete.Task.IsCompleted, NotReady);
+        await Task.WhenAny(complete.Task, global);
+        if (!complete.Task.IsCompleted)
         {
-            for (var left = work.ToList(); left.Count > 0;)
-            {
-                var ended = await Task.WhenAny(left);
-                left.Remove(ended);
-                await ended;
-            }
+            return;
         }
-        finally
+
+        var factory = new TaskFactory(_setup, _global.Stores);
+        using var standbys = _standbys = new StandbyTasks(_setup, factory, () => _threads.FirstOrDefault(thread => thread.HasJoined)?.Rejoin());
+        lock (_lock)
         {
-            await _stopping.CancelAsync();
-            await Task.WhenAll(work).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            foreach (var thread in _threads)
-            {
-                thread.Dispose();
-            }
+            _threads = [.. Enumerable.Range(0, _setup.Options.Threads).Select(number => new StreamThread(number, _setup, _topics, factory, standbys, _restorer, Changed))];
         }
+
+        var writers = new WriterWatch(_setup, () => _threads.SelectMany(thread => thread.Tasks).SelectMany(task => task.Task.Context.Watermarks.All));
+        await Task.WhenAll(
+        [
+            .. _threads.Select(KeepRunningAsync),
+            KeepTryingAsync(() => standbys.RunAsync(stopping), IsAway, NotCopying),
+            KeepTryingAsync(() => writers.RunAsync(stopping), _ => true, NotWatching),
+            KeepTryingAsync(() => _restorer.Local.CleanUpAsync(() => State == StreamsState.Running, stopping), _ => true, NotCleaned),
+            global,
+        ]);
+        foreach (var thread in _threads)
+        {
+            thread.Dispose();
+        }
+    }
+
+    /// <summary>Ends all loops because one has failed.</summary>
+    private void Fail(Exception error)
+    {
+        Interlocked.CompareExchange(ref _failure, error, null);
+        _ = _stopping.CancelAsync();
+        Failed(_setup.Logger, error, ApplicationId);
     }
 
     private Task KeepRunningAsync(StreamThread thread)
@@ -244,7 +236,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                 }
 
                 isFirst = false;
-                await Task.Run(() => thread.RunAsync(_stopping.Token));
+                await thread.RunAsync(_stopping.Token);
             },
             e => IsAway(e) || e is TasksTakenException || (_setup.Options.ExactlyOnce && TransactionalCommits.IsPassing(e)) || _setup.Options.OnFailure(e) == FailureResponse.Restart,
             Restarting);
@@ -253,25 +245,12 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     /// <summary>Whether the cluster may answer later.</summary>
     private static bool IsAway(Exception error) => error is ClientException { IsRetriable: true };
 
-    private async Task KeepTryingAsync(Func<Task> run, Func<Exception, bool> mayTryAgain, Action<ILogger, Exception, string, TimeSpan> tell)
+    private Task KeepTryingAsync(Func<Task> run, Func<Exception, bool> mayTryAgain, Action<ILogger, Exception, string, TimeSpan> tell)
     {
-        for (var pause = FirstPause; ; pause = pause < LongestPause ? pause * 2 : LongestPause)
-        {
-            var begun = _setup.Options.Time.GetTimestamp();
-            try
-            {
-                await run();
-                return;
-            }
-            catch (Exception e) when (mayTryAgain(e))
-            {
-                // What has worked for long is not slower to come back for what failed before.
-                pause = _setup.Options.Time.GetElapsedTime(begun) > 2 * LongestPause ? FirstPause : pause;
-                tell(_setup.Logger, e, ApplicationId, pause);
-            }
-
-            await Task.Delay(pause, _setup.Options.Time, _stopping.Token);
-        }
+        var loop = SupervisedLoop.GoesOn((error, pause) => tell(_setup.Logger, error, ApplicationId, pause))
+            .Unless(error => !mayTryAgain(error), Fail).Pausing(FirstPause, LongestPause, _setup.Options.Time);
+        // The decision is the user's, and may throw too.
+        return SupervisedLoop.Ends(Fail).Start(() => loop.RunAsync(run, _stopping.Token), _stopping.Token);
     }
 
     private void Changed()

@@ -3,7 +3,7 @@ using Milena.Client;
 namespace Milena.Streams.Running.Tests;
 
 /// <summary>Failures for which no record is to blame.</summary>
-public sealed class Short_of_memory(BrokerFixture milena) : IClassFixture<BrokerFixture>
+public sealed class Blameless_records(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
     [Theory]
     [InlineData("reading")]
@@ -41,5 +41,17 @@ public sealed class Short_of_memory(BrokerFixture milena) : IClassFixture<Broker
         await using var results = client.CreateConsumer<string, string>([$"{failing}-out"], null);
         Assert.Equal("large", (await results.NextAsync(patience.Token)).Value);
         Assert.Equal("last", (await results.NextAsync(patience.Token)).Value);
+    }
+
+    [Fact]
+    public async Task A_cancellation_that_the_application_has_not_asked_for_is_a_failure()
+    {
+        await milena.Broker.Client.Admin.CreateTopicAsync("cancelled", 1);
+        var builder = new StreamsBuilder();
+        builder.Stream<string, string>("cancelled").GroupByKey().Count();
+        var timedOut = new TaskCanceledException("As HttpClient tells of a time-out.");
+        await using var app = builder.Start(milena.Broker.Client, "cancelled", new StreamsOptions { OnRestoring = _ => throw timedOut });
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => app.Completion.WaitAsync(TimeSpan.FromMinutes(3)));
+        Assert.Equal((StreamsState.Failed, timedOut), (app.State, app.Failure));
     }
 }
