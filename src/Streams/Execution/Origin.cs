@@ -5,7 +5,7 @@ namespace Milena.Streams;
 /// <summary>Says in a header which task has written a record to a <see cref="TimedTopic"/>. The task that reads it takes the header off.</summary>
 /// <remarks>Big-endian: the topic's number (16 bits), the writer (32), and the limit (64) where there is one.</remarks>
 /// <param name="Writer">The partition of the task.</param>
-/// <param name="LimitMs">The task's own watermark where it reads such topics itself: earlier records than this one may follow, down to that time.</param>
+/// <param name="LimitMs">Earlier records may follow, down to this time: the task reads such topics itself, or waits for services.</param>
 internal readonly record struct Origin(int Writer, long LimitMs)
 {
     private const string Header = "milena.from";
@@ -51,7 +51,7 @@ internal sealed class OriginHeaders(TimedTopic topic, TaskContext context)
 
     public IReadOnlyList<KeyValuePair<string, byte[]?>> AddTo(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        var limitMs = context.Watermarks.Lowest(_feeding);
+        var limitMs = Math.Min(context.Watermarks.Lowest(_feeding), context.Calls.FirstHeldMs);
         if (_alone is null || limitMs != _limitMs)
         {
             (_alone, _limitMs) = ([new Origin(context.Id.Partition, limitMs).HeaderFor(topic)], limitMs);

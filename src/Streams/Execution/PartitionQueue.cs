@@ -107,7 +107,11 @@ internal sealed class PartitionQueue<TKey, TValue>(
         {
             context.RecordTimeMs = record.TimestampMs;
             context.StreamTimeMs = Math.Max(context.StreamTimeMs, record.TimestampMs);
-            context.Watermarks.WriterMs = origin is { } from ? Watermark!.Hear(from.Writer, Math.Min(record.TimestampMs, from.LimitMs)) : -1;
+            if (origin is var (writer, limitMs))
+            {
+                context.Watermarks.WriterMs = Watermark!.Hear(writer, Math.Min(record.TimestampMs, Math.Min(limitMs, context.Calls.FirstHeldMs)));
+            }
+
             Process(record);
             context.Watermarks.WriterMs = -1;
         }

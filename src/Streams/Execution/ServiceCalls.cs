@@ -11,7 +11,7 @@ namespace Milena.Streams;
 internal sealed class ServiceCalls
 {
     private readonly Queue<(Call Call, Action GoOn)> _ended = new();
-    private readonly Dictionary<TopicPartition, SortedDictionary<long, int>> _held = [];
+    private readonly Dictionary<TopicPartition, SortedDictionary<long, (int Calls, long TimeMs)>> _held = [];
     private readonly HashSet<Node> _full = [];
     private int _running;
 
@@ -24,6 +24,9 @@ internal sealed class ServiceCalls
     /// <summary>Whether any record is not done.</summary>
     public bool HoldAny => _held.Values.Any(offsets => offsets.Count > 0);
 
+    /// <summary>The time of the first record that is not done: what follows from it is still to come. <see cref="long.MaxValue"/> where all are.</summary>
+    public long FirstHeldMs => _held.Count == 0 ? long.MaxValue : _held.Values.Min(offsets => offsets.Count > 0 ? offsets.First().Value.TimeMs : long.MaxValue);
+
     /// <summary>Keeps the record in hand from being committed until <see cref="GoOn"/> is through with it.</summary>
     public Call Hold(TaskContext context)
     {
@@ -35,7 +38,7 @@ internal sealed class ServiceCalls
                 _held[origin.TopicPartition] = offsets = [];
             }
 
-            offsets[origin.Offset] = offsets.GetValueOrDefault(origin.Offset) + 1;
+            offsets[origin.Offset] = (offsets.GetValueOrDefault(origin.Offset).Calls + 1, call.RecordTimeMs);
         }
 
         return call;
@@ -131,9 +134,9 @@ internal sealed class ServiceCalls
         }
 
         var offsets = _held[origin.TopicPartition];
-        if (--offsets[origin.Offset] == 0)
+        if (offsets.Remove(origin.Offset, out var held) && held.Calls > 1)
         {
-            offsets.Remove(origin.Offset);
+            offsets[origin.Offset] = (held.Calls - 1, held.TimeMs);
         }
     }
 

@@ -92,7 +92,7 @@ internal sealed class StreamTask
             return _queues.Values.Where(queue => queue.DoneOffset is not null).Select(queue => KeyValuePair.Create(
                 queue.Partition,
                 Context.Calls.FirstHeld(queue.Partition) is { } held
-                    ? new CommittedOffset(held, TaskTimes.Write(Context, queue.DoneTimeMs))
+                    ? new CommittedOffset(held, TaskTimes.Write(Context, Math.Min(queue.DoneTimeMs, Context.Calls.FirstHeldMs)))
                     : new CommittedOffset(queue.DoneOffset!.Value, TaskTimes.Write(Context, queue.DoneTimeMs), queue.DoneEpoch)));
         }
     }
@@ -205,7 +205,7 @@ internal sealed class StreamTask
         PartitionQueue? timed = null;
         foreach (var queue in _inOrder)
         {
-            queue.Watermark?.Follow(queue.DoneOffset ?? 0, Context.StreamTimeMs);
+            queue.Watermark?.Follow(Context.Calls.FirstHeld(queue.Partition) ?? queue.DoneOffset ?? 0, Context.StreamTimeMs);
             timed = queue.Watermark is null ? timed : queue;
         }
 
