@@ -230,7 +230,8 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
             // Also while no record may be taken.
             running.Task.GoOnWithCalls();
             var count = 0;
-            while (count < Turn && running.Empty.MayGoOn(running.Task, _lag))
+            // Records that have come meanwhile count as read in the lag, and may be earlier than those that wait: they are brought first.
+            while (count < Turn && running.Empty.MayGoOn(running.Task, _lag) && _next is not { IsCompleted: true })
             {
                 if (setup.Options.CacheBytes == 0)
                 {
