@@ -16,6 +16,7 @@ using Milena.Node.Services;
 using Milena.Replication;
 using Milena.Security;
 using Milena.Security.Auditing;
+using Milena.Settings;
 using Milena.Storage;
 using Milena.Wire;
 
@@ -107,6 +108,7 @@ public sealed class MilenaNode : IAsyncDisposable
         _sql = new SqlService(
             sqlPort,
             configuration.NodeId,
+            SettingDefinition.SplitList(configuration.DataDirectory)[0],
             configuration.Sql,
             _connect,
             () => CreateServiceClient(new ClientOptions { ClientId = "sql", AllowTopicCreation = false, Logs = logs }),

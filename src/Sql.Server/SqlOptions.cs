@@ -43,6 +43,9 @@ public sealed record SqlOptions
     /// <summary>Has the statements that the server runs, in the place of those that users send (<c>ksql.queries.file</c>).</summary>
     public string? QueriesFile { get; init; }
 
+    /// <summary>Where the state of queries stays while the server is stopped (<c>ksql.streams.state.dir</c>); null for nowhere.</summary>
+    public string? StateDirectory { get; init; }
+
     /// <summary>Holds the assemblies with functions of users (<c>ksql.extension.dir</c>). Null for the folder <c>ext</c> beside the program.</summary>
     public string? ExtensionFolder { get; init; }
 
@@ -87,6 +90,7 @@ public sealed record SqlOptions
             AdvertisedAddress = Url("ksql.advertised.listener"),
             QueriesFile = settings.GetValueOrDefault("ksql.queries.file") is not { } file ? null
                 : File.Exists(file) ? file : throw new FormatException($"'{file}' is no value for ksql.queries.file: there is no such file."),
+            StateDirectory = settings.GetValueOrDefault("ksql.streams.state.dir"),
             ExtensionFolder = settings.GetValueOrDefault("ksql.extension.dir"),
             HasExtensions = !"false".Equals(settings.GetValueOrDefault("ksql.udfs.enabled"), StringComparison.OrdinalIgnoreCase),
             // They are kept with each statement, in a topic.

@@ -12,6 +12,7 @@ namespace Milena.Node.Services;
 internal sealed class SqlService(
     HttpPort port,
     int nodeId,
+    string dataDirectory,
     IReadOnlyDictionary<string, string> settings,
     ConnectService connectors,
     Func<MilenaClient> connect,
@@ -42,6 +43,7 @@ internal sealed class SqlService(
             options = SqlOptions.Of(settings);
             options = settings.ContainsKey("ksql.connect.url") || connectors.Server is not { } worker ? options : options with { ConnectUrl = worker.Address, ConnectHandler = http.HandlerFor(NodeAuthorizer.ServiceOf(Name)) };
             options = options with { NodesHandler = http.PeerHandler, NodeName = $"node{nodeId}" };
+            options = options with { StateDirectory = options.StateDirectory ?? Path.GetFullPath(Path.Combine(dataDirectory, "sql-state")) };
         }
         catch (FormatException e)
         {

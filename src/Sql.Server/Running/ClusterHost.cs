@@ -4,6 +4,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Schemas;
 using Milena.Sql.Execution;
+using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
@@ -96,6 +97,11 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
     {
         var group = options.GroupOf(plan);
         _leftovers.OfQuery(group, TopicsOf(group));
+        if (options.StateDirectory is { } directory)
+        {
+            _ending[plan.Id] = DeleteStateAsync(_ending.GetValueOrDefault(plan.Id, Task.CompletedTask), new StateFolder(directory, group));
+        }
+
         if (plan.Begins is null && options.GroupBefore(plan) is var before && before != group)
         {
             _leftovers.OfQuery(before, TopicsOf(before));
@@ -167,7 +173,24 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
         await _leftovers.DisposeAsync();
     }
 
+    /// <param name="ending">Completes when the query has ended, which leaves its state on the disk.</param>
+    private async Task DeleteStateAsync(Task ending, StateFolder state)
+    {
+        await ending;
+        try
+        {
+            state.DeleteAll();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            StateStays(_logger, e.Message);
+        }
+    }
+
     private static T Wait<T>(Task<T> answer) => answer.GetAwaiter().GetResult();
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The state of a query that has ended stays on this node's disk: {Reason}")]
+    private static partial void StateStays(ILogger log, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "An earlier statement needs a topic that is missing. {Reason}")]
     private static partial void NotCreated(ILogger log, string reason);

@@ -52,6 +52,7 @@ internal sealed partial class PersistentQuery(Plan plan, Task before, MilenaClie
             ApplicationServer = options.NodeSecret is { } secret ? $"{secret}@{address}" : address,
             InstanceId = options.NodeName,
             GivesUpPlace = true,
+            StateDirectory = options.StateDirectory,
             FirstOffsets = plan.Begins is { Count: > 0 } ? FirstOffsetsAsync : null,
         };
         await using var application = _application = plan.Topology.Start(client, ApplicationId, running);
