@@ -20,6 +20,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
     private SessionStore<TKey, TResult> _store = null!;
     private TaskContext _context = null!;
     private long _latestMs = -1;
+    private long _goneBeforeMs;
 
     /// <summary>Sessions that end before this time have been emitted as closed ones.</summary>
     private long _emittedUntilMs;
@@ -28,6 +29,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
     {
         (_context, _store) = (context, context.Store<SessionStore<TKey, TResult>>(aggregation.Store));
         _latestMs = context.StepTimes.GoOn(Name, () => _latestMs);
+        _goneBeforeMs = _store.GoneBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
         _emittedUntilMs = context.EmittedUntilMs.GetValueOrDefault(aggregation.Store);
     }
 
@@ -82,7 +84,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
             result = Maybe.Of(aggregation.Merge(record.Key, result, value));
         }
 
-        if (session.EndMs < closedUntilMs)
+        if (session.EndMs < Math.Max(closedUntilMs, _goneBeforeMs))
         {
             _context.Drop("its window is closed");
             return;

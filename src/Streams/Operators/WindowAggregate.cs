@@ -11,6 +11,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
     : Operator<TKey, TValue, Windowed<TKey>, Change<TResult>>
 {
     private long _latestMs = -1;
+    private long _goneBeforeMs;
 
     /// <summary>Windows that begin up to here have been emitted as closed ones.</summary>
     private long _emittedStartMs = -1;
@@ -29,6 +30,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
     {
         (Context, Store) = (context, context.Store<WindowStore<TKey, TResult>>(aggregation.Store));
         _latestMs = context.StepTimes.GoOn(Name, () => _latestMs);
+        _goneBeforeMs = Store.GoneBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
         if (context.EmittedUntilMs.TryGetValue(aggregation.Store, out var closedUntilMs))
         {
             _emittedStartMs = LastStartBefore(closedUntilMs);
@@ -59,6 +61,12 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
 
     protected void Update(in Record<TKey, TValue> record, long startMs, in Stamped<TResult> before)
     {
+        if (startMs < _goneBeforeMs)
+        {
+            Context.Drop("its window is closed");
+            return;
+        }
+
         var (result, old) = aggregation.Add(record.Key, record.Value, before.Maybe);
         var timestamp = before.Has ? Math.Max(record.TimestampMs, before.TimestampMs) : record.TimestampMs;
         Put(record, startMs, new Stamped<TResult>(Maybe.Of(result), timestamp), old);

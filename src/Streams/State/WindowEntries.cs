@@ -12,10 +12,10 @@ internal abstract class WindowEntries(long retentionMs)
     /// <inheritdoc cref="IKeptStore.Shape"/>
     public abstract string Shape { get; }
 
-    protected long RetentionMs => retentionMs;
-
     /// <summary>The time from which the retention is counted: the latest beginning, as far as the limit has allowed. It never moves back.</summary>
-    protected long ReachedMs { get; private set; } = -1;
+    public long ReachedMs { get; private set; } = -1;
+
+    protected long RetentionMs => retentionMs;
 
     protected Lock Lock { get; } = new();
 
