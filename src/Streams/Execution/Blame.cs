@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Model;
 
 namespace Milena.Streams;
 
@@ -6,7 +7,9 @@ namespace Milena.Streams;
 internal static class Blame
 {
     /// <summary>Whether the same work may succeed later: the memory was short, or the cluster did not answer.</summary>
-    public static bool IsPassing(Exception error) => Has(error, static cause => cause is OutOfMemoryException or ClientException { IsRetriable: true });
+    /// <remarks>A topic that is missing does not count: a record may have named it.</remarks>
+    public static bool IsPassing(Exception error) => Has(
+        error, static cause => cause is OutOfMemoryException or ClientException { IsRetriable: true, Code: not ErrorCode.UnknownTopicOrPartition });
 
     public static bool IsOfRecord(Exception error) => !IsPassing(error) && !Has(error, IsOfProgram);
 
