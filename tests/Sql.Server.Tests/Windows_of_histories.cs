@@ -22,7 +22,8 @@ public sealed class Windows_of_histories(MilenaFixture milena) : IClassFixture<M
         await using (var one = await SqlInTest.StartAsync(milena.Broker, Service, On("one")))
         await using (await SqlInTest.StartAsync(milena.Broker, Service, On("two")))
         {
-            await one.RunAsync($"CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='{Service}parts', VALUE_FORMAT='JSON', PARTITIONS=3, RETENTION_MS=-1);");
+            await one.RunAsync(
+                $"CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='{Service}parts', VALUE_FORMAT='JSON', PARTITIONS=3, RETENTION_MS=-1);");
             // The partition 1 is at the next day long before the partition 0 is read, and the partition 2 stays empty.
             await SendAsync(one.Client, 1, Begin.AddDays(1), 1);
             await SendAsync(one.Client, 0, Begin, 20_000);
@@ -58,7 +59,8 @@ public sealed class Windows_of_histories(MilenaFixture milena) : IClassFixture<M
     {
         for (var i = 0; i < count; i++)
         {
-            await client.Producer.PostAsync($"{Service}parts", null, Encoding.UTF8.GetBytes("""{"colour":"RED"}"""), partition: partition, timestamp: time);
+            await client.Producer.PostAsync($"{Service}parts", null, Encoding.UTF8.GetBytes("""{"colour":"RED"}"""), partition: partition,
+                timestamp: time);
         }
 
         await client.Producer.FlushAsync();

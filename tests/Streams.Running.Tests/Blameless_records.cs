@@ -24,7 +24,9 @@ public sealed class Blameless_records(BrokerFixture milena) : IClassFixture<Brok
         {
             if (step == failing && (value == "bad" || (value == "large" && ++attempts == 1)))
             {
-                throw value == "bad" ? new FormatException() : new InvalidOperationException("Wrapped by a library.", new InsufficientMemoryException());
+                throw value == "bad"
+                    ? new FormatException()
+                    : new InvalidOperationException("Wrapped by a library.", new InsufficientMemoryException());
             }
         }
 

@@ -32,7 +32,8 @@ public sealed class Local_state(BrokerFixture milena) : IClassFixture<BrokerFixt
     [InlineData(false, true)]
     public async Task A_start_after_an_orderly_stop_fetches_nothing(bool onDisk, bool exactlyOnce)
     {
-        var options = (onDisk ? new StreamsOptions { Disk = new RocksDisk(_folder), StateMemoryBytes = 50_000 } : Here) with { ExactlyOnce = exactlyOnce };
+        var options = onDisk ? new StreamsOptions { Disk = new RocksDisk(_folder), StateMemoryBytes = 50_000 } : Here;
+        options = options with { ExactlyOnce = exactlyOnce };
         var keys = Enumerable.Range(0, Keys).Select(i => $"key-{i}").ToList();
         await RunAsync(options, [.. keys.Select(key => (key, "first"))]);
         await RunAsync(options, [.. keys.Select(key => (key, key == "key-7" ? null : "second"))]);

@@ -26,7 +26,8 @@ public sealed class Uneven_histories(BrokerFixture milena) : IClassFixture<Broke
             Text(ByColour(events).WindowedBy(new SessionWindows(TimeSpan.FromMinutes(5), TimeSpan.Zero), EmitStrategy.OnWindowClose).Count()),
         ["two repartitions"] = events => Text(ByColour(events.Repartition(2)).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count()),
         ["join"] = events => events.Filter((key, _) => key == "few").SelectKey((_, colour) => colour)
-            .LeftJoin(events.Filter((key, _) => key == "many").SelectKey((_, colour) => colour), (_, other) => other ?? "alone", JoinWindows.Of(Step * 2, TimeSpan.Zero)),
+            .LeftJoin(events.Filter((key, _) => key == "many").SelectKey((_, colour) => colour), (_, other) => other ?? "alone",
+                JoinWindows.Of(Step * 2, TimeSpan.Zero)),
     };
 
     private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
@@ -73,7 +74,8 @@ public sealed class Uneven_histories(BrokerFixture milena) : IClassFixture<Broke
         await using (var first = builder.Start(Client, _id))
         {
             // The windows before the slow partition close, and those up to the end of the fast one are open.
-            await AssertResultsAsync([.. expected.Where(result => DateTimeOffset.Parse(result.Split(' ')[2], CultureInfo.InvariantCulture) < halfway)]);
+            await AssertResultsAsync(
+                [.. expected.Where(result => DateTimeOffset.Parse(result.Split(' ')[2], CultureInfo.InvariantCulture) < halfway)]);
             while (first.WindowStore<string, long>("hours").FetchAll(lastHour, lastHour).Count() < Colours.Length)
             {
                 await Task.Delay(20, _patience.Token);

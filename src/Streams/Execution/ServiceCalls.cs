@@ -24,8 +24,11 @@ internal sealed class ServiceCalls
     /// <summary>Whether any record is not done.</summary>
     public bool HoldAny => _held.Values.Any(offsets => offsets.Count > 0);
 
-    /// <summary>The time of the first record that is not done: what follows from it is still to come. <see cref="long.MaxValue"/> where all are.</summary>
-    public long FirstHeldMs => _held.Count == 0 ? long.MaxValue : _held.Values.Min(offsets => offsets.Count > 0 ? offsets.First().Value.TimeMs : long.MaxValue);
+    /// <summary>
+    /// The time of the first record that is not done: what follows from it is still to come. <see cref="long.MaxValue"/> where all are.
+    /// </summary>
+    public long FirstHeldMs =>
+        _held.Count == 0 ? long.MaxValue : _held.Values.Min(offsets => offsets.Count > 0 ? offsets.First().Value.TimeMs : long.MaxValue);
 
     /// <summary>Keeps the record in hand from being committed until <see cref="GoOn"/> is through with it.</summary>
     public Call Hold(TaskContext context)

@@ -30,7 +30,8 @@ internal static class TaskTimes
         }
 
         var others = context.StepTimes.Besides(context.StreamTimeMs).Select(step => Part(step.Key + OfStep, step.Value)).Concat(context.EmittedUntilMs.Select(store => Part(store.Key + Closed, store.Value)));
-        var writers = context.Watermarks.All.SelectMany(one => one.Ahead.Select(writer => Part($"{one.Topic.Number}.{writer.Key}{Sent}", writer.Value)));
+        var writers =
+            context.Watermarks.All.SelectMany(one => one.Ahead.Select(writer => Part($"{one.Topic.Number}.{writer.Key}{Sent}", writer.Value)));
         foreach (var part in others.Concat(writers).Where(part => text.Length + 1 + part.Length <= MaxLength))
         {
             text.Append(' ').Append(part);

@@ -77,7 +77,8 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
             // An earlier one may end behind it, at a marker that was not known to be one then.
             if (_reports.FindLastIndex(report => report.EndOffset <= doneOffset) is >= 0 and var last)
             {
-                _reportedMs = [.. _reports[last].TimesMs.Select((timeMs, writer) => Math.Max(timeMs, writer < _reportedMs.Length ? _reportedMs[writer] : -1))];
+                _reportedMs = [.. _reports[last].TimesMs.Select((timeMs, writer) =>
+                    Math.Max(timeMs, writer < _reportedMs.Length ? _reportedMs[writer] : -1))];
                 _reports.RemoveRange(0, last + 1);
                 Advance();
             }

@@ -17,7 +17,9 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     /// <summary>The latest time of the writer of the record in hand; -1 where that is not known.</summary>
     public long WriterMs { get; set; } = -1;
 
-    /// <summary>The record in hand is not late by a later time. Its own writer's records make it late as they would have live, and others' do not.</summary>
+    /// <summary>
+    /// The record in hand is not late by a later time. Its own writer's records make it late as they would have live, and others' do not.
+    /// </summary>
     public long LateLimitMs => Math.Max(LimitMs, WriterMs);
 
     /// <returns>Null where the step writes to another kind of topic.</returns>

@@ -112,8 +112,10 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
         }
     }
 
-    private void Forward(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Maybe<TResult> value, in Maybe<TResult> old) =>
-        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key), new Maybe<Change<TResult>>(new Change<TResult>(value, old)), key.Window.EndMs, headers));
+    private void Forward(
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Maybe<TResult> value, in Maybe<TResult> old) =>
+        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key),
+            new Maybe<Change<TResult>>(new Change<TResult>(value, old)), key.Window.EndMs, headers));
 }
 
 /// <summary>A table whose keys have sessions.</summary>

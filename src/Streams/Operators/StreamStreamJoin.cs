@@ -8,7 +8,8 @@ internal sealed class JoinWindow<TKey, TValue>(string store) : Operator<TKey, TV
     private JoinWindowStore<TKey, TValue> _store = null!;
     private Watermarks _watermarks = null!;
 
-    public override void Open(TaskContext context) => (_store, _watermarks) = (context.Store<JoinWindowStore<TKey, TValue>>(store), context.Watermarks);
+    public override void Open(TaskContext context) =>
+        (_store, _watermarks) = (context.Store<JoinWindowStore<TKey, TValue>>(store), context.Watermarks);
 
     public override void Receive(in Record<TKey, TValue> record)
     {

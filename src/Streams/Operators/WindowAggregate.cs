@@ -77,7 +77,8 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         Store.Put(record.Key, startMs, value.Maybe, value.TimestampMs);
         if (aggregation.Emit == EmitStrategy.OnWindowUpdate)
         {
-            Forward(record.Headers, new Windowed<TKey>(record.Key, new Window(startMs, Milliseconds.Add(startMs, sizeMs))), value, aggregation.View.TellsOldValues ? old : default);
+            Forward(record.Headers, new Windowed<TKey>(record.Key, new Window(startMs, Milliseconds.Add(startMs, sizeMs))), value,
+                aggregation.View.TellsOldValues ? old : default);
         }
     }
 
@@ -117,8 +118,10 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         Context.EmittedUntilMs[aggregation.Store] = closedUntilMs;
     }
 
-    private void Forward(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Stamped<TResult> value, in Maybe<TResult> old) =>
-        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key), new Maybe<Change<TResult>>(new Change<TResult>(value.Maybe, old)), value.TimestampMs, headers));
+    private void Forward(
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Stamped<TResult> value, in Maybe<TResult> old) =>
+        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key),
+            new Maybe<Change<TResult>>(new Change<TResult>(value.Maybe, old)), value.TimestampMs, headers));
 }
 
 /// <summary>Adds up for windows at regular times.</summary>

@@ -29,7 +29,8 @@ internal static partial class ChangelogRetention
         var changes = new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>>();
         foreach (var (topic, settings) in found.Values)
         {
-            var limits = Unlimited.Where(one => !stores[topic].TopicSettings.ContainsKey(one.Key) && settings.GetValueOrDefault(one.Key)?.Value != one.Value);
+            var limits = Unlimited.Where(one => !stores[topic].TopicSettings.ContainsKey(one.Key)
+                && settings.GetValueOrDefault(one.Key)?.Value != one.Value);
             if (limits.Select(one => ConfigChange.Set(one.Key, one.Value)).ToList() is { Count: > 0 } lifted)
             {
                 changes[topic] = lifted;
@@ -48,6 +49,8 @@ internal static partial class ChangelogRetention
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Brokers may delete open windows from the topic {Topic}, unless its retention.ms is set to -1: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Brokers may delete open windows from the topic {Topic}, unless its retention.ms is set to -1: {Reason}")]
     private static partial void NotLifted(ILogger logger, string topic, string reason);
 }

@@ -15,10 +15,13 @@ internal sealed partial class LocalState(ApplicationSetup setup)
     /// <summary>How long the state of tasks that run elsewhere stays at least (<c>state.cleanup.delay.ms</c>).</summary>
     private static readonly TimeSpan CleanupDelay = TimeSpan.FromMinutes(10);
 
-    /// <summary>Null where nothing is kept. Without acknowledgements of all replicas, a changelog's end may lie before what was written to it.</summary>
-    private readonly StateFolder? _folder = (setup.Options.StateDirectory ?? setup.Options.Disk?.Folder) is { } directory && setup.Options.Producer.Acks == -1
-        ? new StateFolder(directory, setup.ApplicationId)
-        : null;
+    /// <summary>
+    /// Null where nothing is kept. Without acknowledgements of all replicas, a changelog's end may lie before what was written to it.
+    /// </summary>
+    private readonly StateFolder? _folder =
+        (setup.Options.StateDirectory ?? setup.Options.Disk?.Folder) is { } directory && setup.Options.Producer.Acks == -1
+            ? new StateFolder(directory, setup.ApplicationId)
+            : null;
 
     /// <summary>The tasks of which some state lies here.</summary>
     public IReadOnlyCollection<TaskId> Tasks()
@@ -26,7 +29,8 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         try
         {
             var stores = _folder?.Stores ?? [];
-            return [.. stores.SelectMany(kept => setup.Parts.Where(part => part.Stores.Contains(kept.Store)).Select(part => new TaskId(part.Id, kept.Partition))).Distinct()];
+            return [.. stores.SelectMany(kept =>
+                setup.Parts.Where(part => part.Stores.Contains(kept.Store)).Select(part => new TaskId(part.Id, kept.Partition))).Distinct()];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -35,12 +39,15 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         }
     }
 
-    /// <summary>Fills the stores of a task with what lies here, where their changelogs go on from that, and notes the positions in the task.</summary>
+    /// <summary>
+    /// Fills the stores of a task with what lies here, where their changelogs go on from that, and notes the positions in the task.
+    /// </summary>
     /// <param name="starts">Where the changelogs begin.</param>
     /// <param name="ends">Where they end.</param>
     /// <exception cref="ClientException">The cluster does not answer.</exception>
     public async Task LoadAsync(
-        ThreadTask task, IReadOnlyDictionary<TopicPartition, long> starts, IReadOnlyDictionary<TopicPartition, long> ends, CancellationToken cancellation)
+        ThreadTask task, IReadOnlyDictionary<TopicPartition, long> starts, IReadOnlyDictionary<TopicPartition, long> ends,
+        CancellationToken cancellation)
     {
         var stores = StoresOf(task);
         if (stores.Count == 0)
@@ -88,7 +95,8 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         try
         {
             var now = setup.Options.Time.GetUtcNow();
-            var ends = await setup.Client.Admin.ListOffsetsAsync(ids.ToDictionary(one => one.Key, _ => OffsetSpec.Latest), cancellation: patience.Token);
+            var ends =
+                await setup.Client.Admin.ListOffsetsAsync(ids.ToDictionary(one => one.Key, _ => OffsetSpec.Latest), cancellation: patience.Token);
             // Afterwards: only as long as the thread is a member, no other instance has written behind its own changes.
             await membership.AskAsync(patience.Token);
             return ids.ToDictionary(one => one.Key, one => new KeptPosition(one.Value, ends[one.Key].Offset ?? -1, now));
@@ -132,9 +140,12 @@ internal sealed partial class LocalState(ApplicationSetup setup)
 
     private Dictionary<TopicPartition, IKeptStore> StoresOf(ThreadTask task) => _folder is null
         ? []
-        : task.LoggedStores(setup).Where(one => one.Value is IKeptStore { Shape: not null }).ToDictionary(one => one.Key, one => (IKeptStore)one.Value);
+        : task.LoggedStores(setup)
+            .Where(one => one.Value is IKeptStore { Shape: not null }).ToDictionary(one => one.Key, one => (IKeptStore)one.Value);
 
-    /// <summary>Whether a topic still tells of all keys that were deleted since a time. Half of the time that it does is left for reading it.</summary>
+    /// <summary>
+    /// Whether a topic still tells of all keys that were deleted since a time. Half of the time that it does is left for reading it.
+    /// </summary>
     private async Task<bool> HasTombstonesSinceAsync(string topic, DateTimeOffset time, CancellationToken cancellation)
     {
         var settings = await setup.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation);
@@ -142,9 +153,13 @@ internal sealed partial class LocalState(ApplicationSetup setup)
             && (setup.Options.Time.GetUtcNow() - time).Duration().TotalMilliseconds < retentionMs / 2;
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} cannot use the local state of {What}, and fetches it: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The application {Application} cannot use the local state of {What}, and fetches it: {Reason}")]
     private static partial void NotUsed(ILogger logger, string application, string what, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} keeps no local state of {What}, and fetches it next time: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The application {Application} keeps no local state of {What}, and fetches it next time: {Reason}")]
     private static partial void NotKept(ILogger logger, string application, string what, string reason);
 }

@@ -14,7 +14,8 @@ internal sealed partial class PlainCommits(
     private readonly ProducerOutput _output = output;
 
     /// <summary>The parts of the topology that write to a <see cref="TimedTopic"/>.</summary>
-    private readonly HashSet<int> _awaited = [.. setup.Parts.Where(part => setup.TimedTopics.Any(topic => part.Nodes.Contains(topic.Sink))).Select(part => part.Id)];
+    private readonly HashSet<int> _awaited = [.. setup.Parts.Where(part => setup.TimedTopics.Any(topic => part.Nodes.Contains(topic.Sink)))
+        .Select(part => part.Id)];
     private long _reportedAt = setup.Options.Time.GetTimestamp();
 
     public override Task ReportAsync(IReadOnlyCollection<RunningTask> all)

@@ -8,7 +8,9 @@ namespace Milena.Streams;
 /// <remarks>Those are repartitioned records that it has processed, and changes of windows that its stores have let go of.</remarks>
 internal sealed partial class ProcessedRecords(ApplicationSetup setup)
 {
-    /// <summary>Changes stay a day longer than their windows: the changes of a session that earlier versions wrote may be older than its end.</summary>
+    /// <summary>
+    /// Changes stay a day longer than their windows: the changes of a session that earlier versions wrote may be older than its end.
+    /// </summary>
     private const long MarginMs = 86_400_000;
 
     private readonly HashSet<string> _topics = [.. setup.Topology.InternalTopics.Keys.Select(setup.Names.Of)];
@@ -38,7 +40,8 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
             }
         }
 
-        if (_processed.Count + _firstKept.Count > 0 && _deleting.IsCompleted && setup.Options.Time.GetElapsedTime(_deletedAt) >= setup.Options.PurgeInterval)
+        if (_processed.Count + _firstKept.Count > 0 && _deleting.IsCompleted
+            && setup.Options.Time.GetElapsedTime(_deletedAt) >= setup.Options.PurgeInterval)
         {
             _deletedAt = setup.Options.Time.GetTimestamp();
             _deleting = DeleteAsync(_processed.ToDictionary(), _firstKept.ToDictionary());

@@ -107,7 +107,8 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
     public void Dispose() => _turn.Dispose();
 
     /// <summary>State on the local disk draws its tasks as a copy does. With standby copies, these alone count: others plan theirs by them.</summary>
-    private MemberNote Describe() => setup.Options.StandbyCopies > 0 ? standbys.Describe() : standbys.Describe() with { Copies = restorer.Local.Tasks() };
+    private MemberNote Describe() =>
+        setup.Options.StandbyCopies > 0 ? standbys.Describe() : standbys.Describe() with { Copies = restorer.Local.Tasks() };
 
     private void Subscribe()
     {

@@ -197,7 +197,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         using var standbys = _standbys = new StandbyTasks(_setup, factory, () => _threads.FirstOrDefault(thread => thread.HasJoined)?.Rejoin());
         lock (_lock)
         {
-            _threads = [.. Enumerable.Range(0, _setup.Options.Threads).Select(number => new StreamThread(number, _setup, _topics, factory, standbys, _restorer, Changed))];
+            _threads = [.. Enumerable.Range(0, _setup.Options.Threads)
+                .Select(number => new StreamThread(number, _setup, _topics, factory, standbys, _restorer, Changed))];
         }
 
         var writers = new WriterWatch(_setup, () => _threads.SelectMany(thread => thread.Tasks).SelectMany(task => task.Task.Context.Watermarks.All));
@@ -272,10 +273,13 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     private static partial void NotCopying(ILogger logger, Exception error, string application, TimeSpan pause);
 
     [LoggerMessage(
-        Level = LogLevel.Warning, Message = "The application {Application} cannot tell how far its sources are. Windows may stay open, and it tries again in {Pause}")]
+        Level = LogLevel.Warning,
+        Message = "The application {Application} cannot tell how far its sources are. Windows may stay open, and it tries again in {Pause}")]
     private static partial void NotWatching(ILogger logger, Exception error, string application, TimeSpan pause);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} cannot delete local state that it does not need, and goes on with it in {Pause}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The application {Application} cannot delete local state that it does not need, and goes on with it in {Pause}")]
     private static partial void NotCleaned(ILogger logger, Exception error, string application, TimeSpan pause);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "A thread of the application {Application} has failed. It goes on at the last commit in {Pause}")]

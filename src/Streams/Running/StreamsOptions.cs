@@ -52,8 +52,12 @@ public sealed record StreamsOptions
     /// <summary>Takes state that outgrows <see cref="StateMemoryBytes"/>; without one, all state stays in memory.</summary>
     public IStateDisk? Disk { get; init; }
 
-    /// <summary>Where the state of tasks stays when they end in order, so that a start fetches only what has changed since (<c>state.dir</c>).</summary>
-    /// <remarks>Null for the folder of the <see cref="Disk"/>; without one, nothing stays. It has to be in the same file system as that folder.</remarks>
+    /// <summary>
+    /// Where the state of tasks stays when they end in order, so that a start fetches only what has changed since (<c>state.dir</c>).
+    /// </summary>
+    /// <remarks>
+    /// Null for the folder of the <see cref="Disk"/>; without one, nothing stays. It has to be in the same file system as that folder.
+    /// </remarks>
     public string? StateDirectory { get; init; }
 
     /// <summary>Memory for the state of this instance, where there is a <see cref="Disk"/>.</summary>
@@ -79,8 +83,11 @@ public sealed record StreamsOptions
     public string? DeadLetterTopic { get; init; }
 
     /// <summary>Decides when a thread has failed (<c>StreamsUncaughtExceptionHandler</c>). Lost connections and rebalances are no failures.</summary>
-    /// <remarks>By default the application stops, unless the memory was short or a step did not reach the cluster: then the thread tries again.</remarks>
-    public Func<Exception, FailureResponse> OnFailure { get; init; } = error => Blame.IsPassing(error) ? FailureResponse.Restart : FailureResponse.Stop;
+    /// <remarks>
+    /// By default the application stops, unless the memory was short or a step did not reach the cluster: then the thread tries again.
+    /// </remarks>
+    public Func<Exception, FailureResponse> OnFailure { get; init; } = error =>
+        Blame.IsPassing(error) ? FailureResponse.Restart : FailureResponse.Stop;
 
     /// <summary>Hears how far the state of tasks is fetched, to show it: at the beginning, at each step and at the end of each partition of a store (<c>StateRestoreListener</c>).</summary>
     /// <remarks>It is called from several threads. What it throws ends the thread whose task is fetched.</remarks>

@@ -41,7 +41,8 @@ internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
         return [.. ranges.Where(range => _known[range.Key].NoneUntil >= range.Value.End).Select(range => range.Key)];
     }
 
-    private async Task ReadAsync(List<TopicPartition> left, IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
+    private async Task ReadAsync(
+        List<TopicPartition> left, IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
     {
         var starts = await consumer.BeginningOffsetsAsync(left, cancellation);
         consumer.Assign(left.ToDictionary(partition => partition, partition => Math.Max(starts[partition], _known[partition].NoneUntil)));

@@ -24,14 +24,16 @@ internal sealed class WriterWatch(ApplicationSetup setup, Func<IEnumerable<Water
             return;
         }
 
-        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, new ConsumerOptions { ReadCommitted = setup.Reading.ReadCommitted });
+        var reading = new ConsumerOptions { ReadCommitted = setup.Reading.ReadCommitted };
+        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, reading);
         var (ofWriters, ofReaders) = (new UnreadRecords(consumer), new UnreadRecords(consumer));
         while (true)
         {
             // An idle writer counts as having reached the time that the task had before: records that came since may have come for that writer too.
             var before = watermarks().Select(one => (Watermark: one, one.Held?.LatestMs)).Where(one => one.LatestMs is not null).ToList();
             await Task.Delay(setup.Options.MaxTaskIdle > Interval ? setup.Options.MaxTaskIdle : Interval, setup.Options.Time, stopping);
-            var held = before.Select(one => (one.Watermark, one.LatestMs, one.Watermark.Held?.DoneOffset)).Where(one => one.DoneOffset is not null).ToList();
+            var held = before.Select(one => (one.Watermark, one.LatestMs, one.Watermark.Held?.DoneOffset))
+                .Where(one => one.DoneOffset is not null).ToList();
             if (held.Count == 0)
             {
                 continue;
@@ -61,7 +63,8 @@ internal sealed class WriterWatch(ApplicationSetup setup, Func<IEnumerable<Water
         var own = setup.TimedTopics.Select(topic => setup.Names.Of(topic.Name)).ToHashSet();
         var feeds = setup.TimedTopics.SelectMany(topic => topic.Feeds).ToList();
         var names = feeds.Exists(source => source.Pattern is not null)
-            ? (await admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).Where(name => feeds.Exists(source => source.Reads(name, setup.Names)))
+            ? (await admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name)
+                .Where(name => feeds.Exists(source => source.Reads(name, setup.Names)))
             : feeds.SelectMany(source => source.Topics).Select(setup.Names.Of);
         var topics = await admin.DescribeTopicsAsync([.. names.Union(own)], cancellation: cancellation);
         if (topics.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } refused)
@@ -70,7 +73,8 @@ internal sealed class WriterWatch(ApplicationSetup setup, Func<IEnumerable<Water
         }
 
         var ends = new Dictionary<TopicPartition, long>();
-        var partitions = topics.Values.SelectMany(topic => topic.Value.Partitions.Select(partition => new TopicPartition(topic.Key, partition.Partition)));
+        var partitions =
+            topics.Values.SelectMany(topic => topic.Value.Partitions.Select(partition => new TopicPartition(topic.Key, partition.Partition)));
         // In the application's own topics, the markers of a transaction may come later than its offsets. Others' open transactions hold nothing back.
         foreach (var kind in partitions.GroupBy(partition => setup.Reading.ReadCommitted && !own.Contains(partition.Topic)))
         {
@@ -87,7 +91,8 @@ internal sealed class WriterWatch(ApplicationSetup setup, Func<IEnumerable<Water
     /// <summary>What the writers read, as it was at one moment.</summary>
     /// <param name="drained">The partitions that have no record behind the group's offset.</param>
     private sealed class Inputs(
-        ApplicationSetup setup, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed, IEnumerable<TopicPartition> all, HashSet<TopicPartition> drained)
+        ApplicationSetup setup, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed, IEnumerable<TopicPartition> all,
+        HashSet<TopicPartition> drained)
     {
         private readonly Dictionary<int, long[]> _times = [];
 

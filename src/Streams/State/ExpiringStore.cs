@@ -13,7 +13,9 @@ internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelo
     protected Changelog? Changelog => changelog;
 
     /// <summary>The time before which a restored store has let go of entries that the records behind the last commit may still belong to.</summary>
-    /// <remarks>Changes are written before the commit, and a crash may come between. Such an entry is complete, and must not begin at nothing again.</remarks>
+    /// <remarks>
+    /// Changes are written before the commit, and a crash may come between. Such an entry is complete, and must not begin at nothing again.
+    /// </remarks>
     /// <param name="committedMs">The time of the task at that commit.</param>
     public long GoneBeforeMs(long committedMs) => entries.ReachedMs > committedMs ? FirstMs : long.MinValue;
 

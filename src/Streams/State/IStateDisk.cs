@@ -7,7 +7,9 @@ public interface IStateDisk
     /// <param name="name">Names it among those of this process.</param>
     IDiskMap Open(string name);
 
-    /// <summary>Where state stays over restarts unless <see cref="StreamsOptions.StateDirectory"/> says it; null for a disk that keeps nothing.</summary>
+    /// <summary>
+    /// Where state stays over restarts unless <see cref="StreamsOptions.StateDirectory"/> says it; null for a disk that keeps nothing.
+    /// </summary>
     string? Folder => null;
 
     /// <summary>Opens a map with the files that <see cref="IDiskMap.Keep"/> has left, and takes them away from there.</summary>

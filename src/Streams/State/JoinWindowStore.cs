@@ -4,7 +4,8 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>The records of one side of a join of streams, by their key and time. Several may have the same.</summary>
-internal sealed class JoinWindowStore<TKey, TValue>(string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
+internal sealed class JoinWindowStore<TKey, TValue>(
+    string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
     : ExpiringStore(entries, changelog), IKeptStore
 {
     /// <summary>Behind the key in the changelog: the time, and a number that tells equal ones apart.</summary>

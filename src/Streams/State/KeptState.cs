@@ -5,7 +5,9 @@ namespace Milena.Streams;
 /// <summary>A store whose entries can stay on the local disk while no task has it.</summary>
 internal interface IKeptStore : IManagedStore
 {
-    /// <summary>Says how it writes and keeps its entries: it loads only what a store with the same text has saved. Null where it cannot be kept.</summary>
+    /// <summary>
+    /// Says how it writes and keeps its entries: it loads only what a store with the same text has saved. Null where it cannot be kept.
+    /// </summary>
     string? Shape { get; }
 
     /// <summary>The store is of no use afterwards, and has to be closed.</summary>

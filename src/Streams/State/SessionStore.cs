@@ -39,7 +39,8 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
     public IReadOnlyList<(Window Window, TValue Value)> Find(TKey key, long fromMs, long toMs)
     {
         using var bytes = _keys.Write(key);
-        return [.. Entries.Fetch(bytes.Span, fromMs, long.MaxValue).TakeWhile(entry => StartOf(entry.Value) <= toMs).Select(entry => (new Window(StartOf(entry.Value), entry.StartMs), Read(entry.Value)))];
+        return [.. Entries.Fetch(bytes.Span, fromMs, long.MaxValue).TakeWhile(entry => StartOf(entry.Value) <= toMs)
+            .Select(entry => (new Window(StartOf(entry.Value), entry.StartMs), Read(entry.Value)))];
     }
 
     /// <summary>All sessions that end between two times, both included: by their ends, their beginnings and the bytes of their keys.</summary>

@@ -91,7 +91,8 @@ internal sealed class StateFolder(string directory, string applicationId)
                 return null;
             }
 
-            var position = new KeptPosition(Guid.Parse(reader.ReadString()), reader.ReadInt64(), DateTimeOffset.FromUnixTimeMilliseconds(reader.ReadInt64()));
+            var position =
+                new KeptPosition(Guid.Parse(reader.ReadString()), reader.ReadInt64(), DateTimeOffset.FromUnixTimeMilliseconds(reader.ReadInt64()));
             if (!await fits(position))
             {
                 return null;

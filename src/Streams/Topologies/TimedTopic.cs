@@ -8,14 +8,16 @@ internal sealed record TimedTopic(int Number, string Name, SinkDefinition Sink, 
 {
     public static IReadOnlyList<TimedTopic> Of(Topology topology)
     {
-        var sinks = topology.Nodes.OfType<SinkDefinition>().Where(sink => sink.Topic is { } topic && topology.InternalTopics.ContainsKey(topic)).ToList();
+        var sinks = topology.Nodes.OfType<SinkDefinition>()
+            .Where(sink => sink.Topic is { } topic && topology.InternalTopics.ContainsKey(topic)).ToList();
         var before = Reach(
             topology.Nodes.Where(node => node.Stores.Any(store => topology.Stores[store].FollowsTime)),
             node => node is SourceDefinition source ? sinks.Where(sink => source.Topics.Contains(sink.Topic)) : node.Parents);
         return
         [
             .. sinks.Where(before.Contains)
-                .Select((sink, number) => new TimedTopic(number, sink.Topic!, sink, [.. Reach([sink], node => node.Parents).OfType<SourceDefinition>()])),
+                .Select((sink, number) =>
+                    new TimedTopic(number, sink.Topic!, sink, [.. Reach([sink], node => node.Parents).OfType<SourceDefinition>()])),
         ];
     }
 
