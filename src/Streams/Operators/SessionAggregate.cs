@@ -77,7 +77,8 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
     {
         var alone = new Window(record.TimestampMs, record.TimestampMs);
         var (session, result) = (alone, aggregation.Initial());
-        var near = _store.Find(record.Key, record.TimestampMs - _gapMs, Milliseconds.Add(record.TimestampMs, _gapMs));
+        var fromMs = Math.Max(record.TimestampMs - _gapMs, _store.FirstFor(_context.Watermarks));
+        var near = _store.Find(record.Key, fromMs, Milliseconds.Add(record.TimestampMs, _gapMs));
         foreach (var (window, value) in near)
         {
             session = new Window(Math.Min(session.StartMs, window.StartMs), Math.Max(session.EndMs, window.EndMs));

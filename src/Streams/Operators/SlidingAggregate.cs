@@ -40,7 +40,7 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
     private void AddUsual(in Record<TKey, TValue> record)
     {
         var time = record.TimestampMs;
-        var windows = Store.Fetch(record.Key, Math.Max(0, time - Milliseconds.Add(SizeMs, SizeMs)), time + 1);
+        var windows = Fetch(record, Math.Max(0, time - Milliseconds.Add(SizeMs, SizeMs)));
         var (hasLeft, hasRight) = (false, false);
         Stamped<TResult> before = default, behind = default;
         long? previousMs = null;
@@ -95,7 +95,7 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
     private void AddEarly(in Record<TKey, TValue> record)
     {
         var time = record.TimestampMs;
-        var windows = Store.Fetch(record.Key, 0, time + 1);
+        var windows = Fetch(record, 0);
         var hasRight = false;
         Stamped<TResult> shared = default, behind = default;
         long? previousMs = null;
@@ -151,6 +151,10 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
             Update(record, startMs, before);
         }
     }
+
+    /// <summary>The windows of a record's key that begin from a time on, up to the one right behind the record.</summary>
+    private IReadOnlyList<(long StartMs, Stamped<TResult> Value)> Fetch(in Record<TKey, TValue> record, long fromMs) =>
+        Store.Fetch(record.Key, Math.Max(fromMs, Store.FirstFor(Context.Watermarks)), record.TimestampMs + 1);
 
     private long EndOf(long startMs) => Milliseconds.Add(startMs, SizeMs);
 

@@ -81,7 +81,8 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
 
         var isAlone = true;
         var until = Math.Max(0, timestamp + _afterMs);
-        foreach (var (otherTimestamp, other) in _others.Fetch(record.Key, Math.Max(0, timestamp - _beforeMs), until))
+        var from = Math.Max(Math.Max(0, timestamp - _beforeMs), _others.FirstFor(_context.Watermarks));
+        foreach (var (otherTimestamp, other) in _others.Fetch(record.Key, from, until))
         {
             isAlone = false;
             _unmatched?.Remove(record.Key, otherTimestamp, !isThis, timestamp);

@@ -19,6 +19,10 @@ internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelo
     /// <param name="committedMs">The time of the task at that commit.</param>
     public long GoneBeforeMs(long committedMs) => entries.ReachedMs > committedMs ? FirstMs : long.MinValue;
 
+    /// <summary>The time of the earliest entries that the record in hand may meet.</summary>
+    /// <remarks>Earlier ones are held for slower writers. Live they would be gone, so a late record must not find them in a history either.</remarks>
+    public long FirstFor(Watermarks watermarks) => entries.FirstAt(watermarks.LateLimitMs);
+
     /// <summary>Has it let go of no more than it would at this time. The changelog is told, so that a restored store keeps the same.</summary>
     /// <param name="timeMs"><see cref="long.MaxValue"/> for no limit.</param>
     public void Limit(long timeMs)

@@ -19,6 +19,9 @@ internal abstract class WindowEntries(long retentionMs)
 
     protected Lock Lock { get; } = new();
 
+    /// <summary>What <see cref="FirstMs"/> would be with a later limit.</summary>
+    public long FirstAt(long limitMs) => Math.Max(ReachedMs, Math.Min(_latestMs, limitMs)) - retentionMs + 1;
+
     /// <summary>Keeps what is within the retention of this time, whatever later windows come.</summary>
     public void Limit(long timeMs)
     {

@@ -12,13 +12,15 @@ internal sealed class TestTask : IOutput, IDisposable
     private readonly Dictionary<string, long> _offsets = [];
 
     /// <param name="heldBytes">What stores may keep from their topics, and tables from the steps behind them, until the task commits.</param>
-    public TestTask(Topology topology, ErrorHandling? errors = null, long heldBytes = 0)
+    /// <param name="hasWatermarks">Whether windows behind repartition topics wait for their writers, as on a cluster.</param>
+    public TestTask(Topology topology, ErrorHandling? errors = null, long heldBytes = 0, bool hasWatermarks = false)
     {
         var dropped = new DroppedRecords(NullLogger.Instance);
         var context = new TaskContext("test", new TaskId(0, 0), this, TimeProvider.System, new Dictionary<string, IStateStore>(), dropped)
         {
             MaxWaitingBytes = heldBytes,
             HoldsUpdates = heldBytes > 0,
+            Watermarks = new Watermarks(hasWatermarks ? TimedTopic.Of(topology) : []),
         };
         Task = new StreamTask(topology, topology.Nodes, context, errors ?? ErrorHandling.Fails);
     }
@@ -47,7 +49,7 @@ internal sealed class TestTask : IOutput, IDisposable
         var (key, value) = (BytesOf(record.MaybeKey, keys), BytesOf(record.MaybeValue, values));
         if (Task.Reads(topic))
         {
-            Add(topic, key, value, record.TimestampMs);
+            Add(topic, key, value, record.TimestampMs, record.Headers);
         }
         else
         {
@@ -61,7 +63,7 @@ internal sealed class TestTask : IOutput, IDisposable
 
     /// <summary>Brings a record to the task, which does not process it yet.</summary>
     public void Add(string topic, string? key, string? value, long timestampMs = 0) =>
-        Add(topic, key is null ? null : Encoding.UTF8.GetBytes(key), value is null ? null : Encoding.UTF8.GetBytes(value), timestampMs);
+        Add(topic, key is null ? null : Encoding.UTF8.GetBytes(key), value is null ? null : Encoding.UTF8.GetBytes(value), timestampMs, []);
 
     /// <summary>Processes all that can be without waiting.</summary>
     public void Run()
@@ -81,11 +83,11 @@ internal sealed class TestTask : IOutput, IDisposable
 
     public void Dispose() => Task.Close();
 
-    private void Add(string topic, byte[]? key, byte[]? value, long timestampMs)
+    private void Add(string topic, byte[]? key, byte[]? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         Task.Read(new TopicPartition(topic, 0));
         var offset = _offsets[topic] = _offsets.GetValueOrDefault(topic, -1) + 1;
-        Task.Add(new ConsumedRecord<byte[], byte[]>(topic, 0, offset, DateTimeOffset.FromUnixTimeMilliseconds(timestampMs), key, value, []));
+        Task.Add(new ConsumedRecord<byte[], byte[]>(topic, 0, offset, DateTimeOffset.FromUnixTimeMilliseconds(timestampMs), key, value, headers));
     }
 
     private static byte[]? BytesOf<T>(Maybe<T> value, ISerde<T> serde)
