@@ -16,6 +16,7 @@ using Milena.Node.Services;
 using Milena.Replication;
 using Milena.Security;
 using Milena.Security.Auditing;
+using Milena.Settings;
 using Milena.Storage;
 using Milena.Wire;
 
@@ -104,7 +105,16 @@ public sealed class MilenaNode : IAsyncDisposable
             http,
             logs);
         _connect = new ConnectService(connectPort, configuration.Connect, configuration.PluginPath, () => CreateServiceClient(new ClientOptions { ClientId = "connect", Logs = logs }), schemas, http, system, time, logs);
-        _sql = new SqlService(sqlPort, configuration.Sql, _connect, () => CreateServiceClient(new ClientOptions { ClientId = "sql", AllowTopicCreation = false, Logs = logs }), schemas, http, logs);
+        _sql = new SqlService(
+            sqlPort,
+            configuration.NodeId,
+            SettingDefinition.SplitList(configuration.DataDirectory)[0],
+            configuration.Sql,
+            _connect,
+            () => CreateServiceClient(new ClientOptions { ClientId = "sql", AllowTopicCreation = false, Logs = logs }),
+            schemas,
+            http,
+            logs);
         var alerts = configuration.Alerts is not { } watching ? null : new AlertsService(
             watching,
             configuration.NodeId,

@@ -24,6 +24,10 @@ public sealed record SqlOptions
     /// <summary>Where others reach this server, if not where it listens (<c>ksql.advertised.listener</c>). By it, nodes know each other.</summary>
     public Uri? AdvertisedAddress { get; init; }
 
+    /// <summary>Names this server for good, and no other of its service id; null for no name.</summary>
+    /// <remarks>A server that comes back by its name ends the members and transactions that it has left, which hold queries up otherwise.</remarks>
+    public string? NodeName { get; init; }
+
     /// <summary>Queries that may go on for readers at once (<c>ksql.max.push.queries</c>). Each reads its topics by itself.</summary>
     public int MaxReaders { get; init; } = 100;
 
@@ -38,6 +42,9 @@ public sealed record SqlOptions
 
     /// <summary>Has the statements that the server runs, in the place of those that users send (<c>ksql.queries.file</c>).</summary>
     public string? QueriesFile { get; init; }
+
+    /// <summary>Where the state of queries stays while the server is stopped (<c>ksql.streams.state.dir</c>); null for nowhere.</summary>
+    public string? StateDirectory { get; init; }
 
     /// <summary>Holds the assemblies with functions of users (<c>ksql.extension.dir</c>). Null for the folder <c>ext</c> beside the program.</summary>
     public string? ExtensionFolder { get; init; }
@@ -83,6 +90,7 @@ public sealed record SqlOptions
             AdvertisedAddress = Url("ksql.advertised.listener"),
             QueriesFile = settings.GetValueOrDefault("ksql.queries.file") is not { } file ? null
                 : File.Exists(file) ? file : throw new FormatException($"'{file}' is no value for ksql.queries.file: there is no such file."),
+            StateDirectory = settings.GetValueOrDefault("ksql.streams.state.dir"),
             ExtensionFolder = settings.GetValueOrDefault("ksql.extension.dir"),
             HasExtensions = !"false".Equals(settings.GetValueOrDefault("ksql.udfs.enabled"), StringComparison.OrdinalIgnoreCase),
             // They are kept with each statement, in a topic.

@@ -4,6 +4,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Schemas;
 using Milena.Sql.Execution;
+using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
@@ -13,7 +14,9 @@ namespace Milena.Sql.Server.Running;
 internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry schemas, SqlOptions options, string address, ILoggerFactory logs) : IStreamHost, IAsyncDisposable
 {
     private readonly ConcurrentDictionary<string, PersistentQuery> _queries = [];
-    private readonly ConcurrentBag<Task> _ending = [];
+
+    /// <summary>The end of the last part that was stopped, by the query's id.</summary>
+    private readonly ConcurrentDictionary<string, Task> _ending = [];
     private readonly ILogger _logger = logs.CreateLogger("Milena.Sql");
     private readonly Leftovers _leftovers = new(client, schemas, logs.CreateLogger("Milena.Sql"));
 
@@ -74,7 +77,8 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
 
     public void Start(Plan plan)
     {
-        var query = _queries[plan.Id] = new PersistentQuery(plan, client, options, address, logs);
+        var before = _ending.GetValueOrDefault(plan.Id, Task.CompletedTask);
+        var query = _queries[plan.Id] = new PersistentQuery(plan, before, client, options, address, logs);
         if (_hasCaughtUp)
         {
             query.Start();
@@ -85,7 +89,7 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
     {
         if (_queries.TryRemove(query, out var ended))
         {
-            _ending.Add(ended.DisposeAsync().AsTask());
+            _ending[query] = ended.DisposeAsync().AsTask();
         }
     }
 
@@ -93,6 +97,11 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
     {
         var group = options.GroupOf(plan);
         _leftovers.OfQuery(group, TopicsOf(group));
+        if (options.StateDirectory is { } directory)
+        {
+            _ending[plan.Id] = DeleteStateAsync(_ending.GetValueOrDefault(plan.Id, Task.CompletedTask), new StateFolder(directory, group));
+        }
+
         if (plan.Begins is null && options.GroupBefore(plan) is var before && before != group)
         {
             _leftovers.OfQuery(before, TopicsOf(before));
@@ -160,11 +169,28 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_queries.Values.Select(query => query.DisposeAsync().AsTask()));
-        await Task.WhenAll(_ending);
+        await Task.WhenAll(_ending.Values);
         await _leftovers.DisposeAsync();
     }
 
+    /// <param name="ending">Completes when the query has ended, which leaves its state on the disk.</param>
+    private async Task DeleteStateAsync(Task ending, StateFolder state)
+    {
+        await ending;
+        try
+        {
+            state.DeleteAll();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            StateStays(_logger, e.Message);
+        }
+    }
+
     private static T Wait<T>(Task<T> answer) => answer.GetAwaiter().GetResult();
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The state of a query that has ended stays on this node's disk: {Reason}")]
+    private static partial void StateStays(ILogger log, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "An earlier statement needs a topic that is missing. {Reason}")]
     private static partial void NotCreated(ILogger log, string reason);

@@ -20,6 +20,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
     private SessionStore<TKey, TResult> _store = null!;
     private TaskContext _context = null!;
     private long _latestMs = -1;
+    private long _goneBeforeMs;
 
     /// <summary>Sessions that end before this time have been emitted as closed ones.</summary>
     private long _emittedUntilMs;
@@ -28,6 +29,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
     {
         (_context, _store) = (context, context.Store<SessionStore<TKey, TResult>>(aggregation.Store));
         _latestMs = context.StepTimes.GoOn(Name, () => _latestMs);
+        _goneBeforeMs = _store.GoneBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
         _emittedUntilMs = context.EmittedUntilMs.GetValueOrDefault(aggregation.Store);
     }
 
@@ -40,15 +42,24 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
         }
 
         _latestMs = Math.Max(_latestMs, record.TimestampMs);
-        var closedUntil = _latestMs - _closesAfterMs;
-        // First, as the store lets go of sessions when it hears of later ones.
+        CloseDue(record.Headers);
+        Add(record, Math.Min(_latestMs, _context.Watermarks.LateLimitMs) - _closesAfterMs);
+    }
+
+    public override void CloseDue() => CloseDue([]);
+
+    private void CloseDue(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    {
+        var limitMs = _context.Watermarks.LimitMs;
+        var closedUntil = Math.Min(_latestMs, limitMs) - _closesAfterMs;
+        // First, as the store lets go of sessions when it hears of later times.
         if (aggregation.Emit == EmitStrategy.OnWindowClose && closedUntil > _emittedUntilMs)
         {
             foreach (var (key, value) in _store.FetchAll(_emittedUntilMs, closedUntil - 1))
             {
                 try
                 {
-                    Forward(record, key, value, default);
+                    Forward(headers, key, value, default);
                 }
                 catch (Exception e) when (e is not StreamsException)
                 {
@@ -59,21 +70,22 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
             _context.EmittedUntilMs[aggregation.Store] = _emittedUntilMs = closedUntil;
         }
 
-        Add(record, closedUntil);
+        _store.Limit(limitMs);
     }
 
     private void Add(in Record<TKey, TValue> record, long closedUntilMs)
     {
         var alone = new Window(record.TimestampMs, record.TimestampMs);
         var (session, result) = (alone, aggregation.Initial());
-        var near = _store.Find(record.Key, record.TimestampMs - _gapMs, Milliseconds.Add(record.TimestampMs, _gapMs));
+        var fromMs = Math.Max(record.TimestampMs - _gapMs, _store.FirstFor(_context.Watermarks));
+        var near = _store.Find(record.Key, fromMs, Milliseconds.Add(record.TimestampMs, _gapMs));
         foreach (var (window, value) in near)
         {
             session = new Window(Math.Min(session.StartMs, window.StartMs), Math.Max(session.EndMs, window.EndMs));
             result = Maybe.Of(aggregation.Merge(record.Key, result, value));
         }
 
-        if (session.EndMs < closedUntilMs)
+        if (session.EndMs < Math.Max(closedUntilMs, _goneBeforeMs))
         {
             _context.Drop("its window is closed");
             return;
@@ -97,12 +109,14 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
     {
         if (aggregation.Emit == EmitStrategy.OnWindowUpdate)
         {
-            Forward(record, new Windowed<TKey>(record.Key, window), value, aggregation.View.TellsOldValues ? old : default);
+            Forward(record.Headers, new Windowed<TKey>(record.Key, window), value, aggregation.View.TellsOldValues ? old : default);
         }
     }
 
-    private void Forward(in Record<TKey, TValue> record, in Windowed<TKey> key, in Maybe<TResult> value, in Maybe<TResult> old) =>
-        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key), new Maybe<Change<TResult>>(new Change<TResult>(value, old)), key.Window.EndMs, record.Headers));
+    private void Forward(
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Maybe<TResult> value, in Maybe<TResult> old) =>
+        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key),
+            new Maybe<Change<TResult>>(new Change<TResult>(value, old)), key.Window.EndMs, headers));
 }
 
 /// <summary>A table whose keys have sessions.</summary>

@@ -11,6 +11,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
     : Operator<TKey, TValue, Windowed<TKey>, Change<TResult>>
 {
     private long _latestMs = -1;
+    private long _goneBeforeMs;
 
     /// <summary>Windows that begin up to here have been emitted as closed ones.</summary>
     private long _emittedStartMs = -1;
@@ -22,13 +23,14 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
     /// <summary>From a window's beginning to its end.</summary>
     protected long SizeMs => sizeMs;
 
-    /// <summary>Windows that end before this time are closed.</summary>
-    protected long ClosedUntilMs => _latestMs - graceMs;
+    /// <summary>Windows that end before this time are closed for the record in hand.</summary>
+    protected long ClosedUntilMs => Math.Min(_latestMs, Context.Watermarks.LateLimitMs) - graceMs;
 
     public override void Open(TaskContext context)
     {
         (Context, Store) = (context, context.Store<WindowStore<TKey, TResult>>(aggregation.Store));
         _latestMs = context.StepTimes.GoOn(Name, () => _latestMs);
+        _goneBeforeMs = Store.GoneBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
         if (context.EmittedUntilMs.TryGetValue(aggregation.Store, out var closedUntilMs))
         {
             _emittedStartMs = LastStartBefore(closedUntilMs);
@@ -43,14 +45,11 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         }
 
         _latestMs = Math.Max(_latestMs, record.TimestampMs);
-        if (aggregation.Emit == EmitStrategy.OnWindowClose)
-        {
-            // First, as the store lets go of windows when it hears of later ones.
-            EmitClosed(record);
-        }
-
+        CloseDue(record.Headers);
         Add(record);
     }
+
+    public sealed override void CloseDue() => CloseDue([]);
 
     /// <returns>False for a record that goes no further, which is counted.</returns>
     protected abstract bool Takes(in Record<TKey, TValue> record);
@@ -62,6 +61,12 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
 
     protected void Update(in Record<TKey, TValue> record, long startMs, in Stamped<TResult> before)
     {
+        if (startMs < _goneBeforeMs)
+        {
+            Context.Drop("its window is closed");
+            return;
+        }
+
         var (result, old) = aggregation.Add(record.Key, record.Value, before.Maybe);
         var timestamp = before.Has ? Math.Max(record.TimestampMs, before.TimestampMs) : record.TimestampMs;
         Put(record, startMs, new Stamped<TResult>(Maybe.Of(result), timestamp), old);
@@ -72,13 +77,26 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         Store.Put(record.Key, startMs, value.Maybe, value.TimestampMs);
         if (aggregation.Emit == EmitStrategy.OnWindowUpdate)
         {
-            Forward(record, new Windowed<TKey>(record.Key, new Window(startMs, Milliseconds.Add(startMs, sizeMs))), value, aggregation.View.TellsOldValues ? old : default);
+            Forward(record.Headers, new Windowed<TKey>(record.Key, new Window(startMs, Milliseconds.Add(startMs, sizeMs))), value,
+                aggregation.View.TellsOldValues ? old : default);
         }
     }
 
-    private void EmitClosed(in Record<TKey, TValue> record)
+    private void CloseDue(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        var lastStart = LastStartBefore(ClosedUntilMs);
+        var limitMs = Context.Watermarks.LimitMs;
+        if (aggregation.Emit == EmitStrategy.OnWindowClose)
+        {
+            // First, as the store lets go of windows when it hears of later times.
+            EmitClosed(Math.Min(_latestMs, limitMs) - graceMs, headers);
+        }
+
+        Store.Limit(limitMs);
+    }
+
+    private void EmitClosed(long closedUntilMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    {
+        var lastStart = LastStartBefore(closedUntilMs);
         if (lastStart <= _emittedStartMs)
         {
             return;
@@ -88,7 +106,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         {
             try
             {
-                Forward(record, key, value, default);
+                Forward(headers, key, value, default);
             }
             catch (Exception e) when (e is not StreamsException)
             {
@@ -97,11 +115,13 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         }
 
         _emittedStartMs = lastStart;
-        Context.EmittedUntilMs[aggregation.Store] = ClosedUntilMs;
+        Context.EmittedUntilMs[aggregation.Store] = closedUntilMs;
     }
 
-    private void Forward(in Record<TKey, TValue> record, in Windowed<TKey> key, in Stamped<TResult> value, in Maybe<TResult> old) =>
-        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key), new Maybe<Change<TResult>>(new Change<TResult>(value.Maybe, old)), value.TimestampMs, record.Headers));
+    private void Forward(
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Stamped<TResult> value, in Maybe<TResult> old) =>
+        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key),
+            new Maybe<Change<TResult>>(new Change<TResult>(value.Maybe, old)), value.TimestampMs, headers));
 }
 
 /// <summary>Adds up for windows at regular times.</summary>

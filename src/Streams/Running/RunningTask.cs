@@ -6,19 +6,21 @@ namespace Milena.Streams;
 /// <summary>A task of this instance, from the moment that its state is fetched.</summary>
 internal sealed class RunningTask
 {
-    private readonly Dictionary<TopicPartition, long> _committed = [];
+    private readonly Dictionary<TopicPartition, CommittedOffset> _committed = [];
     private readonly CancellationTokenSource _closing;
     private readonly Task _restoring;
     private bool _isOpen;
 
     public RunningTask(ThreadTask task, EmptyPartitions empty, StateRestorer restorer, CancellationToken ending)
     {
-        (Task, Empty) = (task.Task, empty);
+        (Made, Empty) = (task, empty);
         _closing = CancellationTokenSource.CreateLinkedTokenSource(ending);
         _restoring = System.Threading.Tasks.Task.Run(() => restorer.RestoreAsync(task, _closing.Token), CancellationToken.None);
     }
 
-    public StreamTask Task { get; }
+    public ThreadTask Made { get; }
+
+    public StreamTask Task => Made.Task;
 
     public EmptyPartitions Empty { get; }
 
@@ -44,15 +46,15 @@ internal sealed class RunningTask
         return _isOpen = true;
     }
 
-    /// <summary>Where its partitions go on, of those that have changed.</summary>
+    /// <summary>Where its partitions go on, of those that have changed. Behind a watermark, windows also close without a record.</summary>
     public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> Uncommitted() =>
-        _isOpen ? Task.Positions.Where(position => _committed.GetValueOrDefault(position.Key, -1) != position.Value.Offset) : [];
+        _isOpen ? Task.Positions.Where(position => !IsCommitted(position.Key, position.Value)) : [];
 
     public void Committed(IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
     {
         foreach (var (partition, position) in positions.Where(position => Task.Partitions.Contains(position.Key)))
         {
-            _committed[partition] = position.Offset;
+            _committed[partition] = position;
         }
     }
 
@@ -71,11 +73,16 @@ internal sealed class RunningTask
         return left;
     }
 
-    public async Task CloseAsync()
+    /// <inheritdoc cref="StreamTask.Close" path="/param"/>
+    public async Task CloseAsync(Action keep)
     {
         await _closing.CancelAsync();
         await _restoring.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Task.Close();
+        Task.Close(keep);
         _closing.Dispose();
     }
+
+    private bool IsCommitted(TopicPartition partition, CommittedOffset position) =>
+        _committed.TryGetValue(partition, out var before) && before.Offset == position.Offset
+        && (Task.QueueOf(partition).Watermark is null || before.Metadata == position.Metadata);
 }

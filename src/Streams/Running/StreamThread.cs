@@ -19,10 +19,12 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
     private readonly SemaphoreSlim _turn = new(1, 1);
     private readonly Dictionary<TaskId, RunningTask> _tasks = [];
     private readonly ProcessedRecords _processed = new(setup);
+    private readonly NamedMember _member = new(setup, number);
     private Consumer<byte[], byte[]> _consumer = null!;
     private Producer _producer = null!;
     private ProducerOutput _output = null!;
     private Commits _commits = null!;
+    private MembershipCheck _membership = null!;
     private CancellationTokenSource _reading = null!;
     private Func<TopicPartition, long?> _lag = null!;
     private Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>>? _next;
@@ -56,16 +58,17 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
         _consumer = setup.Client.CreateConsumer<byte[], byte[]>(setup.ApplicationId, setup.Reading with
         {
             AutoCommitInterval = TimeSpan.Zero,
-            Assignors = [new TaskAssignor(setup, topics, standbys.Describe)],
+            Assignors = [new TaskAssignor(setup, topics, Describe)],
             OffsetReset = setup.Options.OffsetReset,
-            InstanceId = number == 0 || setup.Options.InstanceId is null ? setup.Options.InstanceId : $"{setup.Options.InstanceId}-{number + 1}",
+            InstanceId = _member.Name,
         });
-        var membership = new MembershipCheck(setup, () => MemberId);
+        var membership = _membership = new MembershipCheck(setup, () => MemberId);
         (_lag, _commits) = (_consumer.Lag, setup.Options.ExactlyOnce
             ? new TransactionalCommits(setup, _consumer, producer, _output, _processed, membership)
             : new PlainCommits(setup, _consumer, producer, _output, _processed, membership));
         try
         {
+            await _member.RemoveAsync(stopping);
             await _commits.BeginAsync(stopping);
             Subscribe();
             await WorkAsync(stopping);
@@ -90,6 +93,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
             }
             finally
             {
+                await _member.LeaveAsync();
                 // Also where a store or a processor cannot be closed: the next run would take the old tasks up.
                 await ending.CancelAsync();
                 await CloseAsync([.. _tasks.Values.SelectMany(task => task.Task.Partitions)], mayCommit: false);
@@ -101,6 +105,10 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
     public void Rejoin() => _consumer.Rejoin();
 
     public void Dispose() => _turn.Dispose();
+
+    /// <summary>State on the local disk draws its tasks as a copy does. With standby copies, these alone count: others plan theirs by them.</summary>
+    private MemberNote Describe() =>
+        setup.Options.StandbyCopies > 0 ? standbys.Describe() : standbys.Describe() with { Copies = restorer.Local.Tasks() };
 
     private void Subscribe()
     {
@@ -163,10 +171,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
                 }
 
                 isBusy = await ProcessAsync();
-                if (_commits.AreDue)
-                {
-                    await _commits.CommitAsync(_tasks.Values);
-                }
+                await (_commits.AreDue ? _commits.CommitAsync(_tasks.Values) : _commits.ReportAsync(_tasks.Values));
             }
             catch (Exception e) when (e is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
@@ -226,7 +231,8 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
             // Also while no record may be taken.
             running.Task.GoOnWithCalls();
             var count = 0;
-            while (count < Turn && running.Empty.MayGoOn(running.Task, _lag))
+            // Records that have come meanwhile count as read in the lag, and may be earlier than those that wait: they are brought first.
+            while (count < Turn && running.Empty.MayGoOn(running.Task, _lag) && _next is not { IsCompleted: true })
             {
                 if (setup.Options.CacheBytes == 0)
                 {
@@ -327,14 +333,26 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
         foreach (var (partition, position) in committed)
         {
             var task = _tasks[setup.TaskOf(partition)].Task;
-            task.QueueOf(partition).GoOn(TaskTimes.Read(position.Metadata, task.Context));
+            var queue = task.QueueOf(partition);
+            queue.GoOn(TaskTimes.Read(position.Metadata, task.Context));
+            if (queue.Watermark is not null)
+            {
+                // Its windows may close before the next record comes, which is committed with this offset.
+                queue.BeginAt(position.Offset);
+            }
         }
 
         var atEnd = new List<TopicPartition>();
-        foreach (var partition in partitions.Where(partition => !committed.ContainsKey(partition)))
+        var fresh = partitions.Where(partition => !committed.ContainsKey(partition)).ToList();
+        var first = fresh.Count > 0 && setup.Options.FirstOffsets is { } find ? await find(_ending) : null;
+        foreach (var partition in fresh)
         {
             var source = setup.Parts.SelectMany(part => part.Sources).First(source => source.Reads(partition.Topic, setup.Names));
-            if ((source.OffsetReset ?? setup.Options.OffsetReset) == OffsetReset.Latest)
+            if (first is not null && first.TryGetValue(partition, out var offset))
+            {
+                BeginAt(partition, offset);
+            }
+            else if ((source.OffsetReset ?? setup.Options.OffsetReset) == OffsetReset.Latest)
             {
                 atEnd.Add(partition);
             }
@@ -348,10 +366,15 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
         {
             foreach (var (partition, end) in await _consumer.EndOffsetsAsync(atEnd, _ending))
             {
-                _consumer.Seek(partition, end);
-                _tasks[setup.TaskOf(partition)].Task.QueueOf(partition).BeginAt(end);
+                BeginAt(partition, end);
             }
         }
+    }
+
+    private void BeginAt(TopicPartition partition, long offset)
+    {
+        _consumer.Seek(partition, offset);
+        _tasks[setup.TaskOf(partition)].Task.QueueOf(partition).BeginAt(offset);
     }
 
     /// <summary>Ends tasks that others get next. One of whose topics only some are gone, as when one was deleted, goes on with the rest.</summary>
@@ -361,11 +384,13 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
         try
         {
             var tasks = partitions.Select(setup.TaskOf).Distinct().Where(_tasks.ContainsKey).Select(id => _tasks[id]).ToList();
+            var positions = new Dictionary<TopicPartition, KeptPosition>();
             if (mayCommit && _mayCommit && _failed is null)
             {
                 try
                 {
                     await _commits.CommitAsync(_tasks.Values, tasks);
+                    positions = await restorer.Local.PositionsAsync(tasks.Where(task => task.IsRestored).Select(task => task.Made), _membership);
                 }
                 catch (TasksTakenException e) when (!setup.Options.ExactlyOnce)
                 {
@@ -386,9 +411,11 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
                 if (task.Task.Partitions.Count == 0)
                 {
                     _tasks.Remove(task.Task.Id);
+                    // First, so that no query takes the keys of a closed store for missing ones.
+                    Tasks = [.. _tasks.Values];
                     try
                     {
-                        await task.CloseAsync();
+                        await task.CloseAsync(() => restorer.Local.Save(task.Made, positions));
                     }
                     catch (Exception e)
                     {
@@ -402,7 +429,6 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
                 }
             }
 
-            Tasks = [.. _tasks.Values];
             notClosed?.Throw();
         }
         catch (Exception e)

@@ -52,6 +52,14 @@ public sealed record StreamsOptions
     /// <summary>Takes state that outgrows <see cref="StateMemoryBytes"/>; without one, all state stays in memory.</summary>
     public IStateDisk? Disk { get; init; }
 
+    /// <summary>
+    /// Where the state of tasks stays when they end in order, so that a start fetches only what has changed since (<c>state.dir</c>).
+    /// </summary>
+    /// <remarks>
+    /// Null for the folder of the <see cref="Disk"/>; without one, nothing stays. It has to be in the same file system as that folder.
+    /// </remarks>
+    public string? StateDirectory { get; init; }
+
     /// <summary>Memory for the state of this instance, where there is a <see cref="Disk"/>.</summary>
     public long StateMemoryBytes { get; init; } = 256 << 20;
 
@@ -74,8 +82,12 @@ public sealed record StreamsOptions
     /// <summary>Gets the records that are left out, with headers that tell why (<c>errors.dead.letter.queue.topic.name</c>).</summary>
     public string? DeadLetterTopic { get; init; }
 
-    /// <summary>Decides when a thread has failed: by default the application stops (<c>StreamsUncaughtExceptionHandler</c>). Lost connections and rebalances are no failures.</summary>
-    public Func<Exception, FailureResponse> OnFailure { get; init; } = _ => FailureResponse.Stop;
+    /// <summary>Decides when a thread has failed (<c>StreamsUncaughtExceptionHandler</c>). Lost connections and rebalances are no failures.</summary>
+    /// <remarks>
+    /// By default the application stops, unless the memory was short or a step did not reach the cluster: then the thread tries again.
+    /// </remarks>
+    public Func<Exception, FailureResponse> OnFailure { get; init; } = error =>
+        Blame.IsPassing(error) ? FailureResponse.Restart : FailureResponse.Stop;
 
     /// <summary>Hears how far the state of tasks is fetched, to show it: at the beginning, at each step and at the end of each partition of a store (<c>StateRestoreListener</c>).</summary>
     /// <remarks>It is called from several threads. What it throws ends the thread whose task is fetched.</remarks>
@@ -83,6 +95,13 @@ public sealed record StreamsOptions
 
     /// <summary>Names this instance for good: it keeps its tasks while it is away for less than the session time-out (<c>group.instance.id</c>).</summary>
     public string? InstanceId { get; init; }
+
+    /// <summary>Whether the <see cref="InstanceId"/> keeps no tasks, and only serves to end what an earlier run has left behind.</summary>
+    internal bool GivesUpPlace { get; init; }
+
+    /// <summary>Where partitions begin for which the group has committed nothing. Those that it leaves out go by <see cref="OffsetReset"/>.</summary>
+    /// <remarks>The member that has a partition applies it, so no instance can move a partition back that another has read meanwhile.</remarks>
+    internal Func<CancellationToken, Task<IReadOnlyDictionary<Model.TopicPartition, long>>>? FirstOffsets { get; init; }
 
     /// <summary>How records are read. Commits, assignors and the above are the application's own.</summary>
     public ConsumerOptions Consumer { get; init; } = new() { MaxBatchRecords = 2000 };

@@ -11,6 +11,7 @@ internal sealed class TaskFactory(ApplicationSetup setup, IReadOnlyDictionary<st
         var context = new TaskContext(setup.ApplicationId, id, output, setup.Options.Time, globalStores, setup.Dropped)
         {
             Memory = setup.Memory,
+            Watermarks = new Watermarks(setup.TimedTopics),
             MaxWaitingBytes = setup.Options.CacheBytes,
             HoldsUpdates = !setup.Options.TellsAtOnce && setup.Options.CacheBytes > 0,
         };
@@ -24,6 +25,9 @@ internal sealed record ThreadTask(StreamTask Task, ThreadOutput Output)
 {
     /// <summary>Up to which offset its stores hold what is in their topics. Those that are left out hold nothing yet.</summary>
     public Dictionary<Model.TopicPartition, long> Positions { get; } = [];
+
+    /// <summary>The ids that these topics had when its state was fetched, for the stores that may be kept on the local disk.</summary>
+    public Dictionary<Model.TopicPartition, Guid> TopicIds { get; } = [];
 
     /// <summary>Its stores, by the partitions of their topics.</summary>
     public Dictionary<Model.TopicPartition, IManagedStore> LoggedStores(ApplicationSetup setup) => Task.Stores.Where(store => setup.Topology.Stores[store.Key].IsLogged)
