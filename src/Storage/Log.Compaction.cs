@@ -106,8 +106,9 @@ public sealed partial class Log
                 foreach (var segment in old[1..]) _environment.Disk.DeleteFile(LogFiles.Path(Folder, segment.BaseOffset, LogFiles.SnapshotSuffix));
                 return true;
             }
-            catch (Exception error) when (error.IsDiskError())
+            catch (Exception error)
             {
+                // Whatever has stopped it halfway, only opening the log anew completes the swap.
                 throw FailWriting(error);
             }
         }

@@ -19,6 +19,17 @@ public sealed class Compaction_through_crashes
         Assert.InRange(crashes, 10, 10_000);
     }
 
+    /// <summary>The disk works again afterwards, so that the cleaner can delete files while it tidies up.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Readers_find_the_state_that_was_written_whichever_single_operation_of_a_pass_fails(int seed)
+    {
+        var failures = 0;
+        for (var failAt = 1; new Run(seed).EndsAt(failAt, failsOnce: true); failAt++) failures++;
+        Assert.InRange(failures, 10, 10_000);
+    }
+
     private sealed class Run
     {
         private readonly Random _random;
@@ -39,7 +50,7 @@ public sealed class Compaction_through_crashes
         }
 
         /// <returns>False when the last pass came to its end before that many operations.</returns>
-        public bool EndsAt(int operations)
+        public bool EndsAt(int operations, bool failsOnce = false)
         {
             for (var round = _random.Next(1, 4); round > 0; round--)
             {
@@ -53,7 +64,7 @@ public sealed class Compaction_through_crashes
             _log.Fixture.Disk.Fault = (operation, _) =>
             {
                 // Once the power is gone, nothing works any more.
-                if (operation != DiskOperation.Read && --left <= 0) throw new IOException("The power is gone.");
+                if (operation != DiskOperation.Read && --left <= 0 && !(failsOnce && left < 0)) throw new IOException("The power is gone.");
             };
             var isCutOff = !TryClean();
             _log.Fixture.Disk.Fault = null;

@@ -9,7 +9,6 @@ internal sealed class CleanedSegment : IDisposable
     private readonly PooledBytes _pending;
     private readonly CleanerThrottle _throttle;
     private readonly int _indexIntervalBytes;
-    private bool _isTaken;
 
     /// <param name="first">Of those that it takes the place of.</param>
     /// <param name="pending">Lent until this one is disposed.</param>
@@ -49,13 +48,10 @@ internal sealed class CleanedSegment : IDisposable
         Segment.Sync();
     }
 
-    /// <summary>The segment is a part of the log from now on.</summary>
-    public void Taken() => _isTaken = true;
-
-    /// <summary>Deletes the files, unless the log has taken them.</summary>
+    /// <summary>Deletes the files, unless the log has begun to take them: after a swap that failed halfway, they are all that is left.</summary>
     public void Dispose()
     {
-        if (!_isTaken) Segment.Discard();
+        if (Segment.Path.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal)) Segment.Discard();
     }
 
     private void WritePending()

@@ -131,7 +131,6 @@ internal sealed class LogCleaning(
         cleaned.Finish();
         log.RaisePurgedOffset(cleaner.PurgedOffset);
         if (!log.TryReplace(segments[..count], cleaned.Segment, cleanable.Truncations)) return 0;
-        cleaned.Taken();
         _bytesBefore += before;
         _bytesAfter += cleaned.Size;
         return count;
