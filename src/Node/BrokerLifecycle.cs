@@ -14,7 +14,7 @@ namespace Milena.Node;
 /// directories have failed and which take no new replica, and leaves in order.
 /// </summary>
 /// <remarks>A broker that is shut out (fenced) while it lives was cut off from the others, or too slow for them; it asks until it is in again.</remarks>
-public sealed class BrokerLifecycle : IAsyncDisposable
+public sealed partial class BrokerLifecycle : IAsyncDisposable
 {
     /// <summary>How long a node that is to stop, or to be drained, waits until other brokers lead what it led.</summary>
     public static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(3);
@@ -79,7 +79,7 @@ public sealed class BrokerLifecycle : IAsyncDisposable
                 {
                     case ErrorCode.None:
                         Interlocked.Exchange(ref _epoch, response.BrokerEpoch);
-                        _running = StayInAsync();
+                        _running = SupervisedLoop.GoesOn(LookAgain).RunAsync(StayInAsync, _stopping.Token);
                         _changes.Writer.TryWrite(true);
                         return;
                     case ErrorCode.NotController:
@@ -151,17 +151,17 @@ public sealed class BrokerLifecycle : IAsyncDisposable
 
     private async Task StayInAsync()
     {
-        try
+        await foreach (var _ in _changes.Reader.ReadAllAsync(_stopping.Token))
         {
-            await foreach (var _ in _changes.Reader.ReadAllAsync(_stopping.Token))
-            {
-                await LookAsync();
-            }
+            await LookAsync();
         }
-        catch (OperationCanceledException)
-        {
-            // The node stops.
-        }
+    }
+
+    /// <summary>The change that the failed look has taken may have been the last one.</summary>
+    private void LookAgain(Exception error, TimeSpan pause)
+    {
+        _changes.Writer.TryWrite(true);
+        LookFailed(_logger, error, pause);
     }
 
     private async Task LookAsync()
@@ -269,4 +269,7 @@ public sealed class BrokerLifecycle : IAsyncDisposable
         ErrorCode.UnsupportedVersion => "The cluster works at a feature level that this version of Milena does not know. Start it with the version that the others run.",
         _ => $"The controller refused this broker: {error}.",
     };
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "This broker has failed to keep its place in the cluster, and tries again in {Pause}")]
+    private static partial void LookFailed(ILogger logger, Exception error, TimeSpan pause);
 }

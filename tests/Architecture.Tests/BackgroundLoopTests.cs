@@ -9,6 +9,7 @@ public sealed class BackgroundLoopTests
         ["Storage: DiskThreads.Run"] = "It only runs tasks, and each task hands its exception to the caller that awaits it.",
         ["Replication: WorkThread.Run"] = "An exception ends the process with its trace. To go on would skip a flush or a truncation.",
         ["Coordinators: MarkerDelivery.SendAsync"] = "It hands each failure to the transactions that wait for it, and these try again.",
+        ["Broker: ShareStateWriter.WriteAllAsync"] = "It hands each failure to the consumers that wait for it, and ends its share partition.",
     };
 
     [Fact]

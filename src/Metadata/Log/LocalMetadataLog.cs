@@ -162,7 +162,6 @@ public sealed class LocalMetadataLog : IMetadataLog
         }
     }
 
-    /// <summary>One flush commits all that was appended before it. On a thread of its own, because it waits for the disk.</summary>
     /// <summary>A disk error, or a record that cannot be applied here: either way this node's image stands still, so it must not lead.</summary>
     private void Resign(IMetadataLogListener listener, Exception cause)
     {
@@ -170,6 +169,7 @@ public sealed class LocalMetadataLog : IMetadataLog
         listener.LostLeadership(cause);
     }
 
+    /// <summary>One flush commits all that was appended before it. On a thread of its own, because it waits for the disk.</summary>
     private void Commit(IMetadataLogListener listener)
     {
         var batch = new List<Appended>();
