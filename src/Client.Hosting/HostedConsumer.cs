@@ -72,7 +72,7 @@ internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<
             {
                 return null;
             }
-            catch (Exception e) when (e is ClientException { IsRetriable: true } || Shortage.IsOfMemory(e))
+            catch (Exception e) when (e is ClientException { IsRetriable: true } || Causes.IsLackOfMemory(e))
             {
                 NotRead(_logger, registration.Topic, registration.Group, e.Message);
                 await Task.Delay(_options.RetryBackoff, _time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -109,7 +109,7 @@ internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<
     {
         var before = _failures.GetValueOrDefault(record.TopicPartition);
         before = before.Offset == record.Offset ? before : default;
-        var isFault = !Shortage.IsOfMemory(error);
+        var isFault = !Causes.IsLackOfMemory(error);
         var (attempts, faults) = (before.Attempts + 1, before.Faults + (isFault ? 1 : 0));
         _failures[record.TopicPartition] = (record.Offset, attempts, faults);
         if (_options.DeadLetterTopic is not { } topic || !isFault || faults < _options.MaxAttempts)
@@ -132,7 +132,7 @@ internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<
             _failures.Remove(record.TopicPartition);
             return true;
         }
-        catch (Exception e) when (e is ClientException or OperationCanceledException || Shortage.IsOfMemory(e))
+        catch (Exception e) when (e is ClientException or OperationCanceledException || Causes.IsLackOfMemory(e))
         {
             NotSetAside(_logger, record.TopicPartition, record.Offset, topic, e.Message);
             return false;

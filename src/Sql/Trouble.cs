@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Model;
 using Milena.Schemas;
 
 namespace Milena.Sql;
@@ -10,12 +11,7 @@ internal static class Trouble
     private const int FirstMissing = 40400;
     private const int LastMissing = 40499;
 
-    /// <summary>Whether the same work may succeed later, or on another node. Formats and functions wrap what they catch.</summary>
-    public static bool IsPassing(Exception? error) => error switch
-    {
-        null => false,
-        OutOfMemoryException or ClientException { IsRetriable: true } or RegistryException { ErrorCode: < FirstMissing or > LastMissing } => true,
-        AggregateException all => all.InnerExceptions.Any(IsPassing),
-        _ => IsPassing(error.InnerException),
-    };
+    /// <summary>Whether the same work may succeed later, or on another node.</summary>
+    public static bool IsPassing(Exception? error) => Causes.Any(error, static cause =>
+        cause is OutOfMemoryException or ClientException { IsRetriable: true } or RegistryException { ErrorCode: < FirstMissing or > LastMissing });
 }

@@ -130,7 +130,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
             _unreadable = (e, _current?.Position ?? _core.Fetcher.Find(e.Partition));
             _current?.Position.ReturnedOffset = e.Offset;
         }
-        catch (Exception e) when (Shortage.IsOfMemory(e))
+        catch (Exception e) when (Causes.IsLackOfMemory(e))
         {
             // The batch ends here, and the next call tries the same record again.
         }

@@ -32,7 +32,7 @@ internal sealed class RecordDecoder<TKey, TValue>(ISerde<TKey> keys, ISerde<TVal
             var value = !record.HasValue ? default : _valuesOfRecords is not null ? _valuesOfRecords.Read(record.Value, ofValue) : values.Read(record.Value);
             return new ConsumedRecord<TKey, TValue>(partition.Topic, partition.Partition, offset, timestamp, key, value, headers) { LeaderEpoch = header.LeaderEpoch };
         }
-        catch (Exception e) when (!Shortage.IsOfMemory(e))
+        catch (Exception e) when (!Causes.IsLackOfMemory(e))
         {
             throw new UnreadableRecordException(
                 ErrorCode.InvalidRecord, partition, offset, offset + 1, $"the {(isKey ? "key" : "value")} is no {(isKey ? typeof(TKey) : typeof(TValue)).Name}: {e.Message}", e)

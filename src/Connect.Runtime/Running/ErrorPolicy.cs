@@ -95,7 +95,7 @@ internal sealed partial class ErrorPolicy
     /// <exception cref="ConnectException">The user wants the task to end, or memory has run out.</exception>
     public void ThrowIfNotTolerated(RecordFailure failure, bool mayPass = true)
     {
-        if (Shortage.IsOfMemory(failure.Cause))
+        if (Causes.IsLackOfMemory(failure.Cause))
         {
             throw new ConnectException($"Memory has run out in stage '{failure.Stage}'. The task reads the record again.", failure.Cause);
         }

@@ -102,7 +102,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
     {
         // A record is as good as any other if the cluster did not answer, or the client or a broker failed: the task reads it again.
         var isRefused = cause is not ClientException { IsRetriable: true } and not ClientException { Code: ErrorCode.UnknownServerError };
-        if (Errors.IsTolerant && isRefused && !Shortage.IsOfMemory(cause))
+        if (Errors.IsTolerant && isRefused && !Causes.IsLackOfMemory(cause))
         {
             Errors.Log(new RecordFailure(ErrorStage.Produce, JavaNames.Of(cause), cause), () => Describe(record));
             return true;

@@ -175,7 +175,7 @@ internal sealed partial class CompactedTopic(
         {
             apply(record);
         }
-        catch (Exception e) when (!Shortage.IsOfMemory(e))
+        catch (Exception e) when (!Causes.IsLackOfMemory(e))
         {
             // One that another program has written must not keep all connectors from running, whatever it is.
             LeftOut(logger, record.TopicPartition, record.Offset, e.Message);

@@ -8,16 +8,11 @@ internal static class Blame
 {
     /// <summary>Whether the same work may succeed later: the memory was short, or the cluster did not answer.</summary>
     /// <remarks>A topic that is missing does not count: a record may have named it.</remarks>
-    public static bool IsPassing(Exception error) => Has(
+    public static bool IsPassing(Exception error) => Causes.Any(
         error, static cause => cause is OutOfMemoryException or ClientException { IsRetriable: true, Code: not ErrorCode.UnknownTopicOrPartition });
 
-    public static bool IsOfRecord(Exception error) => !IsPassing(error) && !Has(error, IsOfProgram);
+    public static bool IsOfRecord(Exception error) => !IsPassing(error) && !Causes.Any(error, IsOfProgram);
 
     private static bool IsOfProgram(Exception cause) =>
         cause is TypeLoadException or TypeInitializationException or FileLoadException or BadImageFormatException or ThreadInterruptedException;
-
-    /// <summary>Serializers and functions wrap what they catch.</summary>
-    private static bool Has(Exception? error, Func<Exception, bool> isIt) =>
-        error is not null
-        && (isIt(error) || (error is AggregateException all ? all.InnerExceptions.Any(one => Has(one, isIt)) : Has(error.InnerException, isIt)));
 }

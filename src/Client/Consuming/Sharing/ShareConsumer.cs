@@ -69,7 +69,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
             // First what could be read: thrown now, it would take away records that count as accepted with the next call.
             _unreadable = e;
         }
-        catch (Exception e) when (Shortage.IsOfMemory(e))
+        catch (Exception e) when (Causes.IsLackOfMemory(e))
         {
             // The batch ends here, and the next call tries the same record again.
         }
