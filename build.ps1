@@ -19,7 +19,7 @@ usage: ./build.ps1 TARGET [-Configuration Debug|Release] [-Output FOLDER] [-DryR
 
   build     compile everything
   test      run the tests                   ./build.ps1 test --filter FullyQualifiedName~Storage
-  bench     run tests/Benchmarks            ./build.ps1 bench --filter '*'
+  bench     run tests/benchmarks/Benchmarks            ./build.ps1 bench --filter '*'
   publish   lay the node into a folder that runs where the .NET runtime is installed
   pack      the NuGet packages into out/packages
   clean     remove every bin, obj and out
@@ -49,7 +49,7 @@ function Remove([string] $Folder) {
 }
 
 function Bench {
-    $project = 'tests/Benchmarks'
+    $project = 'tests/benchmarks/Benchmarks'
     if (-not [IO.Directory]::Exists([IO.Path]::Combine($PSScriptRoot, $project))) {
         return "Nothing to run: there is no $project."
     }
@@ -69,15 +69,18 @@ function Pack {
     }
 }
 
-function Clean {
-    foreach ($room in 'src', 'tests') {
-        foreach ($project in [IO.Directory]::GetDirectories([IO.Path]::Combine($PSScriptRoot, $room))) {
-            foreach ($output in 'bin', 'obj') {
-                Remove ([IO.Path]::Combine($room, [IO.Path]::GetFileName($project), $output))
-            }
-        }
+# Projects lie at several depths.
+function RemoveBuilt([string] $Folder) {
+    foreach ($path in [IO.Directory]::GetDirectories([IO.Path]::Combine($PSScriptRoot, $Folder))) {
+        $name = [IO.Path]::GetFileName($path)
+        $below = [IO.Path]::Combine($Folder, $name)
+        if ($name -cin 'bin', 'obj') { Remove $below } else { RemoveBuilt $below }
     }
+}
 
+function Clean {
+    RemoveBuilt 'src'
+    RemoveBuilt 'tests'
     Remove 'out'
 }
 

@@ -1,0 +1,55 @@
+namespace Milena.Architecture.Tests;
+
+/// <summary>An exception ends a task that no caller awaits without a word, so every background loop runs under <c>SupervisedLoop</c>.</summary>
+public sealed class BackgroundLoopTests
+{
+    /// <summary>The loops that need no supervision, each with the reason.</summary>
+    private static readonly Dictionary<string, string> Excepted = new()
+    {
+        ["Storage: DiskThreads.Run"] = "It only runs tasks, and each task hands its exception to the caller that awaits it.",
+        ["Replication: WorkThread.Run"] = "An exception ends the process with its trace. To go on would skip a flush or a truncation.",
+        ["Coordinators: MarkerDelivery.SendAsync"] = "It hands each failure to the transactions that wait for it, and these try again.",
+        ["Broker: ShareStateWriter.WriteAllAsync"] = "It hands each failure to the consumers that wait for it, and ends its share partition.",
+    };
+
+    [Fact]
+    public void Every_background_loop_is_supervised()
+    {
+        var bare = Room.All.SelectMany(room => BareLoops.In(room.Sources.Select(File.ReadAllText)).Select(loop => $"{room}: {loop}")).ToList();
+
+        var unknown = bare.Except(Excepted.Keys).ToList();
+        Assert.True(unknown.Count == 0, $"Start these loops with SupervisedLoop (src/foundation/Model/README.md):\n{string.Join('\n', unknown)}");
+        Assert.Empty(Excepted.Keys.Except(bare));
+    }
+
+    [Theory]
+    [InlineData("_running = Task.Run(RunAsync);", "Owner.RunAsync")]
+    [InlineData("_ = Task.Run(() => RunAsync(), token);", "Owner.RunAsync")]
+    [InlineData("_running ??= RunAsync();", "Owner.RunAsync")]
+    [InlineData("_ = ForwardAsync();", "Owner.RunAsync")]
+    [InlineData("_ = _other.RunAsync();", "Owner.RunAsync")]
+    [InlineData("_running = Task.WhenAll(Task.Run(flag ? OnceAsync : RunAsync));", "Owner.RunAsync")]
+    [InlineData("_ = Task.Run(async () => { for (var i = 0; !flag;) await OnceAsync(); });", "Owner.Start")]
+    [InlineData("_ = LocalAsync(); async Task LocalAsync() { do await OnceAsync(); while (flag); }", "Owner.Start")]
+    [InlineData("new Thread(Run).Start();", "Owner.Run")]
+    [InlineData("_running = Task.Factory.StartNew(Run, TaskCreationOptions.LongRunning);", "Owner.Run")]
+    [InlineData("_running = SupervisedLoop.GoesOn(Log).Start(RunAsync, token);", null)]
+    [InlineData("await Task.Run(RunAsync);", null)]
+    [InlineData("_ = OnceAsync();", null)]
+    public void The_search_knows_the_ways_to_start_a_loop(string start, string? found)
+    {
+        var source = $$"""
+            class Owner
+            {
+                Owner _other;
+                async Task Start() { {{start}} }
+                async Task RunAsync() { while (true) await OnceAsync(); }
+                Task ForwardAsync() => RunAsync();
+                async Task OnceAsync() { foreach (var one in all) await one; }
+                void Run() { while (true) Work(); }
+            }
+            """;
+
+        Assert.Equal(found, BareLoops.In([source]).SingleOrDefault());
+    }
+}

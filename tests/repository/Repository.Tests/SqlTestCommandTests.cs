@@ -1,0 +1,19 @@
+using System.Text;
+using System.Text.Json;
+using Milena.Conformance.Tests;
+using Milena.Support;
+
+namespace Milena.Repository.Tests;
+
+public sealed class SqlTestCommandTests
+{
+    [Fact]
+    public void The_example_of_its_page_gives_an_answer_for_its_line()
+    {
+        var page = File.ReadAllText(Checkout.InProject("Sql.Testing", "README.md")).ReplaceLineEndings("\n");
+        var cases = page.Split("<<'CASES'\n")[1].Split("CASES\n")[0];
+        var answers = Clients.Run(NodeProcess.Program, Encoding.UTF8.GetBytes(cases), ["sql", "test"]);
+        using var answer = JsonDocument.Parse(answers);
+        Assert.Equal("""[["tea",2.50]]""", answer.RootElement.GetProperty("responses")[0].GetProperty("rows").GetRawText());
+    }
+}

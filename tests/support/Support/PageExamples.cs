@@ -1,0 +1,21 @@
+using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
+
+namespace Milena.Support;
+
+/// <summary>The C# on the page of a room. It stands in the tests as well, which compile and run it.</summary>
+public static partial class PageExamples
+{
+    /// <summary>The examples of a page that differ from the code of the calling file, but for indentation.</summary>
+    public static IReadOnlyList<string> MissingHere(string room, [CallerFilePath] string file = "")
+    {
+        var code = Unindented(File.ReadAllText(file));
+        var examples = Example().Matches(File.ReadAllText(Checkout.InProject(room, "README.md")).ReplaceLineEndings("\n")).Select(match => match.Groups[1].Value).ToList();
+        return examples.Count == 0 ? [$"The page of {room} has no example."] : [.. examples.Where(example => !code.Contains(Unindented(example), StringComparison.Ordinal))];
+    }
+
+    private static string Unindented(string code) => string.Join('\n', code.ReplaceLineEndings("\n").Split('\n').Select(line => line.Trim()).Where(line => line.Length > 0));
+
+    [GeneratedRegex(@"^```csharp\n(.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
+    private static partial Regex Example();
+}
