@@ -1,10 +1,10 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
-using Milena.Gateway;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Network;
 using Milena.Node.Configuration;
+using Milena.Remoting.Server;
 using Milena.Replication;
 using Milena.Security.Auditing;
 using Milena.Security.Quotas;
@@ -108,7 +108,7 @@ internal sealed class ClientListeners : IAsyncDisposable
         metadata.Observe(change => Change(change.Image));
         var budget = new ByteBudget(settings.MaxInFlightBytes);
         var disk = new DiskThreads("milena.fetches", most: 8);
-        Gateway = new GatewayServices(dispatcher, BrokerEndPoint.ClusterListener, settings, budget, disk.RunAsync, time, logs.CreateLogger("Milena.Gateway"))
+        Gateway = new GatewayServices(dispatcher, BrokerEndPoint.ClusterListener, settings, budget, disk.RunAsync, time, logs.CreateLogger("Milena.Remoting.Server"))
         {
             Closed = configuration.Listeners.Any(listener => listener.SecurityProtocol == 0) ? null : "clients of this node show who they are, which they cannot over Akka remoting: connect to one of its listeners",
         };

@@ -1,4 +1,4 @@
-using Milena.Buckets;
+using Milena.ObjectStorage;
 using Milena.Tier;
 
 namespace Milena.Node.Configuration;

@@ -1,5 +1,5 @@
 using System.Net.Http.Json;
-using Milena.Operations.Care;
+using Milena.Operations.Diagnostics;
 
 namespace Milena.Node.Services;
 

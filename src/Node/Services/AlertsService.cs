@@ -5,7 +5,7 @@ using Milena.Metadata.Quorum;
 using Milena.Model;
 using Milena.Node.Configuration;
 using Milena.Node.Metrics;
-using Milena.Operations.Care;
+using Milena.Operations.Diagnostics;
 
 namespace Milena.Node.Services;
 

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Client;
-using Milena.Operations.Care;
+using Milena.Operations.Diagnostics;
 using Milena.Security;
 using Milena.WebConsole;
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
-using Milena.Gateway;
 using Milena.Remoting;
+using Milena.Remoting.Server;
 
 namespace Milena.Node.Services;
 

@@ -1,5 +1,5 @@
 using Milena.Client;
-using Milena.Operations.Care;
+using Milena.Operations.Diagnostics;
 
 namespace Milena.WebConsole;
 

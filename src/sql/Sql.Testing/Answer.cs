@@ -38,7 +38,7 @@ internal sealed class Answer(Utf8JsonWriter writer, Engine? engine, TestHost hos
 
     private void WriteResponse(string request)
     {
-        Asking.Answer answer;
+        PullQueries.Answer answer;
         List<object?[]> rows;
         try
         {

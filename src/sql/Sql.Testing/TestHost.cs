@@ -1,6 +1,6 @@
 using Milena.Schemas;
-using Milena.Sql.Asking;
 using Milena.Sql.Execution;
+using Milena.Sql.PullQueries;
 using Milena.Streams;
 using Milena.Streams.Testing;
 

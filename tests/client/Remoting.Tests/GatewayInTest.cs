@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Microsoft.Extensions.Logging.Abstractions;
-using Milena.Gateway;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
+using Milena.Remoting.Server;
 using Milena.Support.Nodes;
 using Milena.Wire;
 

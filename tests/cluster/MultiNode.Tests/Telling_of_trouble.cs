@@ -5,7 +5,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Node.Configuration;
 using Milena.Node.Services;
-using Milena.Operations.Care;
+using Milena.Operations.Diagnostics;
 using Milena.Support;
 using Milena.Support.Nodes;
 

@@ -1,7 +1,7 @@
 using System.Text;
-using Milena.Buckets;
 using Milena.Client;
 using Milena.Connectors.Tests.S3;
+using Milena.ObjectStorage;
 using Milena.Testing;
 
 namespace Milena.Cli.Tests;

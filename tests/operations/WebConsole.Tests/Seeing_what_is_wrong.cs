@@ -1,6 +1,6 @@
 using System.Net;
 using Microsoft.Playwright;
-using Milena.Operations.Care;
+using Milena.Operations.Diagnostics;
 using static Microsoft.Playwright.Assertions;
 
 namespace Milena.WebConsole.Tests;

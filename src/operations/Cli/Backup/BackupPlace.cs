@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Milena.Buckets;
+using Milena.ObjectStorage;
 using Milena.Operations.Backup;
 
 namespace Milena.Cli.Backup;

@@ -1,4 +1,4 @@
-using Milena.Buckets;
+using Milena.ObjectStorage;
 
 namespace Milena.Operations.Backup;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Milena.Buckets;
+using Milena.ObjectStorage;
 
 namespace Milena.Operations.Backup;
 

@@ -1,8 +1,8 @@
 using Milena.Schemas;
-using Milena.Sql.Asking;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Server.Entities;
 

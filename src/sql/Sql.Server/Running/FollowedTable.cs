@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using Milena.Client;
 using Milena.Model;
-using Milena.Sql.Asking;
 using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Server.Running;
 

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Milena.Client;
 using Milena.Model;
-using Milena.Sql.Asking;
 using Milena.Sql.Execution;
+using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Server.Running;
 

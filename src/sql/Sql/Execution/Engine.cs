@@ -1,6 +1,6 @@
-using Milena.Sql.Asking;
 using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
+using Milena.Sql.PullQueries;
 using Milena.Sql.Types;
 using Milena.Streams;
 

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Milena.Buckets;
+using Milena.ObjectStorage;
 using Milena.Tier;
 
 namespace Milena.Storage.Tests.Tiering;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
-using Milena.Buckets;
 using Milena.Connectors.Tests.S3;
+using Milena.ObjectStorage;
 using Milena.Tier;
 
 namespace Milena.Storage.Tests.Tiering;

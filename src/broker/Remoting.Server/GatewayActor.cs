@@ -1,0 +1,103 @@
+using Akka.Actor;
+using Milena.Remoting;
+
+namespace Milena.Remoting.Server;
+
+/// <summary>Where the clients of this node ask for sessions. Each session is a child.</summary>
+/// <remarks>A session that fails is stopped, which its client is told.</remarks>
+public sealed class GatewayActor : ReceiveActor
+{
+    /// <summary>Of a session beyond <see cref="GatewayServices.MaxWideSessions"/>.</summary>
+    private const int SmallWindow = 2 * Piece.MaxBytes;
+
+    private readonly GatewayServices _services;
+    private readonly SessionSettings _settings;
+    private readonly Dictionary<IActorRef, IActorRef> _sessions = [];
+    private IActorRef? _drains;
+    private long _opened;
+
+    public GatewayActor(GatewayServices services, SessionSettings settings)
+    {
+        (_services, _settings) = (services, settings);
+        Receive<OpenSession>(Open);
+        Receive<Terminated>(ended => Ended(ended.ActorRef));
+        Receive<Drain>(_ =>
+        {
+            _drains = Sender;
+            foreach (var session in _sessions.Values)
+            {
+                session.Tell(Drain.Instance, Self);
+            }
+
+            TellWhenDrained();
+        });
+        Receive<ISessionMessage>(_ => { });
+    }
+
+    /// <summary>Take no new sessions, answer what is in work, and end. <see cref="Drained"/> is the answer.</summary>
+    public sealed class Drain : INoSerializationVerificationNeeded
+    {
+        public static Drain Instance { get; } = new();
+    }
+
+    public sealed class Drained : INoSerializationVerificationNeeded
+    {
+        public static Drained Instance { get; } = new();
+    }
+
+    public static Props Props(GatewayServices services, SessionSettings? settings = null) =>
+        Akka.Actor.Props.Create(() => new GatewayActor(services, settings ?? new SessionSettings()));
+
+    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Stop);
+
+    private void Open(OpenSession open)
+    {
+        if (_sessions.TryGetValue(Sender, out var known))
+        {
+            known.Forward(open);
+        }
+        else if (WhyRefused(open) is { } reason)
+        {
+            GatewayLog.Refused(_services.Log, Sender.Path.Address.ToString(), reason);
+            Sender.Tell(new SessionEnded(reason), Self);
+        }
+        else
+        {
+            var id = $"{_services.ListenerName}-{++_opened}";
+            var window = _sessions.Count < _services.MaxWideSessions ? _settings.Window : Math.Min(SmallWindow, _settings.Window);
+            var session = Context.ActorOf(GatewaySessionActor.Props(id, Sender, open, window, _services, _settings), id);
+            Context.Watch(session);
+            _sessions[Sender] = session;
+        }
+    }
+
+    private string? WhyRefused(OpenSession open) =>
+        _drains is not null ? "the node is stopping"
+        : _services.Closed is { } closed ? closed
+        : open.MinVersion > SessionSettings.MaxVersion ? $"the client needs version {open.MinVersion} of the session's messages, and the node knows none above {SessionSettings.MaxVersion}"
+        : open.MaxVersion < SessionSettings.MinVersion ? $"the client knows no version of the session's messages above {open.MaxVersion}, and the node none below {SessionSettings.MinVersion}"
+        : _sessions.Count >= _services.MaxSessions ? $"the node has {_services.MaxSessions} sessions, which are as many as it takes"
+        : null;
+
+    private void Ended(IActorRef session)
+    {
+        foreach (var (client, its) in _sessions)
+        {
+            if (its.Equals(session))
+            {
+                _sessions.Remove(client);
+                break;
+            }
+        }
+
+        TellWhenDrained();
+    }
+
+    private void TellWhenDrained()
+    {
+        if (_sessions.Count == 0)
+        {
+            _drains?.Tell(Drained.Instance, Self);
+        }
+    }
+}

@@ -1,0 +1,153 @@
+using Akka.Actor;
+using Akka.Remote;
+using Milena.Remoting;
+
+namespace Milena.Remoting.Server;
+
+/// <summary>The node's end of one session: passes on what comes, grants credit, and notices when the client is gone. The requests are the business of <see cref="RequestSession"/>.</summary>
+internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
+{
+    /// <summary>How long a client may leave a request unfinished while others wait for the memory that it takes.</summary>
+    private static readonly TimeSpan WithholdingPatience = TimeSpan.FromSeconds(10);
+
+    private readonly string _id;
+    private readonly IActorRef _client;
+    private readonly int _window;
+    private readonly GatewayServices _services;
+    private readonly SessionSettings _settings;
+    private readonly short _version;
+    private readonly IncomingCredit _credit;
+    private readonly IncomingPieces _requests;
+    private readonly OutgoingPieces _answers;
+    private readonly RequestSession _session;
+    private TimeSpan _heard;
+
+    /// <summary>What the client is told at the end; null where there is no client to tell.</summary>
+    private string? _farewell = "the session failed on the node";
+
+    public GatewaySessionActor(string id, IActorRef client, OpenSession open, int window, GatewayServices services, SessionSettings settings)
+    {
+        (_id, _client, _window, _services, _settings) = (id, client, window, services, settings);
+        _version = Math.Min(open.MaxVersion, SessionSettings.MaxVersion);
+        _credit = new IncomingCredit(window);
+        var self = Self;
+        _requests = new IncomingPieces(bytes =>
+        {
+            if (_credit.Take(bytes))
+            {
+                client.Tell(new BytesTaken(_credit.TakenBytes), self);
+            }
+        });
+        _answers = new OutgoingPieces(piece => client.Tell(piece, self), Math.Min(window, open.Window));
+        _session = new RequestSession(id, client.Path.Address.Host ?? "127.0.0.1", services, _requests, _answers);
+
+        Receive<Piece>(piece =>
+        {
+            _heard = Now;
+            if (_credit.WhyRefused(piece) is { } wrong)
+            {
+                End(wrong);
+            }
+            else
+            {
+                _requests.Add(piece);
+            }
+        });
+        Receive<BytesTaken>(taken =>
+        {
+            _heard = Now;
+            _answers.Taken(taken.Bytes);
+        });
+        Receive<OpenSession>(_ => Welcome());
+        Receive<SessionEnded>(ended => ClientIsGone(ended.Reason));
+        Receive<AssociationEvent>(
+            lost => lost is DisassociatedEvent or AssociationErrorEvent && lost.RemoteAddress == client.Path.Address,
+            lost => ClientIsGone(lost is AssociationErrorEvent error ? $"the client cannot be reached: {error.Cause.Message}" : "the connection is lost"));
+        Receive<AssociationEvent>(_ => { });
+        Receive<Look>(_ => LookAfterClient());
+        Receive<GatewayActor.Drain>(_ => _requests.Complete());
+        Receive<Served>(served =>
+        {
+            if (served.Reason is { } reason)
+            {
+                End(reason);
+            }
+            else
+            {
+                _farewell = "the node is stopping";
+                Context.Stop(Self);
+            }
+        });
+        Receive<Status.Failure>(failure =>
+        {
+            GatewayLog.SessionFailed(_services.Log, failure.Cause, _id);
+            Context.Stop(Self);
+        });
+        Receive<ISessionMessage>(_ => { });
+    }
+
+    private sealed class Look : INoSerializationVerificationNeeded
+    {
+        public static Look Instance { get; } = new();
+    }
+
+    /// <param name="Reason">As <see cref="RequestSession.RunAsync"/> returns it.</param>
+    private sealed record Served(string? Reason) : INoSerializationVerificationNeeded;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+
+    public static Props Props(string id, IActorRef client, OpenSession open, int window, GatewayServices services, SessionSettings settings) =>
+        Akka.Actor.Props.Create(() => new GatewaySessionActor(id, client, open, window, services, settings));
+
+    protected override void PreStart()
+    {
+        Context.System.EventStream.Subscribe(Self, typeof(AssociationErrorEvent));
+        Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
+        Timers.StartPeriodicTimer(Look.Instance, Look.Instance, _settings.SignOfLife);
+        _heard = Now;
+        Welcome();
+        _session.RunAsync().PipeTo(Self, success: reason => new Served(reason));
+    }
+
+    protected override void PostStop()
+    {
+        _session.Abandon();
+        _requests.Complete();
+        _answers.End(new IOException("the session has ended"));
+        if (_farewell is not null)
+        {
+            _client.Tell(new SessionEnded(_farewell), Self);
+        }
+    }
+
+    private void Welcome() => _client.Tell(new SessionOpened(_version, _window), Self);
+
+    private void LookAfterClient()
+    {
+        _client.Tell(new BytesTaken(_credit.TakenBytes), Self);
+        if (Now - _heard > _settings.MaxSilence)
+        {
+            ClientIsGone($"silent for {_settings.MaxSilence.TotalSeconds} s");
+        }
+        else if (_services.Memory.IsShort && _session.Withholding > WithholdingPatience)
+        {
+            End($"nothing came of the rest of a request for {WithholdingPatience.TotalSeconds} s, and others wait for the memory that it takes");
+        }
+    }
+
+    private void End(string reason)
+    {
+        GatewayLog.Ending(_services.Log, _id, _client.Path.Address.ToString(), reason);
+        _farewell = reason;
+        Context.Stop(Self);
+    }
+
+    private void ClientIsGone(string reason)
+    {
+        GatewayLog.Ended(_services.Log, _id, _client.Path.Address.ToString(), reason);
+        _farewell = null;
+        Context.Stop(Self);
+    }
+}

@@ -1,0 +1,231 @@
+using System.Buffers.Binary;
+using System.Threading.Channels;
+using Milena.Network;
+using Milena.Protocol;
+using Milena.Remoting;
+
+namespace Milena.Remoting.Server;
+
+/// <summary>Serves the requests of one client: starts them in the order in which they come, and writes each answer when it is ready.</summary>
+/// <remarks>
+/// No request waits for the answers to those before it, as it would on a socket: all that a client does goes through one session, and a consumer that waits for records or for its
+/// group must not hold up a producer. Produce requests and commits keep their order, because the dispatcher fixes it before it returns.
+/// </remarks>
+internal sealed class RequestSession
+{
+    private readonly GatewayServices _services;
+    private readonly ClientConnection _client;
+    private readonly OutgoingPieces _answers;
+    private readonly RequestReader _requests;
+    private readonly ByteBudget _memory;
+    private readonly SemaphoreSlim _places;
+    private readonly CancellationTokenSource _closed = new();
+    private readonly Channel<(RequestContext Context, IResponseMessage Message)> _ready =
+        Channel.CreateUnbounded<(RequestContext, IResponseMessage)>(new UnboundedChannelOptions { SingleReader = true });
+    private readonly TaskCompletionSource<string?> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private long _lastActivity;
+    private volatile RequestFrame? _arriving;
+
+    public RequestSession(string id, string remoteAddress, GatewayServices services, IncomingPieces requests, OutgoingPieces answers)
+    {
+        (_services, _answers) = (services, answers);
+        _client = new ClientConnection(id, services.ListenerName, remoteAddress, _closed.Token);
+        _requests = new RequestReader(requests.ReceiveAsync, NoteActivity);
+        _memory = new ByteBudget(services.Limits.MaxInFlightBytesPerConnection);
+        _places = new SemaphoreSlim(services.MaxRequests, services.MaxRequests);
+    }
+
+    /// <summary>For how long the client has sent nothing of a request that it has begun.</summary>
+    public TimeSpan Withholding => _arriving is { IsWaiting: false } ? _services.Time.GetElapsedTime(Interlocked.Read(ref _lastActivity)) : TimeSpan.Zero;
+
+    /// <summary>Runs until no more requests come, and those that were started are answered; or until one of them ends the session.</summary>
+    /// <returns>Why the session must end; null where the client, or the node, has no more requests for it.</returns>
+    public async Task<string?> RunAsync()
+    {
+        var writing = WriteAnswersAsync();
+        // A request that fails ends the session while the next one is waited for.
+        var reason = await await Task.WhenAny(ReadRequestsAsync(), _failed.Task);
+        // Fetches and groups wait no longer, and answer what they have.
+        await _closed.CancelAsync();
+        if (reason is null)
+        {
+            await AllAnsweredAsync();
+        }
+        else
+        {
+            _answers.End(new IOException(reason));
+        }
+
+        _ready.Writer.TryComplete();
+        await writing;
+        return reason;
+    }
+
+    /// <summary>The client is gone: nothing is waited for on its behalf.</summary>
+    public void Abandon() => _closed.Cancel();
+
+    private void NoteActivity() => Interlocked.Exchange(ref _lastActivity, _services.Time.GetTimestamp());
+
+    /// <returns>Null when no more requests come, else why the session must end.</returns>
+    private async Task<string?> ReadRequestsAsync()
+    {
+        await Task.Yield();
+        while (await _requests.HasAsync(sizeof(int)))
+        {
+            var size = _requests.TakeSize();
+            if (RequestRules.WhyRefused(size, _services.Limits.MaxRequestBytes) is { } wrongSize)
+            {
+                return wrongSize;
+            }
+
+            if (!await _requests.HasAsync(sizeof(short)))
+            {
+                return null;
+            }
+
+            var waitsForMemory = RequestRules.WaitsForMemory(size, _requests.PeekApiKey());
+            await _places.WaitAsync();
+            await _memory.AcquireAsync(size);
+            var frame = new RequestFrame(size, _memory, _services.Memory, waitsForMemory);
+            var started = false;
+            try
+            {
+                _arriving = frame;
+                if (!await _requests.FillAsync(frame))
+                {
+                    return null;
+                }
+
+                _arriving = null;
+                if (!RequestRules.TryOpen(frame, _client, _services.Dispatcher, out var context, out var request, out var reason))
+                {
+                    return reason;
+                }
+
+                started = true;
+                // What the handler does before it waits first, it does before the next request is looked at.
+                _ = AnswerAsync(context, request);
+            }
+            finally
+            {
+                if (!started)
+                {
+                    frame.Dispose();
+                    _places.Release();
+                }
+            }
+        }
+
+        return null;
+    }
+
+    /// <param name="request">Null where ApiVersions is asked for in a version that is not served.</param>
+    private async Task AnswerAsync(RequestContext context, IRequestMessage? request)
+    {
+        try
+        {
+            var message = request is null ? _services.Dispatcher.UnsupportedApiVersions() : await _services.Dispatcher.DispatchAsync(context, request);
+            if (message is not null && _ready.Writer.TryWrite((context, message)))
+            {
+                return;
+            }
+
+            (message as IDisposable)?.Dispose();
+        }
+        catch (Exception e)
+        {
+            _failed.TrySetResult(WhyFailed(e, context));
+        }
+
+        Finished(context);
+    }
+
+    private void Finished(RequestContext context)
+    {
+        // Only now: an answer may point into the bytes of its request.
+        context.LetGoOfBytes();
+        NoteActivity();
+        _places.Release();
+    }
+
+    private string WhyFailed(Exception e, RequestContext context)
+    {
+        switch (e)
+        {
+            case CloseConnectionException:
+                return e.Message;
+            case OperationCanceledException when _closed.IsCancellationRequested:
+                return "the session has ended";
+            default:
+                // A handler that throws is a bug: the client must not wait for an answer that never comes.
+                GatewayLog.HandlerFailed(_services.Log, e, (ApiKey)context.ApiKey, context.ApiVersion);
+                return $"the node failed to handle {(ApiKey)context.ApiKey}";
+        }
+    }
+
+    private async Task AllAnsweredAsync()
+    {
+        for (var place = 0; place < _services.MaxRequests; place++)
+        {
+            await _places.WaitAsync();
+        }
+    }
+
+    private async Task WriteAnswersAsync()
+    {
+        await foreach (var (context, message) in _ready.Reader.ReadAllAsync())
+        {
+            try
+            {
+                using (message as IDisposable)
+                {
+                    await WriteAsync(context, message);
+                }
+
+                if (context.ClosesBecause is { } reason)
+                {
+                    await _answers.FlushAsync();
+                    _failed.TrySetResult(reason);
+                }
+            }
+            catch (Exception e)
+            {
+                // An answer that is cut leaves nothing that could follow it.
+                _answers.End(e);
+                _failed.TrySetResult(e is IOException ? e.Message : WhyFailed(e, context));
+            }
+            finally
+            {
+                Finished(context);
+            }
+        }
+    }
+
+    private async ValueTask WriteAsync(RequestContext context, IResponseMessage message)
+    {
+        using var encoded = ResponseWriter.Encode(context, message);
+        var size = new byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32BigEndian(size, encoded.TotalLength);
+        await _answers.WriteAsync(size);
+        var position = 0;
+        foreach (var attachment in encoded.Attachments)
+        {
+            await _answers.WriteAsync(encoded.Written[position..attachment.Position]);
+            position = attachment.Position;
+            for (var sent = 0; sent < attachment.Source.Length;)
+            {
+                var free = _answers.Free;
+                var read = await RecordsReader.ReadAsync(attachment.Source, sent, free[..Math.Min(free.Length, attachment.Source.Length - sent)], _services.OnDiskThread);
+                sent += read;
+                await _answers.AdvanceAsync(read);
+            }
+        }
+
+        await _answers.WriteAsync(encoded.Written[position..]);
+        // Answers that are ready together travel together.
+        if (!_ready.Reader.TryPeek(out _))
+        {
+            await _answers.FlushAsync();
+        }
+    }
+}

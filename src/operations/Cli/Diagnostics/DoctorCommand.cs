@@ -1,0 +1,76 @@
+using System.CommandLine;
+using System.Net;
+using Milena.Cli.Tables;
+using Milena.Client;
+using Milena.Operations.Diagnostics;
+
+namespace Milena.Cli.Diagnostics;
+
+/// <summary><c>milena doctor</c>.</summary>
+internal static class DoctorCommand
+{
+    public static Command Create()
+    {
+        var data = new Option<string?>("--data") { HelpName = "DIR", Description = "the data directory of a node on this machine, whose disk is looked at too" };
+        var json = new Option<bool>("--json") { Description = "the same as --output json" };
+        return new ClusterCommand("doctor", "tell what endangers a cluster and its machine, and what to do", async session =>
+        {
+            var output = session.Get(json) ? new Output(session.Terminal.Output, isJson: true) : session.Output;
+            var machine = session.Get(data) is not null || IsHere(session.Server) ? Read(session.Get(data)) : null;
+            var (facts, silence) = await ReadAsync(session, machine).ConfigureAwait(false);
+            IReadOnlyList<Finding> findings = [.. silence is null ? [] : new[] { silence }, .. Checks.Look(facts)];
+            foreach (var finding in findings)
+            {
+                var danger = finding.Danger.ToString().ToLowerInvariant();
+                output.Done($"{danger}: {finding.Problem} {finding.Remedy}", ("danger", danger), ("problem", finding.Problem), ("remedy", finding.Remedy));
+            }
+
+            if (findings.Count == 0 && !output.IsJson)
+            {
+                output.Done("Nothing is wrong.");
+            }
+
+            return silence is not null ? ExitCodes.Unreachable : findings.Any(finding => finding.Danger == Danger.Serious) ? ExitCodes.Failure : ExitCodes.Success;
+        }, "The greatest danger comes first. Ends with 1 if something is serious. It changes nothing, and looks at the machine if the server is on it, or --data is given.") { data, json };
+    }
+
+    private static MachineFacts Read(string? data)
+    {
+        try
+        {
+            return MachineReader.Read(data);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandException(e.Message);
+        }
+    }
+
+    /// <summary>Looks at the cluster. Where no broker answers, what the machine tells may say why.</summary>
+    private static async Task<(Facts Facts, Finding? Silence)> ReadAsync(Session session, MachineFacts? machine)
+    {
+        if (session.Server.Contains("://", StringComparison.Ordinal))
+        {
+            return (await new FactsReader(session.Client, session.Settings.Security).ReadAsync(machine, session.Stopped).ConfigureAwait(false), null);
+        }
+
+        // The session's own client ends the command when nothing answers.
+        var unreachable = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var contact = new FirstContact(session.Server, session.Settings.Security, unreachable, new Waiting(session.Terminal));
+        await using var client = MilenaClient.Connect(contact, session.Server, session.Settings.Client);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(session.Stopped);
+        var reading = new FactsReader(client, session.Settings.Security).ReadAsync(machine, stop.Token);
+        if (await Task.WhenAny(reading, unreachable.Task).ConfigureAwait(false) == reading)
+        {
+            return (await reading.ConfigureAwait(false), null);
+        }
+
+        await stop.CancelAsync().ConfigureAwait(false);
+        await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return (new Facts { Machine = machine }, new Finding(Danger.Serious, $"The cluster at {session.Server} cannot be looked at.", await unreachable.Task.ConfigureAwait(false)));
+    }
+
+    private static bool IsHere(string server) =>
+        server.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).All(address =>
+            address[..Math.Max(0, address.LastIndexOf(':'))].Trim('[', ']') is var host && (host == "localhost" || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip))));
+}

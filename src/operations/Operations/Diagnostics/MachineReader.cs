@@ -1,0 +1,42 @@
+using System.Globalization;
+
+namespace Milena.Operations.Diagnostics;
+
+/// <summary>Looks at the machine that this program runs on.</summary>
+public static class MachineReader
+{
+    /// <summary>What Linux tells in files, and elsewhere the volume of the data directory alone.</summary>
+    /// <param name="data">A node's data directory; null where it is not known.</param>
+    /// <exception cref="DirectoryNotFoundException">There is no such directory.</exception>
+    public static MachineFacts Read(string? data) => new(
+        // The limit of this process: a node of the same user and service manager has the same.
+        Find("/proc/self/limits", "Max open files", word: 3),
+        Find("/proc/meminfo", "MemTotal:", word: 1) * 1024,
+        Find("/proc/meminfo", "MemAvailable:", word: 1) * 1024,
+        HugePagesOf("/sys/kernel/mm/transparent_hugepage/enabled"),
+        data is null ? null : VolumeOf(data));
+
+    private static VolumeFacts VolumeOf(string directory)
+    {
+        var path = Path.GetFullPath(directory);
+        if (!Directory.Exists(path))
+        {
+            throw new DirectoryNotFoundException($"There is no directory {path}.");
+        }
+
+        var volume = new DriveInfo(path);
+        // The name of the volume that the path lies on is the longest that it begins with.
+        var mounted = DriveInfo.GetDrives().Where(drive => IsWithin(path, drive.Name)).MaxBy(drive => drive.Name.Length) ?? volume;
+        return new VolumeFacts(path, mounted.DriveFormat, volume.TotalSize, volume.AvailableFreeSpace);
+    }
+
+    private static bool IsWithin(string path, string mount) => path == mount || path.StartsWith(mount.EndsWith(Path.DirectorySeparatorChar) ? mount : mount + Path.DirectorySeparatorChar, StringComparison.Ordinal);
+
+    /// <returns>Null where the system has no such file or line, or no number there, such as <c>unlimited</c>.</returns>
+    private static long? Find(string file, string begin, int word) =>
+        File.Exists(file) && File.ReadLines(file).FirstOrDefault(line => line.StartsWith(begin, StringComparison.Ordinal))?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is { } words
+        && long.TryParse(words.ElementAtOrDefault(word), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    /// <summary>The choice in brackets of <c>always [madvise] never</c>.</summary>
+    private static string? HugePagesOf(string file) => File.Exists(file) && File.ReadAllText(file).Split('[', ']') is [_, var chosen, ..] ? chosen : null;
+}

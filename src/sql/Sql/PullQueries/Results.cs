@@ -1,0 +1,104 @@
+using Milena.Sql.Analysis;
+using Milena.Sql.Functions;
+using Milena.Sql.Parsing;
+
+namespace Milena.Sql.PullQueries;
+
+/// <summary>What a SELECT asks for: its columns, and what GROUP BY, HAVING and ORDER BY say, which may name these columns.</summary>
+internal sealed class Results
+{
+    private readonly Scope _scope;
+    private readonly bool _isDistinct;
+    private readonly Func<Expression, Expression> _resolve;
+    private readonly FunctionCatalog _functions;
+    private readonly Dictionary<string, Expression> _named = [];
+    private readonly List<string> _groupTexts;
+
+    /// <param name="resolve">Makes names known that come from around the query.</param>
+    public Results(Query query, Relation input, Func<Expression, Expression> resolve, FunctionCatalog functions)
+    {
+        (_scope, _isDistinct, _resolve, _functions) = (input.Scope, query.IsDistinct, resolve, functions);
+        Items = Projection.Of([.. query.Items.Select(Resolve)], input.Scope, input.Selectable, functions);
+        foreach (var alias in query.Items.Select(item => item.Alias).OfType<string>())
+        {
+            _named[alias] = Items.Find(item => item.Name == alias)!.Value;
+        }
+
+        Groups = [.. query.GroupBy.Select(GroupOf)];
+        _groupTexts = [.. Groups.Select(_scope.TextOf)];
+        Having = query.Having is null ? null : resolve(WithNames(query.Having, isGrouped: true));
+        IsGrouped = query.GroupBy.Count > 0 || Having is not null || query.Window is not null || All.Any(HasAggregate);
+        if (query.Window is not null && query.GroupBy.Count == 0 && !All.Any(HasAggregate))
+        {
+            throw new SqlException("WINDOW clause requires a GROUP BY clause.");
+        }
+    }
+
+    /// <summary>The columns of the result.</summary>
+    public List<ResultItem> Items { get; set; }
+
+    /// <summary>What rows are sorted by besides their columns.</summary>
+    public List<Expression> Extra { get; } = [];
+
+    public IReadOnlyList<Expression> Groups { get; }
+
+    public Expression? Having { get; }
+
+    public bool IsGrouped { get; private set; }
+
+    /// <summary>All that is asked about rows, or groups of them.</summary>
+    public IEnumerable<Expression> All => [.. Items.Select(item => item.Value), .. Extra, .. Having is null ? [] : new[] { Having }];
+
+    /// <summary>Finds what rows are sorted by: a column by its position, name or expression, or something else that is computed for it.</summary>
+    public SortColumn Sort(Ordering ordering)
+    {
+        var column = ordering.Value switch
+        {
+            Literal { Value: int position } => position >= 1 && position <= Items.Count ? position - 1 : throw new SqlException($"ORDER BY {position} names none of the {Items.Count} columns."),
+            ColumnReference { Source: null } reference => Items.FindIndex(item => item.Name == reference.Name),
+            _ => -1,
+        };
+        if (column < 0)
+        {
+            var value = _resolve(WithNames(ordering.Value, isGrouped: IsGrouped));
+            var text = _scope.TextOf(value);
+            column = Items.FindIndex(item => _scope.TextOf(item.Value) == text);
+            if (column < 0)
+            {
+                column = _isDistinct ? throw new SqlException($"With SELECT DISTINCT, ORDER BY can only name columns of the result, and not {ExpressionText.Of(ordering.Value)}.") : Items.Count + Extra.Count;
+                Extra.Add(value);
+                IsGrouped |= HasAggregate(value);
+            }
+        }
+
+        return new SortColumn(column, ordering.IsDescending, ordering.NullsFirst ?? !ordering.IsDescending);
+    }
+
+    /// <summary>The names of the results that are keys of the table.</summary>
+    public IReadOnlyCollection<string> KeysOf(IReadOnlyCollection<string> keys) => [.. Items.Where(item => item.Value is ColumnReference column && keys.Contains(column.Name)).Select(item => item.Name)];
+
+    private bool HasAggregate(Expression expression) => expression.All.Any(_functions.IsAggregate);
+
+    private SelectItem Resolve(SelectItem item)
+    {
+        var value = item.Value is null ? null : _resolve(item.Value);
+
+        // A column from around the query keeps its name.
+        return item with { Value = value, Alias = item.Alias ?? (item.Value is ColumnReference column && value is Computed ? column.Name : null) };
+    }
+
+    private Expression GroupOf(Expression group) => group switch
+    {
+        Literal { Value: int position } => position >= 1 && position <= Items.Count ? Items[position - 1].Value : throw new SqlException($"GROUP BY {position} names none of the {Items.Count} columns."),
+        ColumnReference { Source: null } column when !_scope.Has(column) && _named.TryGetValue(column.Name, out var value) => value,
+        _ => _resolve(group),
+    };
+
+    /// <summary>Puts the expressions of the result in the place of their names. Columns of the rows, or those that groups are made by, go before them.</summary>
+    private Expression WithNames(Expression expression, bool isGrouped) => expression.ReplaceColumns(part => part switch
+    {
+        _ when _functions.IsAggregate(part) => part,
+        ColumnReference { Source: null } column when !(isGrouped ? _groupTexts.Contains(_scope.TextOf(column)) : _scope.Has(column)) => _named.GetValueOrDefault(column.Name),
+        _ => null,
+    });
+}

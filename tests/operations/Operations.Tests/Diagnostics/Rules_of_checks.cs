@@ -1,0 +1,120 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Connectors;
+using Milena.Operations.Diagnostics;
+using Milena.Operations.Groups;
+using Milena.Operations.Sql;
+
+namespace Milena.Operations.Tests.Diagnostics;
+
+/// <summary>Each check on facts that are bad, and on the nearest ones that are not.</summary>
+public sealed class Rules_of_checks
+{
+    private static readonly BrokerFacts[] Three = [new(1), new(2), new(3)];
+
+    [Fact]
+    public void Health()
+    {
+        Finds<LeaderlessPartitions>(Danger.Serious, "t-0", Topics(Topic(leader: null)), Topics(Topic()));
+        Finds<MissingReplicas>(Danger.Warning, "t-0", Topics(Topic(inSync: [1, 2], settings: ("min.insync.replicas", "2"))), Topics(Topic()));
+        Finds<MissingReplicas>(Danger.Serious, "refuse records: t-0", Topics(Topic(inSync: [1], settings: ("min.insync.replicas", "2"))), Topics(Topic(leader: null, inSync: [])));
+        Finds<SilentBrokers>(Danger.Serious, "Broker 2", Brokers(new(1), new(2, IsFenced: true)), Brokers(Three));
+        Finds<SilentCluster>(Danger.Serious, "out of date: silence", new Facts { Problem = "silence" }, new Facts { GroupsProblem = "silence" });
+        Finds<FailedDirectories>(Danger.Serious, "/b of broker 1", Brokers(In(new("/a"), new("/b", HasFailed: true))), Brokers(In(new("/a"))));
+        Finds<QuorumWithoutLeader>(Danger.Serious, "no leader", new Facts { QuorumLeader = -1 }, new Facts { QuorumLeader = 1 });
+        Finds<SilentTier>(Danger.Warning, "used: t.", new Facts { WithoutTier = ["t"] }, Topics(Topic()));
+        Finds<LeftRecords>(Danger.Warning, "file:///old", Brokers(new(1) { LeftTierStore = "file:///old" }, new(2)), Brokers(Three));
+        Finds<AbandonedGroups>(Danger.Warning, "g (5 unread)", Group(members: 0, read: 5), Group(members: 1, read: 5));
+        Finds<AbandonedGroups>(Danger.Warning, "g (1 unread)", Group(members: 0, read: 9), Group(members: 0, read: 10));
+        Finds<MixedVersions>(Danger.Warning, "1, 3 differ from 2", Brokers(new(1, Versions: "a"), new(2, Versions: "b"), new(3, Versions: "a")), Brokers(new(1, Versions: "a"), new(2), new(3, Versions: "a")));
+    }
+
+    [Fact]
+    public void Work()
+    {
+        JobState runs = new("RUNNING", "", null, new Dictionary<string, string>()), failed = runs with { Name = "FAILED" };
+        var connector = new ConnectorStatus("to-shop", "sink", "", runs, [runs, failed]);
+        Finds<FailedConnectors>(Danger.Serious, "to-shop has failed", new Facts { Connectors = [connector] }, new Facts { Connectors = [connector with { Tasks = [runs] }] });
+        var query = new CatalogQuery("Q1", "", "ERROR", [], [], null, new("No such field.", null));
+        Finds<FailedQueries>(Danger.Serious, "Q1 has failed.", new Facts { Queries = [query] }, new Facts { Queries = [query with { State = "RUNNING" }] });
+        Finds<ExpiringCertificates>(Danger.Warning, "SSL of broker 1 expires in 3.5 days", Certificate(3.5), Certificate(14));
+        Finds<ExpiringCertificates>(Danger.Serious, "has expired", Certificate(-1), Certificate(20));
+        Finds<LateGroups>(Danger.Warning, "g has 5 unread", Group(members: 1, read: 5) with { MostLag = 4 }, Group(members: 1, read: 5) with { MostLag = 5 });
+        Assert.Empty(new LateGroups().Look(Group(members: 1, read: 5)));
+    }
+
+    [Fact]
+    public void Settings()
+    {
+        var single = Topics(Topic(replicas: [1]));
+        Finds<SingleCopies>(Danger.Warning, "t.", single with { Brokers = Three }, single with { Brokers = Three[..2] });
+        Finds<NoBrokerToSpare>(Danger.Warning, "t.", Topics(Topic(settings: ("min.insync.replicas", "3"))), Topics(Topic(settings: ("min.insync.replicas", "2"))));
+        Finds<UncleanElections>(Danger.Warning, "t.", Topics(Topic(settings: ("unclean.leader.election.enable", "true"))), Topics(Topic(settings: ("unclean.leader.election.enable", "false"))));
+        var (creates, rules) = (("auto.create.topics.enable", "true"), ("authorizer.class.name", "Standard"));
+        Finds<AutomaticTopics>(Danger.Notice, "access rules", Brokers(With(creates, rules)), Brokers(With(creates)));
+    }
+
+    [Theory]
+    [InlineData("PLAINTEXT://0.0.0.0:9092", "", true)]
+    [InlineData("PLAINTEXT://:9092", "", true)]
+    [InlineData("PLAINTEXT://127.0.0.1:9092", "", false)]
+    [InlineData("PLAINTEXT://[::1]:9092", "", false)]
+    [InlineData("CLIENTS://10.0.0.1:9092", "CLIENTS:PLAINTEXT,OTHERS:SASL_SSL", true)]
+    [InlineData("OTHERS://10.0.0.1:9092", "CLIENTS:PLAINTEXT,OTHERS:SASL_SSL", false)]
+    [InlineData("SSL://10.0.0.1:9092", "", true)]
+    public void Listeners(string listener, string map, bool isOpen)
+    {
+        var found = new OpenListeners().Look(Brokers(With(("listeners", $"SASL_SSL://0.0.0.0:1,{listener}"), ("listener.security.protocol.map", map)))).ToList();
+        Assert.Equal(isOpen ? [$"The listener {listener} of broker 1 is open to other machines and asks for no login."] : [], found.Select(finding => finding.Problem));
+    }
+
+    [Fact]
+    public void Machines()
+    {
+        Finds<OpenFiles>(Danger.Serious, "1024", Machine(new(OpenFiles: 1024)), Machine(new(OpenFiles: 1 << 20)));
+        Finds<OpenFiles>(Danger.Warning, "65536", Machine(new(OpenFiles: 65536)), Machine(new()));
+        Finds<FreeMemory>(Danger.Warning, "5", Machine(new(MemoryBytes: 100, AvailableBytes: 5)), Machine(new(MemoryBytes: 100, AvailableBytes: 50)));
+        Finds<HugePages>(Danger.Notice, "huge pages", Machine(new(HugePages: "always")), Machine(new(HugePages: "madvise")));
+        Finds<FileSystems>(Danger.Serious, "/data lies in memory", Machine(new(Data: new("/data", "tmpfs", 100, 50))), Machine(new(Data: new("/data", "ext4", 100, 50))));
+        Finds<FullDisks>(Danger.Serious, "/data", Machine(new(Data: new("/data", "ext4", 100, 4))), Machine(new(Data: new("/data", "ext4", 100, 50))));
+        Finds<FullDisks>(Danger.Warning, "/a of broker 1", Brokers(In(new("/a", false, 100, 10))), Brokers(In(new("/a", false, 100, 50, GrowthPerHour: 0.1))));
+        Finds<RefusedRecords>(Danger.Serious, "/a: its disk has 9 MiB", Brokers(In(new("/a", FreeBytes: 9 << 20, ReservedBytes: 10 << 20))), Brokers(In(new("/a", FreeBytes: 10 << 20, ReservedBytes: 10 << 20), new("/b", FreeBytes: 0))));
+        Finds<FullDisks>(Danger.Serious, "lasts 5 hours", Brokers(In(new("/a", false, 100, 50, GrowthPerHour: 10))), Brokers(In(new("/a"))));
+    }
+
+    [Fact]
+    public void The_greatest_danger_comes_first() => Assert.Equal(
+        [Danger.Serious, Danger.Warning, Danger.Notice],
+        Checks.Look(Machine(new(HugePages: "always", OpenFiles: 65536)) with { QuorumLeader = -1 }).Select(finding => finding.Danger));
+
+    private static void Finds<T>(Danger danger, string words, Facts bad, Facts good)
+        where T : ICheck, new()
+    {
+        var finding = Assert.Single(new T().Look(bad));
+        Assert.Equal(danger, finding.Danger);
+        Assert.Contains(words, finding.Problem);
+        Assert.Empty(new T().Look(good));
+    }
+
+    private static Facts Machine(MachineFacts machine) => new() { Machine = machine };
+
+    private static Facts Brokers(params BrokerFacts[] brokers) => new() { Brokers = brokers };
+
+    private static Facts Topics(TopicFacts topic) => new() { Topics = [topic] };
+
+    private static BrokerFacts In(DirectoryFacts first, DirectoryFacts? second = null) => new(1) { Directories = second is null ? [first] : [first, second] };
+
+    private static BrokerFacts With(params (string Name, string Value)[] settings) => new(1) { Settings = settings.ToDictionary(setting => setting.Name, setting => setting.Value) };
+
+    private static Facts Certificate(double days) => new() { Certificates = [new(1, "SSL", TimeSpan.FromDays(days))] };
+
+    private static Facts Group(int members, long read) => new() { Groups = [new(members, new GroupLag("g", [new PartitionLag(new TopicPartition("t", 0), read, 10)]))] };
+
+    private static TopicFacts Topic(int? leader = 1, int[]? replicas = null, int[]? inSync = null, params (string Name, string Value)[] settings)
+    {
+        replicas ??= [1, 2, 3];
+        return new(
+            new TopicDescription("t", default, false, [new PartitionDescription(0, leader, 0, replicas, inSync ?? replicas, [], null)], null),
+            settings.ToDictionary(setting => setting.Name, setting => setting.Value));
+    }
+}
