@@ -13,7 +13,8 @@ public sealed class AheadOfTimeTests
     {
         string[] arguments =
         [
-            "msbuild", Checkout.PathOf("src", "Node"), "-p:Configuration=Release", $"-p:NuGetPackageRoot={folder}", "-t:FindAheadOfTimeInputs", "-getProperty:Crossgen2Tools",
+            "msbuild", Checkout.PathOf("src", "Node"), "-p:MilenaReadyToRun=true", $"-p:NuGetPackageRoot={folder}",
+            "-t:FindAheadOfTimeInputs", "-getProperty:Crossgen2Tools",
         ];
         var start = new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true };
         // A process that stayed for later builds would hold the output open.
