@@ -1,6 +1,6 @@
 namespace Milena.Support;
 
-/// <summary>How much of what is tried by chance is tried: PROFILE is unset, or <c>nightly</c> for more seeds than one waits for by day.</summary>
+/// <summary>PROFILE is unset for the quick tests, <c>full</c> for all, or <c>nightly</c> for more seeds than one waits for by day.</summary>
 public static class TestProfile
 {
     private const string Variable = "PROFILE";
@@ -8,9 +8,9 @@ public static class TestProfile
 
     public static bool IsNightly { get; } = Environment.GetEnvironmentVariable(Variable) switch
     {
-        null or "" => false,
+        null or "" or "full" => false,
         Nightly => true,
-        var other => throw new InvalidOperationException($"{Variable} is '{other}'; it may be unset or {Nightly}."),
+        var other => throw new InvalidOperationException($"{Variable} is '{other}'; it may be unset, full or {Nightly}."),
     };
 
     /// <summary>Seeds from 1: always the same first ones, so that a nightly failure's seed can be tried by day.</summary>
