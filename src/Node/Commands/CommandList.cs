@@ -1,21 +1,28 @@
-using Milena.Node.Commands.Connect;
+using System.Collections;
+using Microsoft.Extensions.Logging;
+using Milena.Cli.Plugins;
+using Milena.Cli.SchemaFiles;
+using Milena.Cli.Sql;
+using Milena.Cli.Sql.Migrations;
 using Milena.Node.Commands.Demo;
-using Milena.Node.Commands.Schema;
 using Milena.Node.Commands.Secure;
-using Milena.Node.Commands.Sql;
-using Milena.Node.Commands.Sql.Migrations;
 using Milena.Node.Configuration;
+using Milena.Node.Services;
 
 namespace Milena.Node.Commands;
 
 /// <summary>Finds the command that the user has typed, and runs it.</summary>
 public static class CommandList
 {
+    private static readonly PluginHost Plugins = new(
+        BuiltInConnectors.Load, NodeConfiguration.ListOf, PluginPathOf, () => new StandardErrorLogs(LogLevel.Warning, TimeProvider.System));
+
     private static readonly CommandTree Others = new(
     [
         new DemoCommand(), new SecureInitCommand(TimeProvider.System), new SecureRenewCommand(TimeProvider.System),
         new SchemaCheckCommand(), new SchemaRegisterCommand(), new SchemaGetCommand(),
-        new ConnectSearchCommand(), new ConnectInstallCommand(), new ConnectRemoveCommand(), new ConnectListCommand(), new ConnectPreviewCommand(),
+        new ConnectSearchCommand(Plugins), new ConnectInstallCommand(Plugins), new ConnectRemoveCommand(Plugins), new ConnectListCommand(Plugins),
+        new ConnectPreviewCommand(Plugins),
         // The shorter name comes last: it would also take the words of the others.
         new SqlTestCommand(), new SqlMigrationsCommand(), new SqlCommand(),
     ], new StartCommand());
@@ -33,6 +40,13 @@ public static class CommandList
             await terminal.Errors.WriteLineAsync($"{CommandTree.Program}: {e.Message}");
             return ExitCodes.Usage;
         }
+    }
+
+    private static IReadOnlyList<string> PluginPathOf(string[] arguments)
+    {
+        var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
+            .Select(one => KeyValuePair.Create((string)one.Key, (string?)one.Value ?? ""));
+        return NodeConfiguration.Load(CommandLine.Parse(arguments), environment).PluginPath;
     }
 
     private static async Task<int> FindAndRunAsync(IReadOnlyList<string> arguments, Terminal terminal)

@@ -1,6 +1,6 @@
+using Milena.Cli.Plugins;
 using Milena.Connect.Hub;
 using Milena.Connect.Runtime;
-using Milena.Node.Commands.Connect;
 
 namespace Milena.Node.Services;
 
@@ -11,7 +11,7 @@ internal sealed class PackageList(IReadOnlyList<string> pluginPath)
     /// <param name="withFeeds">Whether the NuGet feeds that this machine is configured with are asked too.</param>
     public async Task<ConnectorPackages> FindAsync(bool withFeeds, CancellationToken cancellation)
     {
-        var here = BuiltInPackages.List().Select(one => Of(one.Package, PackageState.BuiltIn))
+        var here = BuiltInPackages.List(BuiltInConnectors.Load()).Select(one => Of(one.Package, PackageState.BuiltIn))
             .Concat(pluginPath.SelectMany(path => new PluginInstaller(path).List()).Select(one => Of(one.Package, PackageState.Installed))).ToList();
         if (!withFeeds)
         {

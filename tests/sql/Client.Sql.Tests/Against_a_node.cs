@@ -1,6 +1,6 @@
+using Milena.Cli.Sql;
+using Milena.Cli.Sql.Migrations;
 using Milena.Node.Commands;
-using Milena.Node.Commands.Sql;
-using Milena.Node.Commands.Sql.Migrations;
 using Milena.Support;
 
 namespace Milena.Client.Sql.Tests;

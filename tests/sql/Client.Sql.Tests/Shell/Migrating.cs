@@ -2,9 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
-using Milena.Node.Commands;
-using Milena.Node.Commands.Sql.Migrations;
-using Milena.Node.Configuration;
+using Milena.Cli.Sql.Migrations;
 
 namespace Milena.Client.Sql.Tests.Shell;
 
@@ -100,11 +98,11 @@ public sealed partial class Migrating : IAsyncLifetime
     public async Task Wrong_arguments_are_refused()
     {
         await WriteAsync("first", "");
-        await Assert.ThrowsAsync<StartupException>(() => RunAsync("apply", "--next", "--until", "2"));
-        await Assert.ThrowsAsync<StartupException>(() => RunAsync("apply", "--until", "two"));
-        await Assert.ThrowsAsync<StartupException>(() => RunAsync("create", "again", "--version", "1"));
-        await Assert.ThrowsAsync<StartupException>(() => RunAsync("leave"));
-        await Assert.ThrowsAsync<StartupException>(() => RunAsync("new-project", _folder, _server.Address));
+        await Assert.ThrowsAsync<CommandException>(() => RunAsync("apply", "--next", "--until", "2"));
+        await Assert.ThrowsAsync<CommandException>(() => RunAsync("apply", "--until", "two"));
+        await Assert.ThrowsAsync<CommandException>(() => RunAsync("create", "again", "--version", "1"));
+        await Assert.ThrowsAsync<CommandException>(() => RunAsync("leave"));
+        await Assert.ThrowsAsync<CommandException>(() => RunAsync("new-project", _folder, _server.Address));
     }
 
     private Task<int> RunAsync(params string[] arguments) =>

@@ -1,5 +1,4 @@
-using Milena.Node.Commands;
-using Milena.Node.Commands.Sql;
+using Milena.Cli.Sql;
 
 namespace Milena.Client.Sql.Tests.Shell;
 

@@ -1,8 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using Milena.Node.Commands;
-using Milena.Node.Commands.Sql;
-using Milena.Node.Configuration;
+using Milena.Cli.Sql;
 using Milena.Support;
 
 namespace Milena.Client.Sql.Tests.Shell;
@@ -53,9 +51,9 @@ public sealed class Sessions : ShellTest
         Assert.Equal(ExitCodes.Unreachable, await RunAsync("--server", closed, "-e", "LIST STREAMS"));
         Assert.StartsWith($"milena: http://{closed}/ does not answer: ", Errors, StringComparison.Ordinal);
 
-        await Assert.ThrowsAsync<StartupException>(() => RunAsync("--output", "xml", "-e", "LIST STREAMS"));
-        await Assert.ThrowsAsync<StartupException>(() => RunAsync("-f", "/no/such/file"));
-        await Assert.ThrowsAsync<StartupException>(() => RunAsync("--define", "x", "-e", "LIST STREAMS"));
+        await Assert.ThrowsAsync<CommandException>(() => RunAsync("--output", "xml", "-e", "LIST STREAMS"));
+        await Assert.ThrowsAsync<CommandException>(() => RunAsync("-f", "/no/such/file"));
+        await Assert.ThrowsAsync<CommandException>(() => RunAsync("--define", "x", "-e", "LIST STREAMS"));
     }
 
     [Fact]

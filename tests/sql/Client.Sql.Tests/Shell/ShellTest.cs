@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Http;
-using Milena.Node.Commands;
-using Milena.Node.Commands.Sql;
+using Milena.Cli.Sql;
 
 namespace Milena.Client.Sql.Tests.Shell;
 

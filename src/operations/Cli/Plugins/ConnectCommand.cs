@@ -1,0 +1,63 @@
+using Milena.Connect.Api;
+using Milena.Connect.Hub;
+
+namespace Milena.Cli.Plugins;
+
+/// <summary>What the commands for connectors have in common.</summary>
+public abstract class ConnectCommand(PluginHost host) : ICommand
+{
+    private protected const string Plugins = "--plugins";
+    private protected const string Source = "--source";
+
+    private const string Data = "--data";
+    private const string Config = "--config";
+
+    /// <summary>The options by which a command finds the folder of plug-ins.</summary>
+    private protected const string PluginsHelp = """
+          --plugins FOLDER   where plug-ins lie: by default in the folder "plugins" of the node's data directory, as a node has it with the same
+                             --data DIR or --config FILE
+        """;
+
+    public abstract string Name { get; }
+
+    public abstract string Summary { get; }
+
+    public abstract string Help { get; }
+
+    private protected PluginHost Host => host;
+
+    public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        try
+        {
+            return await WorkAsync(arguments, terminal);
+        }
+        catch (Exception e) when (e is HubException or ConnectException)
+        {
+            await terminal.Errors.WriteLineAsync($"milena: {e.Message}");
+            return e is FeedException ? ExitCodes.Unreachable : ExitCodes.Failure;
+        }
+    }
+
+    /// <exception cref="CommandException">The arguments cannot be used.</exception>
+    private protected abstract Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal);
+
+    /// <param name="more">Options of this command, besides those that all have.</param>
+    private protected static Arguments Read(IReadOnlyList<string> arguments, params string[] more) => new(arguments, [Plugins, Data, Config, .. more]);
+
+    /// <summary>The folders that a node with the same configuration looks into.</summary>
+    private protected IReadOnlyList<string> PluginPathOf(Arguments arguments)
+    {
+        if (arguments.Find(Plugins) is { Length: > 0 } given)
+        {
+            return host.ListOf(given);
+        }
+
+        string[] own = [.. new[] { Config, Data }.Where(option => arguments.Find(option) is not null).SelectMany(option => new[] { option, arguments.Get(option) })];
+        return host.PathOfNode(own);
+    }
+
+    /// <summary>Splits <c>NAME:VERSION</c>.</summary>
+    /// <returns>Without a version: null.</returns>
+    private protected static (string Id, string? Version) Split(string word) => word.Split(':', 2) is [var id, { Length: > 0 } version] ? (id, version) : (word.TrimEnd(':'), null);
+}

@@ -1,0 +1,54 @@
+using Milena.Connect.Hub;
+using Milena.Connect.Runtime;
+
+namespace Milena.Cli.Plugins;
+
+/// <summary>Installs a package with plug-ins for the nodes of this machine.</summary>
+public sealed class ConnectInstallCommand(PluginHost host) : ConnectCommand(host)
+{
+    /// <summary>A worker gives these to its plug-ins. The version counts of the one that they are written against.</summary>
+    private static readonly Dictionary<string, string?> Provided = new(StringComparer.OrdinalIgnoreCase)
+    {
+        ["Milena.Connect.Api"] = typeof(Milena.Connect.Api.Connector).Assembly.GetName().Version!.ToString(3),
+        ["Microsoft.Extensions.Logging.Abstractions"] = null,
+    };
+
+    public override string Name => "connect install";
+
+    public override string Summary => "install a package with connectors";
+
+    public override string Help => $"""
+        NAME[:VERSION] [--source FEED_OR_FOLDER] [--plugins FOLDER]
+
+        Installs a package from a NuGet feed or a folder, with all that it needs: the newest version unless VERSION names another. Several versions may be installed side by
+        side. Nodes that run see it without a restart. In a cluster, install it on each node that runs connectors.
+
+          --source FEED_OR_FOLDER   where the package is: by default the feeds that NuGet is configured with. What the package needs may also come from those.
+        {PluginsHelp}
+
+        Exit code: 0 it is installed, 1 it is not, 2 the arguments are wrong, 3 a feed does not answer.
+        """;
+
+    private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        var options = Read(arguments, Source);
+        var (id, version) = Split(options.TheWord("NAME"));
+        var installer = new PluginInstaller(PluginPathOf(options)[0]);
+        using var hub = new PluginHub(options.All(Source));
+        var installed = await hub.InstallAsync(id, version, installer, Provided, PluginFolder.FindProblem);
+        var folder = PluginFolder.Load(installed.Folder);
+        if (folder.Plugins.Count == 0)
+        {
+            installer.Remove(installed.Package.Id, installed.Package.Version);
+            throw new HubException($"{installed.Package.Id} {installed.Package.Version} is not installed: {folder.Problem ?? "it has no connector, transform or converter with a constructor without arguments"}.");
+        }
+
+        await terminal.Output.WriteLineAsync($"{installed.Package.Id} {installed.Package.Version} is installed in {installed.Folder}");
+        foreach (var line in ConnectListCommand.Describe(folder))
+        {
+            await terminal.Output.WriteLineAsync($"  {line}");
+        }
+
+        return ExitCodes.Success;
+    }
+}

@@ -1,0 +1,51 @@
+using Milena.Connect.Hub;
+using Milena.Connect.Runtime;
+
+namespace Milena.Cli.Plugins;
+
+/// <summary>Lists the plug-ins that are installed.</summary>
+public sealed class ConnectListCommand(PluginHost host) : ConnectCommand(host)
+{
+    public override string Name => "connect list";
+
+    public override string Summary => "list what is installed";
+
+    public override string Help => $"""
+        [--plugins FOLDER]
+
+        Lists the plug-ins that were installed or copied into the folder, with their classes, and says why one cannot be loaded. What is built in is listed by
+        "milena connect search --support built-in".
+
+        {PluginsHelp}
+
+        Exit code: 0 all can be loaded, 1 one cannot, 2 the arguments are wrong.
+        """;
+
+    /// <summary>The classes of a plug-in, each as a configuration names it, and what is wrong with others.</summary>
+    internal static IEnumerable<string> Describe(PluginFolder folder) =>
+        folder.Plugins.Select(plugin => $"{BuiltInPackages.KindOf(plugin.Kind)} {plugin.ClassName}").Concat(folder.Problem is { } problem ? [$"cannot be loaded: {problem}"] : []);
+
+    private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        var options = Read(arguments);
+        options.NoWords();
+        var paths = PluginPathOf(options);
+        var packages = paths.SelectMany(path => new PluginInstaller(path).List()).ToDictionary(one => one.Folder, one => one.Package);
+        var folders = new PluginCatalog([], paths).Folders;
+        foreach (var folder in folders)
+        {
+            await terminal.Output.WriteLineAsync(packages.TryGetValue(folder.Path, out var package) ? $"{package.Id} {package.Version}" : folder.Path);
+            foreach (var line in Describe(folder))
+            {
+                await terminal.Output.WriteLineAsync($"  {line}");
+            }
+        }
+
+        if (folders.Count == 0)
+        {
+            await terminal.Errors.WriteLineAsync($"milena: Nothing is installed in {string.Join(", ", paths)}. Try: milena connect search");
+        }
+
+        return folders.Any(folder => folder.Problem is not null) ? ExitCodes.Failure : ExitCodes.Success;
+    }
+}

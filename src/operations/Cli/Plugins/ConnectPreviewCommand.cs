@@ -1,0 +1,84 @@
+using System.Globalization;
+using Milena.Connect.Api;
+using Milena.Connect.Runtime;
+
+namespace Milena.Cli.Plugins;
+
+/// <summary>Tries the configuration of a connector.</summary>
+public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host)
+{
+    private const string Count = "--count";
+    private const int DefaultCount = 10;
+
+    /// <summary>For each record. Servers of others may need some time for the first.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    public override string Name => "connect preview";
+
+    public override string Summary => "try a connector's configuration";
+
+    public override string Help => $"""
+        FILE [--count N] [--plugins FOLDER]
+
+        FILE is the JSON document that creates the connector over HTTP, or its settings alone. A source is run until it has given N records, 10 by default, which are printed
+        as they would stand in their topics, one line of JSON for each. Nothing is stored, and no broker is needed. A sink's settings are checked, and nothing is written.
+
+        {PluginsHelp}
+                             For a connector that is not packed yet: the output folder of its build, such as bin/Release/net10.0
+
+        Exit code: 0 the connector works, 1 its settings are wrong or it fails, 2 the arguments are wrong.
+        """;
+
+    private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        var options = Read(arguments, Count);
+        var count = options.Find(Count) is not { } text ? DefaultCount
+            : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var given) && given > 0 ? given
+            : throw new CommandException($"'{text}' is no value for {Count}: it takes a whole number from 1 on.");
+        var file = options.TheWord("FILE");
+        string json;
+        try
+        {
+            json = await File.ReadAllTextAsync(file);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandException($"{file} cannot be read: {e.Message}");
+        }
+
+        using var logs = Host.OpenLogs();
+        var plugins = new PluginCatalog([.. Host.BuiltIn()], PluginPathOf(options), logs.CreateLogger("Milena.Connect"));
+        await using var preview = new ConnectorPreview(json, plugins, sentence => terminal.Errors.WriteLine(sentence), logs);
+        if (await preview.FindProblemsAsync(CancellationToken.None) is { Count: > 0 } problems)
+        {
+            throw new ConfigException($"{file} is refused: {string.Join(Environment.NewLine + "  ", problems)}");
+        }
+
+        if (!preview.IsSource)
+        {
+            foreach (var line in preview.Describe())
+            {
+                await terminal.Output.WriteLineAsync(line);
+            }
+
+            return ExitCodes.Success;
+        }
+
+        var shown = 0;
+        try
+        {
+            await foreach (var record in preview.ReadAsync(count, Patience, CancellationToken.None))
+            {
+                await terminal.Output.WriteLineAsync(record.ToString());
+                shown++;
+            }
+        }
+        catch (Exception e)
+        {
+            // Code of strangers fails in any way. Its own words are what helps.
+            throw new ConnectException($"The connector has failed: {e.Message}", e);
+        }
+
+        return shown > 0 ? ExitCodes.Success : ExitCodes.Failure;
+    }
+}

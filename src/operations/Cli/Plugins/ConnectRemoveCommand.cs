@@ -1,0 +1,33 @@
+using Milena.Connect.Hub;
+
+namespace Milena.Cli.Plugins;
+
+/// <summary>Removes a package that was installed.</summary>
+public sealed class ConnectRemoveCommand(PluginHost host) : ConnectCommand(host)
+{
+    public override string Name => "connect remove";
+
+    public override string Summary => "remove an installed package";
+
+    public override string Help => $"""
+        NAME[:VERSION] [--plugins FOLDER]
+
+        Removes a package: all of its versions unless VERSION names one. Connectors that run keep what they have loaded until they begin anew.
+
+        {PluginsHelp}
+
+        Exit code: 0 it is removed, 1 it is not there or in use, 2 the arguments are wrong.
+        """;
+
+    private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        var options = Read(arguments);
+        var (id, version) = Split(options.TheWord("NAME"));
+        foreach (var removed in new PluginInstaller(PluginPathOf(options)[0]).Remove(id, version))
+        {
+            await terminal.Output.WriteLineAsync($"{removed.Package.Id} {removed.Package.Version} is removed");
+        }
+
+        return ExitCodes.Success;
+    }
+}

@@ -1,0 +1,68 @@
+using Milena.Connect.Hub;
+
+namespace Milena.Cli.Plugins;
+
+/// <summary>Lists packages with plug-ins.</summary>
+public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
+{
+    private const string Type = "--type";
+    private const string Support = "--support";
+    private const string BuiltIn = "built-in";
+    private const string Community = "community";
+
+    public override string Name => "connect search";
+
+    public override string Summary => "find connectors, transforms and converters";
+
+    public override string Help => """
+        [WORDS] [--type source|sink|transform|converter] [--support built-in|community] [--source FEED_OR_FOLDER]
+
+        Lists what is built in, and the packages of NuGet feeds and folders that have the tag "milena-connect". All WORDS must be in the name, the description or the
+        tags. Without --source, which may be given several times, the feeds that NuGet is configured with are asked. What is built in is found without a network.
+
+        Exit code: 0 something was found, 1 nothing was, 2 the arguments are wrong, 3 nothing was found and a feed does not answer.
+        """;
+
+    private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        var options = Read(arguments, Type, Support, Source);
+        var (kind, support) = (Choice(options, Type, PluginPackage.AllKinds), Choice(options, Support, [BuiltIn, Community]));
+        var found = support == Community ? []
+            : BuiltInPackages.List(Host.BuiltIn()).Where(one => Fits(one.Package, one.Classes)).Select(one => one.Package).ToList();
+        IReadOnlyList<FeedException> problems = [];
+        if (support != BuiltIn || options.All(Source).Count > 0)
+        {
+            using var hub = new PluginHub(options.All(Source));
+            (var packages, problems) = await hub.FindAsync();
+            found.AddRange(packages.Where(one => Fits(one, "") && !found.Exists(known => known.Id == one.Id && known.Version == one.Version)));
+        }
+
+        foreach (var problem in problems)
+        {
+            await terminal.Errors.WriteLineAsync($"milena: {problem.Message}");
+        }
+
+        if (found.Count == 0)
+        {
+            await terminal.Errors.WriteLineAsync("milena: Nothing was found. Try fewer words, or another --source.");
+            return problems.Count > 0 ? ExitCodes.Unreachable : ExitCodes.Failure;
+        }
+
+        var (nameWidth, versionWidth) = (found.Max(one => one.Id.Length), found.Max(one => one.Version.Length));
+        foreach (var one in found.OrderBy(one => one.Support).ThenBy(one => one.Id, StringComparer.OrdinalIgnoreCase))
+        {
+            var level = one.Support == SupportLevel.BuiltIn ? "built in" : Community;
+            await terminal.Output.WriteLineAsync($"{one.Id.PadRight(nameWidth)}  {one.Version.PadRight(versionWidth)}  {level,-9}  {string.Join(", ", one.Kinds),-20}  {one.Description}".TrimEnd());
+        }
+
+        return ExitCodes.Success;
+
+        bool Fits(PluginPackage package, string more) =>
+            (kind is null || package.Kinds.Contains(kind)) && (support is null || support == (package.Support == SupportLevel.BuiltIn ? BuiltIn : Community))
+            && options.Words.All(word => $"{package.Id} {package.Description} {string.Join(' ', package.Kinds)} {more}".Contains(word, StringComparison.OrdinalIgnoreCase));
+    }
+
+    /// <returns>Null where the option is not given.</returns>
+    private static string? Choice(Arguments options, string name, IReadOnlyList<string> choices) =>
+        options.Find(name) is not { } given || choices.Contains(given) ? options.Find(name) : throw new CommandException($"'{given}' is no value for {name}: it takes {string.Join(", ", choices)}.");
+}

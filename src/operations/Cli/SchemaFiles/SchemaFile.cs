@@ -1,0 +1,89 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Milena.Schemas;
+
+namespace Milena.Cli.SchemaFiles;
+
+/// <summary>A schema in a file, as a registry wants to have it.</summary>
+internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text, IReadOnlyList<SchemaReference> References)
+{
+    public static readonly string[] Options = ["--subject", "--registry", "--config", "--type", "--reference"];
+
+    /// <summary>For the help of the commands that take a file.</summary>
+    public const string OptionsHelp = """
+          --subject NAME                   such as orders-value, for the values of the topic orders
+          --registry URL                   (default: http://127.0.0.1:8081)
+          --config FILE                    settings with a login, such as basic.auth.user.info=NAME:PASSWORD
+          --type avro|json|protobuf        (default: as the file's name and content say)
+          --reference NAME=SUBJECT:VERSION a schema that the file refers to; one option for each
+        """;
+
+    /// <summary>Those that JSON Schema does not have.</summary>
+    private static readonly string[] AvroTypes = ["record", "error", "enum", "fixed", "map", "int", "long", "float", "double", "bytes"];
+
+    /// <exception cref="CommandException">The file cannot be read, or an option is wrong.</exception>
+    public static SchemaFile Read(Arguments arguments)
+    {
+        var path = arguments.TheWord("FILE");
+        try
+        {
+            // Line ends differ between machines that check out the same file, and mean nothing in any format.
+            var text = SchemaText.Decode(File.ReadAllBytes(path)).ReplaceLineEndings("\n");
+            return new SchemaFile(path, arguments.Find("--type") is { } type ? Parse(type) : FormatOf(path, text), text, [.. arguments.All("--reference").Select(ParseReference)]);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidSchemaException)
+        {
+            throw new CommandException($"The schema file {path} cannot be read: {e.Message}");
+        }
+    }
+
+    /// <summary>The body of requests about the schema.</summary>
+    public JsonObject ToJson()
+    {
+        var body = new JsonObject { ["schema"] = Text, ["schemaType"] = Format.ToString().ToUpperInvariant() };
+        if (References.Count > 0)
+        {
+            body["references"] = new JsonArray([.. References.Select(one => new JsonObject { ["name"] = one.Name, ["subject"] = one.Subject, ["version"] = one.Version })]);
+        }
+
+        return body;
+    }
+
+    internal static SchemaFormat FormatOf(string path, string text) => System.IO.Path.GetExtension(path).ToUpperInvariant() switch
+    {
+        ".AVSC" => SchemaFormat.Avro,
+        ".PROTO" => SchemaFormat.Protobuf,
+        _ => text.TrimStart() is ['{' or '[' or '"', ..] ? FormatOfJson(text) : SchemaFormat.Protobuf,
+    };
+
+    private static SchemaFormat FormatOfJson(string text)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(text);
+            return json.RootElement.ValueKind != JsonValueKind.Object
+                || (json.RootElement.TryGetProperty("type", out var type) && type.ValueKind == JsonValueKind.String && AvroTypes.Contains(type.GetString()))
+                ? SchemaFormat.Avro
+                : SchemaFormat.Json;
+        }
+        catch (JsonException)
+        {
+            // The registry says what is wrong with it.
+            return SchemaFormat.Json;
+        }
+    }
+
+    private static SchemaFormat Parse(string type) => Enum.TryParse<SchemaFormat>(type, ignoreCase: true, out var format) && Enum.IsDefined(format) && !char.IsDigit(type[0])
+        ? format
+        : throw new CommandException($"'{type}' is no type of schema. --type takes avro, json or protobuf.");
+
+    private static SchemaReference ParseReference(string text)
+    {
+        // A name may be a URL, and a subject may begin with its context: the first equals sign and the last colon divide.
+        var (equals, colon) = (text.IndexOf('='), text.LastIndexOf(':'));
+        return equals > 0 && colon > equals + 1 && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var version) && version > 0
+            ? new SchemaReference(text[..equals], text[(equals + 1)..colon], version)
+            : throw new CommandException($"--reference takes NAME=SUBJECT:VERSION, such as com.acme.Address=address:1, not '{text}'.");
+    }
+}

@@ -1,0 +1,41 @@
+using System.Globalization;
+using Milena.Cli.Services;
+
+namespace Milena.Cli.SchemaFiles;
+
+/// <summary>Prints a registered schema.</summary>
+public sealed class SchemaGetCommand : ICommand
+{
+    private const string Latest = "latest";
+
+    public string Name => "schema get";
+
+    public string Summary => "print a registered schema";
+
+    public string Help => """
+        SUBJECT[:VERSION] [--registry URL] [--config FILE]
+
+        Prints a version of a subject's schema: the newest one unless VERSION names another. The registry is http://127.0.0.1:8081 by default. FILE has settings with a login, such as
+        basic.auth.user.info=NAME:PASSWORD.
+
+        Exit code: 0 it is printed, 1 there is no such version, 2 the arguments are wrong, 3 the registry does not answer.
+        """;
+
+    public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        var options = new Arguments(arguments, "--registry", "--config");
+        var (subject, version) = Split(options.TheWord("SUBJECT"));
+        using var registry = new ServiceClient(Service.Registry, options.Find("--registry"), terminal, ClientSettings.Read(options.Find("--config")));
+        await terminal.Output.WriteLineAsync(await registry.AskAsync($"subjects/{Uri.EscapeDataString(subject)}/versions/{version}/schema"));
+        return ExitCodes.Success;
+    }
+
+    /// <summary>Subjects may hold colons themselves, as <c>:.context:orders-value</c> does.</summary>
+    internal static (string Subject, string Version) Split(string text)
+    {
+        var colon = text.LastIndexOf(':');
+        return colon > 0 && text[(colon + 1)..] is var version && (version == Latest || int.TryParse(version, NumberStyles.None, CultureInfo.InvariantCulture, out _))
+            ? (text[..colon], version)
+            : (text, Latest);
+    }
+}

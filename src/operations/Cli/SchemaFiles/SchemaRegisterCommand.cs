@@ -1,0 +1,33 @@
+using System.Text.Json.Nodes;
+using Milena.Cli.Services;
+
+namespace Milena.Cli.SchemaFiles;
+
+/// <summary>Registers a schema from a file.</summary>
+public sealed class SchemaRegisterCommand : ICommand
+{
+    public string Name => "schema register";
+
+    public string Summary => "register a schema";
+
+    public string Help => $"""
+        FILE --subject NAME [options]
+
+        Makes the schema in FILE the newest version of a subject, unless the subject has it already. Prints the schema's id.
+
+        {SchemaFile.OptionsHelp}
+
+        Exit code: 0 it is registered, 1 the registry refuses it, 2 the arguments are wrong, 3 the registry does not answer.
+        """;
+
+    public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        var options = new Arguments(arguments, SchemaFile.Options);
+        var file = SchemaFile.Read(options);
+        var subject = options.Get("--subject");
+        using var registry = new ServiceClient(Service.Registry, options.Find("--registry"), terminal, ClientSettings.Read(options.Find("--config")));
+        var answer = JsonNode.Parse(await registry.AskAsync($"subjects/{Uri.EscapeDataString(subject)}/versions", file.ToJson()))!;
+        await terminal.Output.WriteLineAsync($"{answer["id"]}");
+        return ExitCodes.Success;
+    }
+}

@@ -1,0 +1,202 @@
+using System.Text.Json;
+using Milena.Client.Sql;
+
+namespace Milena.Cli.Sql;
+
+/// <summary>Writes what the server answers to statements that are no queries.</summary>
+internal sealed class AnswerPrinter(Screen screen, OutputFormat format, TableSettings settings)
+{
+    /// <summary>Answers that are one list: where it stands, and the columns of its table with the properties that they show.</summary>
+    private static readonly Dictionary<string, (string List, (string Header, string Property)[] Columns)> Lists = new()
+    {
+        ["streams"] = ("streams", [("Stream", "name"), ("Topic", "topic"), ("Key format", "keyFormat"), ("Value format", "valueFormat"), ("Windowed", "isWindowed")]),
+        ["tables"] = ("tables", [("Table", "name"), ("Topic", "topic"), ("Key format", "keyFormat"), ("Value format", "valueFormat"), ("Windowed", "isWindowed")]),
+        ["kafka_topics"] = ("topics", [("Topic", "name"), ("Replicas of each partition", "replicaInfo")]),
+        ["kafka_topics_extended"] = ("topics", [("Topic", "name"), ("Replicas of each partition", "replicaInfo"), ("Consumers", "consumerCount"), ("Groups", "consumerGroupCount")]),
+        ["queries"] = ("queries", [("Query", "id"), ("Type", "queryType"), ("State", "statusCount"), ("Writes", "sinks"), ("Statement", "queryString")]),
+        ["properties"] = ("properties", [("Property", "name"), ("Scope", "scope"), ("Value", "value")]),
+        ["function_names"] = ("functions", [("Function", "name"), ("Category", "category"), ("Type", "type")]),
+        ["connector_list"] = ("connectors", [("Connector", "name"), ("Type", "type"), ("Class", "className"), ("State", "state")]),
+        ["connector_plugins_list"] = ("connectorsPlugins", [("Class", "className"), ("Type", "type"), ("Version", "version")]),
+        ["variables"] = ("variables", [("Variable", "name"), ("Value", "value")]),
+    };
+
+    public void Write(SqlResult result)
+    {
+        if (format == OutputFormat.Json)
+        {
+            screen.WriteData(JsonSerializer.Serialize(result.Json));
+            return;
+        }
+
+        if (Lists.TryGetValue(result.Type, out var list))
+        {
+            WriteList(Answers.PropertyOf(result.Json, list.List), list.Columns);
+        }
+        else
+        {
+            WriteOther(result);
+        }
+
+        foreach (var warning in Answers.ListOf(Answers.PropertyOf(result.Json, "warnings"), warning => Answers.TextOf(warning, "message")))
+        {
+            screen.WriteError($"Warning: {warning}");
+        }
+    }
+
+    public void WriteTable(IReadOnlyList<string> headers, IReadOnlyList<IReadOnlyList<string>> rows)
+    {
+        if (format == OutputFormat.Csv)
+        {
+            screen.WriteData(string.Join('\n', rows.Prepend(headers).Select(RowPrinter.CsvOf)));
+            return;
+        }
+
+        var table = new TextTable(headers, new bool[headers.Count], rows, screen.Width, fills: false, settings);
+        screen.WriteLine(table.Head);
+        foreach (var row in rows)
+        {
+            screen.WriteLine(table.Row(row));
+        }
+    }
+
+    private void WriteOther(SqlResult result)
+    {
+        var json = result.Json;
+        switch (result.Type)
+        {
+            case "sourceDescription":
+                WriteSource(json.GetProperty("sourceDescription"));
+                break;
+            case "source_descriptions":
+                WriteEach(json.GetProperty("sourceDescriptions"), WriteSource);
+                break;
+            case "queryDescription":
+                WriteQuery(json.GetProperty("queryDescription"));
+                break;
+            case "query_descriptions":
+                WriteEach(json.GetProperty("queryDescriptions"), WriteQuery);
+                break;
+            case "describe_function":
+                WriteFunction(json);
+                break;
+            case "type_list":
+                WriteTable(["Type", "Is"], [.. json.GetProperty("types").EnumerateObject().Select(type => new[] { type.Name, Answers.TypeOf(type.Value) })]);
+                break;
+            case "connector_description":
+                WriteProperties(Answers.PropertyOf(json, "status"));
+                break;
+            default:
+                screen.WriteLine(result switch
+                {
+                    { Message: { } message } => message,
+                    { Type: "connector_info" } => $"Created connector {Answers.TextOf(Answers.PropertyOf(json, "info"), "name")}",
+                    { Type: "drop_connector" } => $"Dropped connector {Answers.TextOf(json, "connectorName")}",
+                    { Type: "terminate_query" } => $"Terminated query {result.QueryId}",
+                    { Type: "assert_topic" } => $"Topic {Answers.TextOf(json, "topicName")} {Exists(json)}.",
+                    { Type: "assert_schema" } => $"Schema {Answers.TextOf(json, "subject")} {Answers.TextOf(json, "id")} {Exists(json)}.",
+                    // A kind of answer that is younger than this program.
+                    _ => json.GetRawText(),
+                });
+                break;
+        }
+    }
+
+    private static string Exists(JsonElement json) => Answers.TextOf(json, "exists") == "False" ? "does not exist" : "exists";
+
+    private static void WriteEach(JsonElement list, Action<JsonElement> write)
+    {
+        foreach (var element in list.EnumerateArray())
+        {
+            write(element);
+        }
+    }
+
+    private void WriteSource(JsonElement source)
+    {
+        var window = Answers.TextOf(source, "windowType");
+        screen.WriteLine($"{Answers.TextOf(source, "type")} {Answers.TextOf(source, "name")}{(window.Length > 0 ? $" with {window} windows" : "")}");
+        WriteColumns(source);
+        if (Answers.TextOf(source, "extended") != "True")
+        {
+            return;
+        }
+
+        screen.WriteLine();
+        WriteProperties(source, "topic", "partitions", "replication", "keyFormat", "valueFormat", "timestamp", "statement", "statistics", "errorStats");
+        foreach (var (list, title) in new[] { ("readQueries", "Read by"), ("writeQueries", "Written by") })
+        {
+            if (Answers.PropertyOf(source, list) is { ValueKind: JsonValueKind.Array } queries && queries.GetArrayLength() > 0)
+            {
+                screen.WriteLine($"\n{title}:");
+                WriteList(queries, Lists["queries"].Columns);
+            }
+        }
+    }
+
+    private void WriteQuery(JsonElement query)
+    {
+        WriteProperties(query, "id", "queryType", "state", "statementText", "sources", "sinks", "consumerGroupId", "overriddenProperties");
+        WriteColumns(query);
+        foreach (var (text, title) in new[] { ("executionPlan", "Execution plan"), ("topology", "Topology") })
+        {
+            if (Answers.TextOf(query, text) is { Length: > 0 } shown)
+            {
+                screen.WriteLine($"\n{title}:\n{shown}");
+            }
+        }
+
+        foreach (var error in Answers.ListOf(Answers.PropertyOf(query, "queryErrors"), error => error))
+        {
+            var time = Answers.PropertyOf(error, "timestamp") is { ValueKind: JsonValueKind.Number } number ? DateTimeOffset.FromUnixTimeMilliseconds(number.GetInt64()).ToString("u") : "";
+            screen.WriteLine($"{time} {Answers.TextOf(error, "type")} error: {Answers.TextOf(error, "errorMessage")}");
+        }
+    }
+
+    private void WriteFunction(JsonElement function)
+    {
+        WriteProperties(function, "name", "type", "author", "version", "description");
+        foreach (var variant in Answers.ListOf(Answers.PropertyOf(function, "functions"), variant => variant))
+        {
+            var arguments = Answers.ListOf(Answers.PropertyOf(variant, "arguments"), argument => argument);
+            var names = arguments.Select(argument => $"{Answers.TextOf(argument, "name")} {Answers.TextOf(argument, "type")}{(Answers.TextOf(argument, "isVariadic") == "True" ? "..." : "")}".Trim());
+            screen.WriteLine($"\n{Answers.TextOf(function, "name")}({string.Join(", ", names)}) returns {Answers.TextOf(variant, "returnType")}");
+            foreach (var text in arguments.Select(argument => $"{Answers.TextOf(argument, "name")}: {Answers.TextOf(argument, "description")}").Prepend(Answers.TextOf(variant, "description")))
+            {
+                if (text.Trim().TrimEnd(':').Length > 0 && !text.EndsWith(": ", StringComparison.Ordinal))
+                {
+                    screen.WriteLine($"  {text}");
+                }
+            }
+        }
+    }
+
+    private void WriteColumns(JsonElement described) =>
+        WriteTable(["Column", "Type", "Key"], [.. Answers.ColumnsOf(Answers.PropertyOf(described, "fields")).Select(column => new[] { column.Name, column.Type, column.IsKey ? "KEY" : "" })]);
+
+    private void WriteList(JsonElement list, (string Header, string Property)[] columns) => WriteTable(
+        [.. columns.Select(column => column.Header)],
+        Answers.ListOf<IReadOnlyList<string>>(list, element => [.. columns.Select(column => TextOf(Answers.PropertyOf(element, column.Property)))]));
+
+    /// <param name="names">Those to write, in this order; all if there are none.</param>
+    private void WriteProperties(JsonElement described, params string[] names)
+    {
+        foreach (var name in names.Length > 0 ? names : [.. described.EnumerateObject().Select(property => property.Name)])
+        {
+            if (TextOf(Answers.PropertyOf(described, name)) is { Length: > 0 } text)
+            {
+                screen.WriteLine($"{name,-20} {text}");
+            }
+        }
+    }
+
+    private static string TextOf(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.Undefined or JsonValueKind.Null => "",
+        JsonValueKind.True => "true",
+        JsonValueKind.False => "false",
+        JsonValueKind.Array => string.Join(", ", value.EnumerateArray().Select(TextOf)),
+        JsonValueKind.Object => string.Join(", ", value.EnumerateObject().Select(property => $"{property.Name}: {TextOf(property.Value)}")),
+        _ => value.ToString(),
+    };
+}

@@ -1,0 +1,91 @@
+using System.Text.RegularExpressions;
+using Milena.Client.Sql;
+using Milena.Operations.Sql;
+
+namespace Milena.Cli.Sql;
+
+/// <summary>Knows what may be typed next: words of SQL, and the names that the server has.</summary>
+/// <param name="client">The client of the moment.</param>
+internal sealed partial class Completion(Func<SqlClient> client)
+{
+    /// <summary>Typing is not held up by a slow server.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    private string[]? _sources;
+    private string[]? _functions;
+    private readonly Dictionary<string, string[]> _columns = [];
+
+    /// <summary>Where the word begins that ends at the cursor.</summary>
+    public static int StartOf(string text, int cursor)
+    {
+        var start = cursor;
+        while (start > 0 && (char.IsLetterOrDigit(text[start - 1]) || text[start - 1] is '_' or '`'))
+        {
+            start--;
+        }
+
+        return start;
+    }
+
+    /// <summary>The names may have changed.</summary>
+    public void Forget()
+    {
+        (_sources, _functions) = (null, null);
+        _columns.Clear();
+    }
+
+    /// <returns>What may stand instead of the word that ends at the cursor, the likeliest first.</returns>
+    public async Task<IReadOnlyList<string>> FindAsync(string text, int cursor)
+    {
+        var start = StartOf(text, cursor);
+        var word = text[start..cursor];
+        var sources = await SourcesAsync();
+        IEnumerable<string> found = NeedsSource().IsMatch(text[..start])
+            ? sources
+            : [.. await ColumnsAsync(text, sources), .. SqlWords.Phrases, .. await FunctionsAsync(), .. sources];
+        return [.. found.Where(one => one.TrimStart('`').StartsWith(word.TrimStart('`'), StringComparison.OrdinalIgnoreCase)).Distinct()];
+    }
+
+    private async Task<string[]> SourcesAsync() => _sources ??= await TryAsync(async patience =>
+        [.. (await client().ListStreamsAsync(patience)).Concat(await client().ListTablesAsync(patience)).Select(source => SqlNames.Quoted(source.Name))]);
+
+    private async Task<string[]> FunctionsAsync() => _functions ??= await TryAsync(async patience =>
+        [.. (await client().ExecuteAsync("LIST FUNCTIONS;", patience)).SelectMany(result => Answers.ListOf(Answers.PropertyOf(result.Json, "functions"), function => $"{Answers.TextOf(function, "name")}("))]);
+
+    /// <summary>The columns of the sources that the statement names.</summary>
+    private async Task<IReadOnlyList<string>> ColumnsAsync(string text, string[] sources)
+    {
+        var columns = new List<string>();
+        foreach (var source in Name().Matches(text).Select(name => name.Value).Distinct().Select(name => Array.Find(sources, source => source.Equals(name, StringComparison.OrdinalIgnoreCase))).OfType<string>())
+        {
+            if (!_columns.TryGetValue(source, out var own))
+            {
+                _columns[source] = own = await TryAsync(async patience => [.. (await client().DescribeAsync(source, patience)).Columns.Select(column => SqlNames.Quoted(column.Name))]);
+            }
+
+            columns.AddRange(own);
+        }
+
+        return columns;
+    }
+
+    /// <returns>Nothing if the server does not answer: the user types on, and hears of it with the next statement.</returns>
+    private static async Task<string[]> TryAsync(Func<CancellationToken, Task<string[]>> ask)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        try
+        {
+            return await ask(patience.Token);
+        }
+        catch (Exception e) when (e is SqlClientException or HttpRequestException or OperationCanceledException)
+        {
+            return [];
+        }
+    }
+
+    [GeneratedRegex(@"\b(FROM|JOIN|INTO|DESCRIBE|EXTENDED|DROP\s+(STREAM|TABLE)(\s+IF\s+EXISTS)?)\s+$", RegexOptions.IgnoreCase)]
+    private static partial Regex NeedsSource();
+
+    [GeneratedRegex(@"`[^`]+`|\w+")]
+    private static partial Regex Name();
+}

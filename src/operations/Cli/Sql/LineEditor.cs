@@ -1,0 +1,77 @@
+using PrettyPrompt;
+using PrettyPrompt.Completion;
+using PrettyPrompt.Consoles;
+using PrettyPrompt.Documents;
+
+namespace Milena.Cli.Sql;
+
+/// <summary>Reads what a user types, with history and completion.</summary>
+internal sealed class LineEditor(Completion completion) : IAsyncDisposable
+{
+    private const string Leave = "exit";
+
+    private readonly Prompt _prompt = new(
+        HistoryFile(),
+        new Callbacks(completion),
+        configuration: new PromptConfiguration(new KeyBindings(triggerCompletionList: new KeyPressPatterns(new KeyPressPattern(ConsoleKey.Tab))), prompt: "sql> "));
+
+    /// <returns>One or more statements, or a command of the shell; and what Ctrl+C cancels while they run.</returns>
+    public async Task<(string Text, CancellationToken Interrupt)> ReadAsync()
+    {
+        // After Ctrl+C the text is empty.
+        var result = await _prompt.ReadLineAsync();
+        return (result.Text, result.CancellationToken);
+    }
+
+    public ValueTask DisposeAsync() => _prompt.DisposeAsync();
+
+    /// <summary>Statements may hold passwords, so other users of the machine may not read them.</summary>
+    private static string? HistoryFile()
+    {
+        var folder = Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify), "milena");
+        var file = Path.Combine(folder, "sql-history");
+        try
+        {
+            Directory.CreateDirectory(folder);
+            var options = new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.ReadWrite };
+            if (!OperatingSystem.IsWindows())
+            {
+                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+            }
+
+            File.Open(file, options).Dispose();
+            return file;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // Without a home that can be written, the history lasts as long as the session.
+            return null;
+        }
+    }
+
+    private sealed class Callbacks(Completion completion) : PromptCallbacks
+    {
+        protected override IEnumerable<(KeyPressPattern Pattern, KeyPressCallbackAsync Callback)> GetKeyPressCallbacks() =>
+        [
+            (new KeyPressPattern(ConsoleModifiers.Control, ConsoleKey.D), (text, _, _) => Task.FromResult(text.Length == 0 ? new KeyPressCallbackResult(Leave, output: null) : null)),
+        ];
+
+        /// <summary>Enter begins a new line until the statement has its semicolon.</summary>
+        protected override Task<KeyPress> TransformKeyPressAsync(string text, int caret, KeyPress keyPress, CancellationToken cancellationToken) => Task.FromResult(keyPress switch
+        {
+            { ConsoleKeyInfo: { Key: ConsoleKey.Enter, Modifiers: 0 } } when !StatementReader.IsComplete(text) => new KeyPress(ConsoleKey.Enter.ToKeyInfo('\0', shift: true)),
+            // Terminals paste lines with the character of Enter, which the prompt would leave out.
+            { PastedText: { } pasted } => new KeyPress(keyPress.ConsoleKeyInfo, pasted.ReplaceLineEndings("\n")),
+            _ => keyPress,
+        });
+
+        /// <summary>The list opens with Tab alone: Enter has to end a statement, and not choose from a list that has opened by itself.</summary>
+        protected override Task<bool> ShouldOpenCompletionWindowAsync(string text, int caret, KeyPress keyPress, CancellationToken cancellationToken) => Task.FromResult(false);
+
+        protected override Task<TextSpan> GetSpanToReplaceByCompletionAsync(string text, int caret, CancellationToken cancellationToken) =>
+            Task.FromResult(TextSpan.FromBounds(Completion.StartOf(text, caret), caret));
+
+        protected override async Task<IReadOnlyList<CompletionItem>> GetCompletionItemsAsync(string text, int caret, TextSpan spanToBeReplaced, CancellationToken cancellationToken) =>
+            [.. (await completion.FindAsync(text, caret)).Select(found => new CompletionItem(found))];
+    }
+}

@@ -1,0 +1,85 @@
+using System.Globalization;
+using Milena.Client.Sql;
+
+namespace Milena.Cli.Sql.Migrations;
+
+/// <summary>What the server knows of its migrations, in the stream and the table that ksqlDB's own tool uses.</summary>
+internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
+{
+    public const string None = "<none>";
+    public const string Migrated = "MIGRATED";
+
+    private const string Current = "CURRENT";
+
+    /// <summary>How long the table may take to show what was written into the stream.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    private readonly SqlStatement _stream = SqlNames.InStatement(project.Stream);
+    private readonly SqlStatement _table = SqlNames.InStatement(project.Table);
+
+    /// <summary>A server without the table has run nothing.</summary>
+    private bool _exists;
+
+    public async Task CreateAsync()
+    {
+        var service = (await sql.GetServerInfoAsync()).ServiceId;
+        await sql.ExecuteAsync($"""
+            CREATE STREAM {_stream} (version_key STRING KEY, version STRING, name STRING, state STRING, checksum STRING, started_on STRING, completed_on STRING, previous STRING, error_reason STRING)
+            WITH (KAFKA_TOPIC={project.StreamTopic ?? $"{service}ksql_{project.Stream}"}, VALUE_FORMAT='JSON', PARTITIONS=1, REPLICAS={project.Replicas});
+            """);
+        await sql.ExecuteAsync($"""
+            CREATE TABLE {_table} WITH (KAFKA_TOPIC={project.TableTopic ?? $"{service}ksql_{project.Table}"}) AS
+            SELECT version_key, LATEST_BY_OFFSET(version) AS version, LATEST_BY_OFFSET(name) AS name, LATEST_BY_OFFSET(state) AS state, LATEST_BY_OFFSET(checksum) AS checksum,
+              LATEST_BY_OFFSET(started_on) AS started_on, LATEST_BY_OFFSET(completed_on) AS completed_on, LATEST_BY_OFFSET(previous) AS previous, LATEST_BY_OFFSET(error_reason) AS error_reason
+            FROM {_stream} GROUP BY version_key;
+            """);
+    }
+
+    /// <summary>Ends the query of the table, and drops both with their topics.</summary>
+    public async Task DropAsync()
+    {
+        foreach (var query in (await sql.DescribeAsync(project.Table)).WrittenBy)
+        {
+            await sql.ExecuteAsync($"TERMINATE `{query}`");
+        }
+
+        await sql.ExecuteAsync($"DROP TABLE {_table} DELETE TOPIC");
+        await sql.ExecuteAsync($"DROP STREAM {_stream} DELETE TOPIC");
+    }
+
+    public async Task<bool> ExistsAsync() => (await sql.ListTablesAsync()).Any(table => table.Name.Equals(project.Table, StringComparison.OrdinalIgnoreCase));
+
+    /// <returns>What the server knows of a version; null if it never ran.</returns>
+    public async Task<MigrationRun?> FindAsync(string version) => !(_exists = _exists || await ExistsAsync()) ? null
+        : await sql.QueryAsync<MigrationRun>($"SELECT * FROM {_table} WHERE version_key = {version}").SingleOrDefaultAsync();
+
+    /// <returns>The version that the server has; <see cref="None"/> without any. One that has failed does not count.</returns>
+    public async Task<string> LatestAsync() => await FindAsync(Current) is not { } current ? None : current.State == Migrated ? current.Version : current.Previous;
+
+    /// <summary>Notes how a migration goes, and waits until everybody can see it: the next run depends on it.</summary>
+    public async Task WriteAsync(Migration migration, string state, DateTimeOffset started, string previous, string? error = null)
+    {
+        var now = DateTimeOffset.UtcNow;
+        var version = migration.Version.ToString(CultureInfo.InvariantCulture);
+        var run = new MigrationRun(
+            version, migration.Name, state, migration.Checksum(), started.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture),
+            state is "RUNNING" ? "" : now.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture), previous, error ?? "N/A");
+        foreach (var key in new[] { version, Current })
+        {
+            await sql.InsertAsync(project.Stream, new { VersionKey = key, run.Version, run.Name, run.State, run.Checksum, run.StartedOn, run.CompletedOn, run.Previous, run.ErrorReason });
+        }
+
+        while (await FindAsync(Current) != run)
+        {
+            if (DateTimeOffset.UtcNow - now > Patience)
+            {
+                throw new ShellException($"The table {project.Table} does not show within {Patience.TotalSeconds} s that version {version} is {state}. Does its query run?");
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(100));
+        }
+    }
+}
+
+/// <summary>A row of the table. Times are milliseconds since 1970, as text.</summary>
+internal sealed record MigrationRun(string Version, string Name, string State, string Checksum, string StartedOn, string CompletedOn, string Previous, string ErrorReason);

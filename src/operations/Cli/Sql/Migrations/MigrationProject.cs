@@ -1,0 +1,159 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text.RegularExpressions;
+using Milena.Wire;
+
+namespace Milena.Cli.Sql.Migrations;
+
+/// <summary>A folder with migrations, as ksqlDB's own tool makes it: a file with settings, and a folder with a file for each version.</summary>
+internal sealed partial class MigrationProject
+{
+    public const string ConfigFile = "ksql-migrations.properties";
+
+    private const string FilesFolder = "migrations";
+    private const int MaxVersion = 999_999;
+
+    private readonly Dictionary<string, string> _settings;
+
+    private MigrationProject(Dictionary<string, string> settings, string folder) => (_settings, Folder) = (settings, folder);
+
+    /// <summary>Where the files of the versions are.</summary>
+    public string Folder { get; }
+
+    public string Server => Find("ksql.server.url") ?? throw new CommandException("The file with the settings has no ksql.server.url");
+
+    /// <summary>Its certificates, by the names that they have in Kafka's clients too.</summary>
+    /// <exception cref="CommandException">A setting is not understood.</exception>
+    public ClientSettings Security => new(_settings);
+
+    public string Stream => Find("ksql.migrations.stream.name") ?? "MIGRATION_EVENTS";
+
+    public string Table => Find("ksql.migrations.table.name") ?? "MIGRATION_SCHEMA_VERSIONS";
+
+    /// <summary>Null: it has the name that the server's service id and the stream give it.</summary>
+    public string? StreamTopic => Find("ksql.migrations.stream.topic.name");
+
+    /// <inheritdoc cref="StreamTopic"/>
+    public string? TableTopic => Find("ksql.migrations.table.topic.name");
+
+    public int Replicas => int.TryParse(Find("ksql.migrations.topic.replicas") ?? "1", out var replicas) && replicas > 0 ? replicas : throw new CommandException("ksql.migrations.topic.replicas is no number of replicas");
+
+    /// <exception cref="CommandException">There is one already, or it cannot be written.</exception>
+    public static void Create(string folder, string server) => Try(() =>
+    {
+        Directory.CreateDirectory(Path.Combine(folder, FilesFolder));
+        using var file = new StreamWriter(new FileStream(Path.Combine(folder, ConfigFile), FileMode.CreateNew));
+        file.WriteLine($"""
+            ksql.server.url={server}
+
+            # ksql.auth.basic.username=
+            # ksql.auth.basic.password=
+            # ssl.truststore.location=
+            # ksql.migrations.stream.name=MIGRATION_EVENTS
+            # ksql.migrations.table.name=MIGRATION_SCHEMA_VERSIONS
+            # ksql.migrations.stream.topic.name=
+            # ksql.migrations.table.topic.name=
+            # ksql.migrations.topic.replicas=1
+            # ksql.migrations.dir.override=
+            """);
+        return true;
+    });
+
+    /// <exception cref="CommandException">The file cannot be read.</exception>
+    public static MigrationProject Open(string configFile) => Try(() =>
+    {
+        var settings = new Dictionary<string, string>();
+        foreach (var (key, value) in JavaProperties.Parse(File.ReadAllText(configFile)))
+        {
+            settings[key] = value;
+        }
+
+        var folder = settings.GetValueOrDefault("ksql.migrations.dir.override") is { Length: > 0 } other ? other : Path.Combine(Path.GetDirectoryName(Path.GetFullPath(configFile))!, FilesFolder);
+        return new MigrationProject(settings, folder);
+    });
+
+    /// <param name="warn">Is told of files that have another name.</param>
+    /// <returns>The migrations, the oldest first.</returns>
+    /// <exception cref="CommandException">Two files have one version, or the folder cannot be read.</exception>
+    public IReadOnlyList<Migration> Read(Action<string>? warn = null) => Try(() =>
+    {
+        var migrations = new List<Migration>();
+        foreach (var file in Directory.GetFiles(Folder, "*.sql").Order(StringComparer.Ordinal))
+        {
+            if (FileName().Match(Path.GetFileName(file)) is not { Success: true } name)
+            {
+                warn?.Invoke($"{file} is left out: the name of a migration is like V000001__what_it_does.sql");
+                continue;
+            }
+
+            var version = int.Parse(name.Groups[1].Value, CultureInfo.InvariantCulture);
+            if (migrations.LastOrDefault()?.Version == version)
+            {
+                throw new CommandException($"{migrations[^1].File} and {file} have one version");
+            }
+
+            migrations.Add(new Migration(version, name.Groups[2].Value.Replace('_', ' '), file));
+        }
+
+        return migrations;
+    });
+
+    /// <param name="version">Null: the one behind the last.</param>
+    /// <returns>The new file.</returns>
+    public string Add(string description, int? version)
+    {
+        var next = version ?? (Read().LastOrDefault()?.Version ?? 0) + 1;
+        if (next is < 1 or > MaxVersion || Read().Any(migration => migration.Version == next))
+        {
+            throw new CommandException($"The version {next} is taken, or not between 1 and {MaxVersion}");
+        }
+
+        var file = Path.Combine(Folder, $"V{next:D6}__{NotForNames().Replace(description, "_")}.sql");
+        return Try(() =>
+        {
+            File.Open(file, FileMode.CreateNew).Dispose();
+            return file;
+        });
+    }
+
+    /// <summary>The server's address with the user of the settings.</summary>
+    public string ServerWithUser()
+    {
+        if (Find("ksql.auth.basic.username") is not { } user)
+        {
+            return Server;
+        }
+
+        var address = new UriBuilder(Server) { UserName = Uri.EscapeDataString(user), Password = Uri.EscapeDataString(Find("ksql.auth.basic.password") ?? "") };
+        return address.Uri.AbsoluteUri;
+    }
+
+    private string? Find(string setting) => _settings.GetValueOrDefault(setting) is { Length: > 0 } value ? value : null;
+
+    private static T Try<T>(Func<T> work)
+    {
+        try
+        {
+            return work();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or FormatException)
+        {
+            throw new CommandException(e.Message);
+        }
+    }
+
+    [GeneratedRegex(@"^V([0-9]{6})__(.+)\.sql$")]
+    private static partial Regex FileName();
+
+    [GeneratedRegex("[^A-Za-z0-9_-]+")]
+    private static partial Regex NotForNames();
+}
+
+/// <summary>A file that takes the server from one version to the next.</summary>
+internal sealed record Migration(int Version, string Name, string File)
+{
+    /// <summary>Tells whether a file was changed after it ran. ksqlDB's tool uses MD5, and must understand what is written here.</summary>
+#pragma warning disable CA5351 // Nothing is kept secret with it.
+    public string Checksum() => Convert.ToHexStringLower(MD5.HashData(System.IO.File.ReadAllBytes(File)));
+#pragma warning restore CA5351
+}

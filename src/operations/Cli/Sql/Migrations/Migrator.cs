@@ -1,0 +1,121 @@
+using System.Globalization;
+using Milena.Client.Sql;
+
+namespace Milena.Cli.Sql.Migrations;
+
+/// <summary>What can be done with a project and its server.</summary>
+internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen screen)
+{
+    private readonly MigrationHistory _history = new(sql, project);
+
+    public async Task InitializeAsync()
+    {
+        await _history.CreateAsync();
+        screen.WriteLine($"Created the stream {project.Stream} and the table {project.Table}");
+    }
+
+    public async Task DestroyAsync()
+    {
+        await _history.DropAsync();
+        screen.WriteLine($"Dropped the stream {project.Stream} and the table {project.Table}");
+    }
+
+    /// <summary>Goes back from the server's version, and compares each with its file.</summary>
+    /// <exception cref="ShellException">A file is gone, or was changed after it ran.</exception>
+    public async Task ValidateAsync()
+    {
+        var migrations = project.Read();
+        for (var version = await _history.LatestAsync(); version != MigrationHistory.None;)
+        {
+            var run = await _history.FindAsync(version) ?? throw new ShellException($"The server has version {version}, but does not know how it came to it.");
+            var file = migrations.FirstOrDefault(migration => migration.Version.ToString(CultureInfo.InvariantCulture) == version)
+                ?? throw new ShellException($"The server has version {version}, and {project.Folder} has no file for it.");
+            if (run.Checksum != file.Checksum())
+            {
+                throw new ShellException($"{file.File} was changed after it ran. Put the change into a version of its own.");
+            }
+
+            version = run.Previous;
+        }
+
+        screen.WriteLine("All files are as they were when they ran.");
+    }
+
+    public async Task ShowAsync()
+    {
+        var rows = new List<string[]>();
+        foreach (var migration in project.Read())
+        {
+            var run = await _history.FindAsync(migration.Version.ToString(CultureInfo.InvariantCulture));
+            rows.Add([$"{migration.Version}", migration.Name, run?.State ?? "PENDING", run?.Previous ?? "", TimeOf(run?.StartedOn), TimeOf(run?.CompletedOn), run?.ErrorReason is { } error && error != "N/A" ? error : ""]);
+        }
+
+        screen.WriteLine($"The server has version {await _history.LatestAsync()}.");
+        new AnswerPrinter(screen, OutputFormat.Table, new TableSettings()).WriteTable(["Version", "Name", "State", "After", "Started", "Completed", "Error"], rows);
+    }
+
+    /// <param name="choose">From the versions that the server does not have.</param>
+    /// <param name="variables">Each as <c>NAME=VALUE</c>.</param>
+    public async Task ApplyAsync(Func<IEnumerable<Migration>, IEnumerable<Migration>> choose, IReadOnlyList<string> variables, bool isDryRun)
+    {
+        var isNew = !await _history.ExistsAsync();
+        if (isNew && !isDryRun)
+        {
+            await InitializeAsync();
+        }
+
+        var previous = MigrationHistory.None;
+        if (!isNew)
+        {
+            await ValidateAsync();
+            previous = await _history.LatestAsync();
+        }
+
+        var latest = previous == MigrationHistory.None ? 0 : int.Parse(previous, CultureInfo.InvariantCulture);
+        var chosen = choose(project.Read(screen.WriteError).Where(migration => migration.Version > latest)).ToArray();
+        if (chosen.Length == 0)
+        {
+            screen.WriteLine("There is nothing to do.");
+        }
+
+        foreach (var migration in chosen)
+        {
+            screen.WriteLine($"Version {migration.Version}: {migration.Name}");
+            if (isDryRun)
+            {
+                screen.WriteLine(await File.ReadAllTextAsync(migration.File));
+                continue;
+            }
+
+            await ApplyAsync(migration, previous, variables);
+            previous = migration.Version.ToString(CultureInfo.InvariantCulture);
+        }
+    }
+
+    private static string TimeOf(string? milliseconds) =>
+        long.TryParse(milliseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var time) ? DateTimeOffset.FromUnixTimeMilliseconds(time).ToString("u", CultureInfo.InvariantCulture) : "";
+
+    private async Task ApplyAsync(Migration migration, string previous, IReadOnlyList<string> variables)
+    {
+        var started = DateTimeOffset.UtcNow;
+        await _history.WriteAsync(migration, "RUNNING", started, previous);
+        // Settings and variables of one file do not reach the next.
+        using var shell = new SqlShell(project.ServerWithUser(), screen, project.Security);
+        foreach (var variable in variables)
+        {
+            shell.Variables.Define(variable);
+        }
+
+        try
+        {
+            await shell.RunScriptAsync(migration.File, CancellationToken.None);
+        }
+        catch (Exception e) when (e is SqlClientException or ShellException)
+        {
+            await _history.WriteAsync(migration, "ERROR", started, previous, e.Message);
+            throw;
+        }
+
+        await _history.WriteAsync(migration, MigrationHistory.Migrated, started, previous);
+    }
+}

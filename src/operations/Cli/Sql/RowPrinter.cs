@@ -1,0 +1,128 @@
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Milena.Client.Sql;
+using Milena.Operations.Records;
+
+namespace Milena.Cli.Sql;
+
+/// <summary>How results are written.</summary>
+internal enum OutputFormat
+{
+    Table,
+
+    /// <summary>An object a line.</summary>
+    Json,
+
+    Csv,
+}
+
+/// <summary>Writes the rows of one query as they come.</summary>
+/// <param name="goesOn">Whether the query waits for rows that are still to be written.</param>
+internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettings settings, IReadOnlyList<SqlColumn> columns, bool goesOn)
+{
+    /// <summary>How many rows say how wide the columns of a table are.</summary>
+    private const int MaxSample = 200;
+
+    private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    private readonly string[] _headers = [.. columns.Select(column => column.Name)];
+    private readonly List<IReadOnlyList<string>> _sample = [];
+    private TextTable? _table;
+    private long _rows;
+
+    /// <summary>The text of a value outside JSON.</summary>
+    public static string TextOf(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText();
+
+    /// <summary>A line of CSV (RFC 4180). No value becomes a formula when a spreadsheet opens it.</summary>
+    public static string CsvOf(IEnumerable<string> values) => string.Join(',', values.Select(RecordExport.WithoutFormula).Select(
+        value => value.AsSpan().ContainsAny("\",\r\n") ? $"\"{value.Replace("\"", "\"\"", StringComparison.Ordinal)}\"" : value));
+
+    public void Write(SqlRow row)
+    {
+        if (format == OutputFormat.Csv && _rows == 0)
+        {
+            screen.WriteData(CsvOf(_headers));
+        }
+
+        _rows++;
+        var values = Enumerable.Range(0, columns.Count).Select(column => row[column]);
+        if (format == OutputFormat.Json)
+        {
+            screen.WriteData(JsonOf(row));
+        }
+        else if (format == OutputFormat.Csv)
+        {
+            screen.WriteData(CsvOf(values.Select(value => value.ValueKind == JsonValueKind.Null ? "" : TextOf(value))));
+        }
+        else if (_table is not null)
+        {
+            screen.WriteLine(_table.Row([.. values.Select(TextOf)]));
+        }
+        else
+        {
+            _sample.Add([.. values.Select(TextOf)]);
+            if (_sample.Count == MaxSample)
+            {
+                Show(isAll: false);
+            }
+        }
+    }
+
+    /// <summary>Shows the rows that were waiting for others, with which they share their columns. Of a query that goes on, the user sees at least that it has begun.</summary>
+    public void Pause()
+    {
+        if (_sample.Count > 0 || (goesOn && _table is null && format == OutputFormat.Table))
+        {
+            Show(isAll: false);
+        }
+    }
+
+    public void End()
+    {
+        if (format == OutputFormat.Csv && _rows == 0)
+        {
+            screen.WriteData(CsvOf(_headers));
+        }
+        else if (format == OutputFormat.Table)
+        {
+            if (_table is null)
+            {
+                Show(isAll: true);
+            }
+
+            screen.WriteLine(_rows == 1 ? "1 row" : $"{_rows} rows");
+        }
+    }
+
+    private void Show(bool isAll)
+    {
+        var areNumbers = columns.Select(column => column.Type.Split('(')[0] is "INTEGER" or "BIGINT" or "DOUBLE" or "DECIMAL").ToArray();
+        _table = new TextTable(_headers, areNumbers, _sample, screen.Width, fills: !isAll, settings);
+        screen.WriteLine(_table.Head);
+        foreach (var row in _sample)
+        {
+            screen.WriteLine(_table.Row(row));
+        }
+
+        _sample.Clear();
+    }
+
+    private string JsonOf(SqlRow row)
+    {
+        using var json = new MemoryStream();
+        using (var writer = new Utf8JsonWriter(json, Plain))
+        {
+            writer.WriteStartObject();
+            for (var i = 0; i < columns.Count; i++)
+            {
+                writer.WritePropertyName(columns[i].Name);
+                row[i].WriteTo(writer);
+            }
+
+            writer.WriteEndObject();
+        }
+
+        return Encoding.UTF8.GetString(json.GetBuffer(), 0, (int)json.Length);
+    }
+}

@@ -1,0 +1,83 @@
+namespace Milena.Cli.Sql;
+
+/// <summary>Where the shell writes: the terminal or a file, and the file into which the session is spooled.</summary>
+/// <param name="width">Columns of the terminal; null where the output is none.</param>
+internal sealed class Screen(Terminal terminal, Func<int>? width) : IDisposable
+{
+    private const int Narrowest = 20;
+
+    private StreamWriter? _spool;
+
+    public bool IsTerminal => width is not null;
+
+    /// <summary>How wide a table may be.</summary>
+    public int Width => width is null ? int.MaxValue : Math.Max(width(), Narrowest);
+
+    /// <summary>The name of the file into which the session is spooled.</summary>
+    public string? Spool { get; private set; }
+
+    /// <summary>Writes text that may hold anything.</summary>
+    public void WriteLine(string text = "") => WriteSafe(SafeText.Lines(text), terminal.Output);
+
+    /// <summary>Writes text that a program reads. Only on a terminal it is made safe.</summary>
+    public void WriteData(string text) => WriteSafe(IsTerminal ? SafeText.Lines(text) : text, terminal.Output);
+
+    public void WriteError(string text) => WriteSafe(SafeText.Lines(text), terminal.Errors);
+
+    /// <summary>Notes in the spool file what was typed.</summary>
+    public void Typed(string statement) => Record($"sql> {statement}");
+
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    public void StartSpool(string file)
+    {
+        var spool = new StreamWriter(file) { AutoFlush = true };
+        StopSpool();
+        (_spool, Spool) = (spool, Path.GetFullPath(file));
+    }
+
+    public void StopSpool()
+    {
+        _spool?.Dispose();
+        (_spool, Spool) = (null, null);
+    }
+
+    public void Clear()
+    {
+        if (IsTerminal)
+        {
+            Console.Clear();
+        }
+    }
+
+    public void Dispose() => StopSpool();
+
+    private void WriteSafe(string text, TextWriter writer)
+    {
+        try
+        {
+            writer.WriteLine(text);
+        }
+        catch (IOException e)
+        {
+            throw new OutputClosedException(e);
+        }
+
+        Record(text);
+    }
+
+    private void Record(string text)
+    {
+        try
+        {
+            _spool?.WriteLine(text);
+        }
+        catch (IOException e)
+        {
+            StopSpool();
+            throw new ShellException($"The session is no longer spooled: {e.Message}");
+        }
+    }
+}
+
+/// <summary>The program that read the output has ended.</summary>
+internal sealed class OutputClosedException(Exception inner) : Exception("The output is closed.", inner);

@@ -1,0 +1,173 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+using Milena.Client.Sql;
+
+namespace Milena.Cli.Sql;
+
+/// <summary>SQL on a running server: typed line by line, or from arguments, files and standard input.</summary>
+public sealed class SqlCommand : ICommand
+{
+    private const string DefaultServer = "http://127.0.0.1:8088";
+
+    public string Name => "sql";
+
+    public string Summary => "run SQL on a server, also line by line";
+
+    public string Help => """
+        [SERVER] [options]
+
+        Opens a command line for SQL on a server of Milena or ksqlDB. With -e, -f or piped input it runs the statements and ends.
+
+          --server URL                    the server                                  (default: http://127.0.0.1:8088)
+          -e, --execute "STATEMENT; ..."  run these
+          -f, --file FILE                 run those of a file
+          --config FILE                   settings of a Kafka client: basic.auth.user.info=NAME:PASSWORD, ssl.truststore.location=ca.pem
+          --output table|json|csv         how results are written; json: an object a line  (default: table)
+          -d, --define NAME=VALUE         a variable, for ${NAME} in statements; may be repeated
+
+        A user and a password may also stand in the URL.
+        Ctrl+C ends a query with EMIT CHANGES. The program ends with 1 if a statement fails, and with 3 if the server cannot be reached.
+        To change streams and tables version by version: milena sql migrations --help
+        To try statements without a server: milena sql test --help
+        """;
+
+    public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        var read = new Arguments(arguments, "--server", "-e", "--execute", "-f", "--file", "--config", "--output", "-d", "--define");
+        if (read.Words.Count > 1)
+        {
+            throw new CommandException($"'{read.Words[1]}' is not expected. Statements stand behind -e, in quotes");
+        }
+
+        using var pipe = ReferenceEquals(terminal.Output, Console.Out) ? OpenPipe() : null;
+        using var screen = new Screen(terminal with { Output = pipe ?? terminal.Output }, Console.IsOutputRedirected ? null : () => Console.WindowWidth);
+        using var shell = OpenShell(read, screen);
+        TextReader[] scripts = [.. read.All("-e").Concat(read.All("--execute")).Select(text => new StringReader(text)), .. read.All("-f").Concat(read.All("--file")).Select(OpenFile)];
+        return scripts.Length > 0 ? await RunAllAsync(shell, screen, scripts)
+            : Console.IsInputRedirected || Console.IsOutputRedirected ? await RunAllAsync(shell, screen, [new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false))])
+            : await TalkAsync(shell, screen);
+    }
+
+    private static SqlShell OpenShell(Arguments read, Screen screen)
+    {
+        try
+        {
+            var shell = new SqlShell(read.Find("--server") ?? read.Words.FirstOrDefault() ?? DefaultServer, screen, ClientSettings.Read(read.Find("--config")))
+            {
+                Format = read.Find("--output") is not { } output ? OutputFormat.Table : ShellCommands.FormatOf(output) ?? throw new CommandException($"--output is table, json or csv, not '{output}'"),
+            };
+            foreach (var variable in read.All("-d").Concat(read.All("--define")))
+            {
+                shell.Variables.Define(variable);
+            }
+
+            return shell;
+        }
+        catch (ArgumentException e)
+        {
+            throw new CommandException(e.Message);
+        }
+    }
+
+    private static StreamReader OpenFile(string file)
+    {
+        try
+        {
+            return new StreamReader(file);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new CommandException(e.Message);
+        }
+    }
+
+    /// <summary>The console says nothing when the program behind a pipe has ended, and the query would go on without a reader.</summary>
+    /// <returns>Null where the output is no pipe.</returns>
+    private static StreamWriter? OpenPipe()
+    {
+        if (!Console.IsOutputRedirected || OperatingSystem.IsWindows())
+        {
+            return null;
+        }
+
+        var output = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+        return output.CanSeek ? null : new StreamWriter(output, new UTF8Encoding(false)) { AutoFlush = true };
+    }
+
+    private static async Task<int> RunAllAsync(SqlShell shell, Screen screen, IReadOnlyList<TextReader> scripts)
+    {
+        using var stop = new CancellationTokenSource();
+        void Stop(PosixSignalContext signal)
+        {
+            signal.Cancel = true;
+            stop.Cancel();
+        }
+
+        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
+        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
+        foreach (var script in scripts)
+        {
+            using (script)
+            {
+                var exitCode = await TryAsync(shell.Server, screen, "milena: ", () => shell.RunAsync(script, stop.Token));
+                if (exitCode != ExitCodes.Success || shell.HasEnded || stop.IsCancellationRequested)
+                {
+                    return exitCode;
+                }
+            }
+        }
+
+        return ExitCodes.Success;
+    }
+
+    private static async Task<int> TalkAsync(SqlShell shell, Screen screen)
+    {
+        await TryAsync(shell.Server, screen, "", () => shell.RunAsync(new StringReader("version"), CancellationToken.None));
+        screen.WriteLine("Statements end with a semicolon. For more: help");
+        var completion = new Completion(() => shell.Client);
+        await using var editor = new LineEditor(completion);
+        while (!shell.HasEnded)
+        {
+            var (text, interrupt) = await editor.ReadAsync();
+            if (!string.IsNullOrWhiteSpace(text))
+            {
+                shell.History.Add(text);
+                await TryAsync(shell.Server, screen, "", () => shell.RunAsync(new StringReader(text), interrupt));
+                completion.Forget();
+            }
+        }
+
+        return ExitCodes.Success;
+    }
+
+    /// <summary>Says what went wrong.</summary>
+    internal static async Task<int> TryAsync(Uri server, Screen screen, string prefix, Func<Task> run)
+    {
+        try
+        {
+            await run();
+            return ExitCodes.Success;
+        }
+        catch (SqlClientException e) when (e.ErrorCode is 401 or 40100)
+        {
+            screen.WriteError($"{prefix}{server} asks for a login, or does not accept it: write basic.auth.user.info=NAME:PASSWORD into the file with the settings (--config).");
+            return ExitCodes.Failure;
+        }
+        catch (Exception e) when (e is SqlClientException or ShellException or InvalidDataException)
+        {
+            screen.WriteError($"{prefix}{e.Message}");
+            return ExitCodes.Failure;
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException || e.InnerException is TimeoutException)
+        {
+            screen.WriteError($"{prefix}{server} does not answer: {e.Message}");
+            return ExitCodes.Unreachable;
+        }
+        catch (Exception e) when (e is OperationCanceledException or OutputClosedException)
+        {
+            // This is how queries end that go on.
+            return ExitCodes.Success;
+        }
+    }
+}

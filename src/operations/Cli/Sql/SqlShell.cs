@@ -1,0 +1,243 @@
+using System.Text.RegularExpressions;
+using Milena.Cli.Services;
+using Milena.Client.Sql;
+
+namespace Milena.Cli.Sql;
+
+/// <summary>A session with a SQL server: runs statements one after the other, and writes their results.</summary>
+/// <remarks>
+/// A statement that fails throws: <see cref="SqlClientException"/> from the server, <see cref="HttpRequestException"/> if there is none, <see cref="ShellException"/> from the session itself.
+/// </remarks>
+internal sealed partial class SqlShell : IDisposable
+{
+    private const int MaxScripts = 10;
+
+    /// <summary>How long rows are waited for that may share the columns of a table.</summary>
+    private static readonly TimeSpan PauseOfRows = TimeSpan.FromMilliseconds(200);
+
+    private readonly Screen _screen;
+    private readonly ShellCommands _commands;
+    private readonly ShellVariables _variables = new();
+    private readonly Dictionary<string, string> _properties = [];
+    private readonly ClientSettings _settings;
+    private HttpClient _http;
+    private SqlClient _client;
+    private int _scripts;
+
+    /// <param name="settings">The login, where the address has none, and certificates; null for neither.</param>
+    /// <exception cref="ArgumentException">The address is none.</exception>
+    /// <exception cref="CommandException">A setting is not understood.</exception>
+    public SqlShell(string server, Screen screen, ClientSettings? settings = null)
+    {
+        _settings = settings ?? ClientSettings.Read(null);
+        _http = Open(server, _settings);
+        _client = new SqlClient(_http);
+        _screen = screen;
+        _commands = new ShellCommands(this, screen);
+    }
+
+    /// <summary>The address, without a password.</summary>
+    public Uri Server => _http.BaseAddress!;
+
+    /// <summary>With the settings of the session.</summary>
+    public SqlClient Client => _properties.Aggregate(_client, (client, property) => client.With(property.Key, property.Value));
+
+    public OutputFormat Format { get; set; }
+
+    public TableSettings Table { get; set; } = new();
+
+    /// <summary>What was typed.</summary>
+    public List<string> History { get; } = [];
+
+    /// <summary>Whether the user wants to leave.</summary>
+    public bool HasEnded { get; set; }
+
+    public ShellVariables Variables => _variables;
+
+    /// <exception cref="ArgumentException">The address is none.</exception>
+    /// <exception cref="CommandException">A setting is not understood.</exception>
+    internal static HttpClient Open(string server, ClientSettings settings)
+    {
+        var address = Connection.AddressOf(server);
+        var http = ServiceHttp.Open(Uri.TryCreate(server, UriKind.Absolute, out var whole) && whole.Scheme == address.Scheme ? whole : address, settings);
+        http.BaseAddress = address;
+        return http;
+    }
+
+    public void Dispose()
+    {
+        _client.Dispose();
+        _http.Dispose();
+    }
+
+    /// <exception cref="ShellException">The address is none.</exception>
+    public void Connect(string server)
+    {
+        try
+        {
+            var http = Open(server, _settings);
+            Dispose();
+            (_http, _client) = (http, new SqlClient(http));
+        }
+        catch (Exception e) when (e is ArgumentException or CommandException)
+        {
+            throw new ShellException(e.Message);
+        }
+    }
+
+    /// <summary>Runs all statements, up to the first that fails.</summary>
+    public async Task RunAsync(TextReader statements, CancellationToken cancellation)
+    {
+        await foreach (var statement in StatementReader.ReadAsync(statements, cancellation))
+        {
+            await RunAsync(statement, cancellation);
+            if (HasEnded)
+            {
+                return;
+            }
+        }
+    }
+
+    public async Task RunScriptAsync(string file, CancellationToken cancellation)
+    {
+        if (_scripts == MaxScripts)
+        {
+            throw new ShellException($"More than {MaxScripts} scripts run each other. The last one is {file}.");
+        }
+
+        _scripts++;
+        try
+        {
+            using var script = new StreamReader(file);
+            await RunAsync(script, cancellation);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new ShellException(e.Message);
+        }
+        finally
+        {
+            _scripts--;
+        }
+    }
+
+    private async Task RunAsync(string typed, CancellationToken cancellation)
+    {
+        _screen.Typed(typed);
+        if (await _commands.TryRunAsync(typed, cancellation))
+        {
+            return;
+        }
+
+        var statement = _variables.PutInto(typed);
+        if (Query().IsMatch(statement))
+        {
+            await QueryAsync(statement, cancellation);
+        }
+        else if (Print().IsMatch(statement))
+        {
+            await foreach (var line in Client.PrintAsync(statement, cancellation))
+            {
+                _screen.WriteData(line);
+            }
+        }
+        else if (!await TryChangeSessionAsync(statement, cancellation))
+        {
+            var printer = new AnswerPrinter(_screen, Format, Table);
+            foreach (var result in await Client.ExecuteAsync(statement, cancellation))
+            {
+                printer.Write(result);
+            }
+        }
+    }
+
+    private async Task QueryAsync(string statement, CancellationToken cancellation)
+    {
+        await using var query = await Client.OpenQueryAsync(statement, cancellation);
+        var printer = new RowPrinter(_screen, Format, Table, query.Columns, GoesOn().IsMatch(statement));
+        try
+        {
+            await using var rows = query.GetAsyncEnumerator(cancellation);
+            while (true)
+            {
+                var next = rows.MoveNextAsync().AsTask();
+                if (!next.IsCompleted && await Task.WhenAny(next, Task.Delay(PauseOfRows, CancellationToken.None)) != next)
+                {
+                    printer.Pause();
+                }
+
+                if (!await next)
+                {
+                    break;
+                }
+
+                printer.Write(rows.Current);
+            }
+        }
+        finally
+        {
+            // Also what came before an error or Ctrl+C.
+            printer.End();
+        }
+    }
+
+    /// <returns>False if the statement is one for the server.</returns>
+    private async Task<bool> TryChangeSessionAsync(string statement, CancellationToken cancellation)
+    {
+        if (Set().Match(statement) is { Success: true } set)
+        {
+            var property = TextOf(set.Groups[1]);
+            await Client.CheckPropertyAsync(property, cancellation);
+            _properties[property] = TextOf(set.Groups[2]);
+        }
+        else if (Unset().Match(statement) is { Success: true } unset)
+        {
+            var property = TextOf(unset.Groups[1]);
+            _ = _properties.Remove(property) ? true : throw new ShellException($"The setting '{property}' was not set in this session.");
+        }
+        else if (Define().Match(statement) is { Success: true } define)
+        {
+            _variables.Define(define.Groups[1].Value, TextOf(define.Groups[2]));
+        }
+        else if (Undefine().Match(statement) is { Success: true } undefine)
+        {
+            _ = _variables.Undefine(undefine.Groups[1].Value) ? true : throw new ShellException($"The variable {undefine.Groups[1].Value} is not defined.");
+        }
+        else if (ShowVariables().IsMatch(statement))
+        {
+            new AnswerPrinter(_screen, Format, Table).WriteTable(["Variable", "Value"], [.. _variables.All.Select(variable => new[] { variable.Key, variable.Value })]);
+        }
+        else
+        {
+            return false;
+        }
+
+        return true;
+    }
+
+    private static string TextOf(Group quoted) => quoted.Value.Replace("''", "'", StringComparison.Ordinal);
+
+    [GeneratedRegex(@"^\s*((SELECT|WITH)\b|\()", RegexOptions.IgnoreCase)]
+    private static partial Regex Query();
+
+    [GeneratedRegex(@"\bEMIT\s+CHANGES\b", RegexOptions.IgnoreCase)]
+    private static partial Regex GoesOn();
+
+    [GeneratedRegex(@"^\s*PRINT\b", RegexOptions.IgnoreCase)]
+    private static partial Regex Print();
+
+    [GeneratedRegex(@"^\s*SET\s+'((?:[^']|'')+)'\s*=\s*'((?:[^']|'')*)'\s*;?\s*$", RegexOptions.IgnoreCase)]
+    private static partial Regex Set();
+
+    [GeneratedRegex(@"^\s*UNSET\s+'((?:[^']|'')+)'\s*;?\s*$", RegexOptions.IgnoreCase)]
+    private static partial Regex Unset();
+
+    [GeneratedRegex(@"^\s*DEFINE\s+(\w+)\s*=\s*'((?:[^']|'')*)'\s*;?\s*$", RegexOptions.IgnoreCase)]
+    private static partial Regex Define();
+
+    [GeneratedRegex(@"^\s*UNDEFINE\s+(\w+)\s*;?\s*$", RegexOptions.IgnoreCase)]
+    private static partial Regex Undefine();
+
+    [GeneratedRegex(@"^\s*(SHOW|LIST)\s+VARIABLES\s*;?\s*$", RegexOptions.IgnoreCase)]
+    private static partial Regex ShowVariables();
+}

@@ -1,0 +1,37 @@
+using System.Text;
+using Milena.Sql.Testing;
+
+namespace Milena.Cli.Sql;
+
+/// <summary>Runs SQL without a broker, for the tests of its users.</summary>
+public sealed class SqlTestCommand : ICommand
+{
+    public string Name => "sql test";
+
+    public string Summary => "run SQL statements over records, without a broker";
+
+    public string Help => """
+        < cases.jsonl > answers.jsonl
+
+        Reads a JSON object a line: "statements", a list of SQL texts, and if you like "properties", "topics", "inputs" and more.
+        Writes a JSON object a line, with the records that the statements wrote, or their error. Each case begins with nothing.
+
+          echo '{"statements": ["CREATE STREAM s (k STRING KEY, v INT) WITH (KAFKA_TOPIC='"'s'"', VALUE_FORMAT='"'JSON'"');",
+                                "CREATE STREAM big AS SELECT * FROM s WHERE v > 9;"],
+                 "topics": [{"name": "s", "partitions": 1, "replicas": 1}], "inputs": [{"topic": "s", "key": "a", "value": {"V": 10}}]}' |
+            tr -d '\n' | milena sql test
+        """;
+
+    public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
+    {
+        if (arguments is [var first, ..])
+        {
+            throw new CommandException($"'{first}' is not understood: milena sql test reads its cases from standard input.");
+        }
+
+        // In UTF-8, whatever the console is set to.
+        using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
+        await SqlTests.RunAsync(input, terminal.Output);
+        return ExitCodes.Success;
+    }
+}

@@ -1,0 +1,57 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using Milena.Client.Sql;
+
+namespace Milena.Cli.Sql;
+
+/// <summary>Divides text into statements, which end with a semicolon, and into the shell's own commands, which may end with their line.</summary>
+internal static class StatementReader
+{
+    /// <returns>Each as soon as it is complete, without the comments before it.</returns>
+    public static async IAsyncEnumerable<string> ReadAsync(TextReader text, [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        var (pending, scanner) = (new StringBuilder(), new SqlScanner());
+        // Reading from a terminal cannot be cancelled, but left.
+        while (await text.ReadLineAsync(cancellation).AsTask().WaitAsync(cancellation) is { } line)
+        {
+            foreach (var character in line.Append('\n'))
+            {
+                pending.Append(character);
+                if (scanner.Read(character))
+                {
+                    yield return pending.ToString();
+                    (pending, scanner) = (new StringBuilder(), new SqlScanner());
+                }
+                else if (scanner is { Last: '\0', Place: SqlPlace.Code })
+                {
+                    // So far there were only blanks and comments.
+                    pending.Clear();
+                }
+            }
+
+            // Only what began on this line: a long statement is not looked through again with each of its lines.
+            if (pending.Length <= line.Length + 1 && ShellCommands.Matches(pending.ToString()))
+            {
+                yield return pending.ToString().Trim();
+                (pending, scanner) = (new StringBuilder(), new SqlScanner());
+            }
+        }
+
+        if (scanner.Last != '\0')
+        {
+            yield return pending.ToString().Trim();
+        }
+    }
+
+    /// <summary>Whether a user who presses Enter has typed all.</summary>
+    public static bool IsComplete(string text)
+    {
+        var scanner = new SqlScanner();
+        foreach (var character in text)
+        {
+            scanner.Read(character);
+        }
+
+        return scanner is { Last: ';' or '\0', Place: SqlPlace.Code or SqlPlace.LineComment } || ShellCommands.Matches(text);
+    }
+}

@@ -1,0 +1,123 @@
+using System.Globalization;
+using System.Text;
+using PrettyPrompt.Highlighting;
+
+namespace Milena.Cli.Sql;
+
+/// <summary>Lays out rows in columns that fit the terminal. What is longer than its column goes on below.</summary>
+internal sealed class TextTable
+{
+    private const string Separator = " | ";
+    private const string Cut = "...";
+    private const int Narrowest = 5;
+
+    private readonly IReadOnlyList<string> _headers;
+    private readonly IReadOnlyList<bool> _areNumbers;
+    private readonly int[] _widths;
+    private readonly bool _wraps;
+
+    /// <param name="areNumbers">Which columns stand on the right.</param>
+    /// <param name="sample">Rows whose values should fit.</param>
+    /// <param name="width">Of the whole table.</param>
+    /// <param name="fills">Whether the table takes all of that width, for rows that are not known yet.</param>
+    /// <param name="settings">What the user has set.</param>
+    public TextTable(IReadOnlyList<string> headers, IReadOnlyList<bool> areNumbers, IReadOnlyList<IReadOnlyList<string>> sample, int width, bool fills, TableSettings settings)
+    {
+        (_headers, _areNumbers, _wraps) = (headers, areNumbers, settings.Wraps);
+        _widths = [.. headers.Select((header, column) => Math.Max(WidthOf(SafeText.Line(header)), sample.Select(row => WidthOf(SafeText.Line(row[column]))).DefaultIfEmpty().Max()))];
+        if (settings.ColumnWidth > 0)
+        {
+            Array.Fill(_widths, settings.ColumnWidth);
+        }
+        else if (width < int.MaxValue)
+        {
+            Fit(width - (Separator.Length * (headers.Count - 1)) - 2, fills);
+        }
+    }
+
+    /// <summary>The names of the columns, and a line below.</summary>
+    public string Head => $"{Row(_headers, isHead: true)}\n-{string.Join("-+-", _widths.Select(width => new string('-', width)))}-";
+
+    public string Row(IReadOnlyList<string> values) => Row(values, isHead: false);
+
+    /// <summary>How many columns of a terminal a text takes.</summary>
+    private static int WidthOf(string text) => new FormattedString(text).GetUnicodeWidth();
+
+    private string Row(IReadOnlyList<string> values, bool isHead)
+    {
+        var cells = values.Select((value, column) => Divide(SafeText.Line(value), _widths[column])).ToArray();
+        var lines = _wraps || isHead ? cells.Max(cell => cell.Count) : 1;
+        var text = new StringBuilder();
+        for (var line = 0; line < lines; line++)
+        {
+            text.Append(line == 0 ? " " : "\n ");
+            for (var column = 0; column < cells.Length; column++)
+            {
+                var part = line < cells[column].Count ? cells[column][line] : "";
+                if (lines < cells[column].Count)
+                {
+                    part = $"{Divide(part, _widths[column] - Cut.Length)[0]}{Cut}";
+                }
+
+                var blanks = new string(' ', Math.Max(0, _widths[column] - WidthOf(part)));
+                text.Append(column == 0 ? "" : Separator).Append(_areNumbers[column] ? blanks + part : column == cells.Length - 1 ? part : part + blanks);
+            }
+        }
+
+        return text.ToString();
+    }
+
+    /// <summary>Cuts a text into parts that are no wider than a column, but never within a character.</summary>
+    private static List<string> Divide(string text, int width)
+    {
+        if (text.Length <= width && WidthOf(text) <= width)
+        {
+            return [text];
+        }
+
+        var parts = new List<string>();
+        var (start, taken) = (0, 0);
+        for (var at = 0; at < text.Length;)
+        {
+            var length = StringInfo.GetNextTextElementLength(text, at);
+            var wide = WidthOf(text.Substring(at, length));
+            if (taken + wide > width && at > start)
+            {
+                parts.Add(text[start..at]);
+                (start, taken) = (at, 0);
+            }
+
+            taken += wide;
+            at += length;
+        }
+
+        parts.Add(text[start..]);
+        return parts;
+    }
+
+    /// <summary>Takes from the widest columns first, so that narrow ones keep their values on one line.</summary>
+    private void Fit(int room, bool fills)
+    {
+        while (_widths.Sum() > room && _widths.Max() > Narrowest)
+        {
+            var widest = _widths.Max();
+            var columns = _widths.Count(width => width == widest);
+            var next = _widths.Where(width => width < widest).Append(Narrowest).Max();
+            var each = Math.Min(widest - next, (_widths.Sum() - room + columns - 1) / columns);
+            for (var i = 0; i < _widths.Length; i++)
+            {
+                _widths[i] -= _widths[i] == widest ? Math.Max(each, 1) : 0;
+            }
+        }
+
+        for (var i = 0; fills && room > _widths.Sum(); i = (i + 1) % _widths.Length)
+        {
+            _widths[i]++;
+        }
+    }
+}
+
+/// <summary>What <c>SET CLI</c> changes.</summary>
+/// <param name="Wraps">Whether long values go on below, instead of being cut.</param>
+/// <param name="ColumnWidth">Of each column; 0: as wide as its values, as far as the terminal allows.</param>
+internal sealed record TableSettings(bool Wraps = true, int ColumnWidth = 0);
