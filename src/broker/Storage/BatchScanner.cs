@@ -2,8 +2,8 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Walks the batch headers of a stretch of a segment, reading ahead into the caller's buffer.</summary>
-/// <remarks>Stops, with <see cref="Damaged"/> set, at bytes that are no batch or a batch that reaches beyond the end.</remarks>
+/// <summary>Iterates over the batch headers in a range of a segment, reading ahead into the caller's buffer.</summary>
+/// <remarks>Stops and sets <see cref="Damaged"/> at bytes that are not a batch, or at a batch that extends past the end.</remarks>
 internal ref struct BatchScanner(IDiskFile file, int position, int end, Span<byte> buffer)
 {
     /// <summary>Covers the batches between two index entries in a read or two.</summary>
@@ -14,7 +14,7 @@ internal ref struct BatchScanner(IDiskFile file, int position, int end, Span<byt
     private int _bufferedFrom = position;
     private int _buffered;
 
-    /// <summary>Of the current batch; a field, to hand it on without a copy.</summary>
+    /// <summary>The header of the current batch. A field, so that it can be passed by reference without a copy.</summary>
     public RecordBatchHeader Header;
 
     public int Position { get; private set; } = position;

@@ -2,12 +2,14 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>The files of a log directory that keep four offsets of each log: how far it is durable, where it starts, how far it is committed and how far compacted.</summary>
+/// <summary>
+/// The checkpoint files of a log directory. They keep four offsets per log: recovery point, log start offset, high watermark and cleaned offset.
+/// </summary>
 /// <remarks>
-/// The files are Kafka's and know a partition by its topic's name, which a later topic may bear as well. So a log gets a name only when the
-/// files hold nothing that was written of another log under that name (<see cref="Free"/>). Safe for several threads.
+/// The files have Kafka's format and identify a partition by topic name, which a later topic may reuse. So a new log gets its name only after the
+/// entries of an earlier log with that name are removed (<see cref="Free"/>). Thread-safe.
 /// </remarks>
-/// <param name="logs">Those that the directory holds now.</param>
+/// <param name="logs">Returns the logs that the directory holds now.</param>
 internal sealed class DirectoryCheckpoints(LogEnvironment environment, string directory, Func<IEnumerable<Log>> logs)
 {
     private readonly Lock _writing = new();
@@ -19,12 +21,15 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
 
     public bool IsClosed => _closed;
 
-    /// <summary>How the log of a partition was left, by what the files say.</summary>
+    /// <summary>The checkpointed state of a partition's log, from which its recovery starts.</summary>
     public LogRecovery RecoveryOf(TopicPartition partition, bool cleanShutdown) => new(
         cleanShutdown, _recoveryPoints.Of(partition), _logStartOffsets.Of(partition), _highWatermarks.Of(partition), _cleanedOffsets.Of(partition),
         _recoveryPoints.IsLost);
 
-    /// <summary>Due when the logs are loaded: from then on, a log that the recovery points do not name has nothing durable yet.</summary>
+    /// <summary>
+    /// Writes the recovery point file if it was missing or damaged. Call it when the logs are loaded: from then on, a log without an entry
+    /// has nothing durable yet.
+    /// </summary>
     public void ReplaceLost()
     {
         lock (_writing)
@@ -33,8 +38,8 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         }
     }
 
-    /// <summary>Due before a log gets that name: has the files forget what they hold of a log that had the name before.</summary>
-    /// <remarks>Costs nothing where the files hold nothing, as with every name that is new.</remarks>
+    /// <summary>Removes the entries of an earlier log with this name. Call it before a log gets the name.</summary>
+    /// <remarks>Writes nothing if the files have no such entry, as for every new name.</remarks>
     public void Free(TopicPartition partition)
     {
         lock (_writing)
@@ -56,8 +61,10 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         }
     }
 
-    /// <summary>Due after a truncation, before anything is appended where the records were that it took away: the next start must not take
-    /// for durable or committed what lies there then, nor pass it over.</summary>
+    /// <summary>
+    /// Lowers the checkpoints that are above the log's offsets. Call it after a truncation and before the next append: otherwise the next start would
+    /// treat the new records as durable, committed or compacted, or skip them.
+    /// </summary>
     public void Lower(Log log)
     {
         lock (_writing)
@@ -69,13 +76,13 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         }
     }
 
-    /// <summary>Due after a log was compacted: the next start goes on from there.</summary>
+    /// <summary>Writes the cleaned offsets. Call it after a log was compacted, so that compaction continues from there after a restart.</summary>
     public void KeepCleaned()
     {
         lock (_writing) WriteCleanedOffsets();
     }
 
-    /// <summary>Has the log start after a crash where it starts now. Many logs whose starts moved at once cost one write.</summary>
+    /// <summary>Makes the log start offset durable. Many logs whose start offsets moved at the same time share one write.</summary>
     public void KeepStart(Log log)
     {
         lock (_writing)
@@ -84,8 +91,8 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         }
     }
 
-    /// <summary>Nothing is written from now on: the directory may be opened again at once, in this process too.</summary>
-    /// <returns>False when that was so already.</returns>
+    /// <summary>Stops all further writes, because the directory may be opened again at once, even by this process.</summary>
+    /// <returns>False if it was already closed.</returns>
     public bool Close()
     {
         lock (_writing)
@@ -100,16 +107,19 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     private void WriteHighWatermarks() => Write(_highWatermarks, logs().Select(log => KeyValuePair.Create(log.TopicPartition, log.HighWatermark)));
 
     private void WriteCleanedOffsets() => Write(
-        _cleanedOffsets, logs().Where(log => log.CleanedOffset > log.LogStartOffset).Select(log => KeyValuePair.Create(log.TopicPartition, log.CleanedOffset)));
+        _cleanedOffsets,
+        logs().Where(log => log.CleanedOffset > log.LogStartOffset)
+            .Select(log => KeyValuePair.Create(log.TopicPartition, log.CleanedOffset)));
 
-    /// <summary>Of each log that does not begin with its first segment.</summary>
+    /// <summary>Writes an entry only for logs whose start offset is above the base offset of their first segment.</summary>
     private void WriteLogStartOffsets()
     {
         if (_closed) return;
         var starts = logs().Select(log => (Log: log, Offset: log.LogStartOffset)).ToList();
         Write(
             _logStartOffsets,
-            starts.Where(start => start.Offset > start.Log.FirstSegmentOffset).Select(start => KeyValuePair.Create(start.Log.TopicPartition, start.Offset)));
+            starts.Where(start => start.Offset > start.Log.FirstSegmentOffset)
+                .Select(start => KeyValuePair.Create(start.Log.TopicPartition, start.Offset)));
         foreach (var (log, offset) in starts) log.StartWritten(offset);
     }
 
@@ -118,12 +128,12 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         if (!_closed) checkpoint.Write(offsets);
     }
 
-    /// <summary>One of the files, and what it holds.</summary>
+    /// <summary>One checkpoint file and its content.</summary>
     private sealed class Checkpoint
     {
         private readonly OffsetCheckpoint _file;
 
-        /// <summary>Never changed, only replaced: it is read without the lock while logs are loaded.</summary>
+        /// <summary>Replaced but never modified, because it is read without the lock while logs are loaded.</summary>
         private Dictionary<TopicPartition, long>? _written;
 
         public Checkpoint(LogEnvironment environment, string directory, string name)

@@ -2,21 +2,25 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Storage;
 
-/// <summary>Finds in the log what a producer snapshot leaves out: of each producer, the batches before its last one that it may still send again.</summary>
+/// <summary>Reads from the log what a producer snapshot omits: each producer's batches before its last one, which it may still send again.</summary>
 /// <remarks>
-/// A client has up to five batches on their way. Where a broker stops in order after it has written them, and before their producer was told, all of them come again
-/// to a log that was opened anew. A snapshot has only the last, as Kafka's has: the first would be out of order, which ends an idempotent producer of librdkafka's for good.
+/// A client has up to five batches in flight. If a broker shuts down cleanly after writing them but before answering, the producer sends them all
+/// again to the reopened log. A snapshot holds only the last batch, as in Kafka. The first batch would then be refused as out of order, which is a
+/// fatal error for librdkafka's idempotent producer.
 /// </remarks>
 internal static class EarlierBatches
 {
-    /// <summary>How far back it looks: headers alone are read, though from a disk that may be cold.</summary>
+    /// <summary>How much of the end of the log is searched. Only headers are read, but they may not be in the page cache.</summary>
     private const int TailBytes = 1 << 20;
 
-    /// <summary>Clients give up by then. By the time that batches carry, so one that writes of the past has its last batch remembered only.</summary>
+    /// <summary>
+    /// Clients stop retrying within this time. It is measured by batch timestamps, so for a producer that writes old timestamps only the
+    /// last batch is remembered.
+    /// </summary>
     private const long SentAgainWithinMs = 15 * 60 * 1000;
 
-    /// <param name="producers">As of the snapshot, with what came after it not yet applied.</param>
-    /// <param name="offset">The snapshot's.</param>
+    /// <param name="producers">The state restored from the snapshot, before later batches are applied.</param>
+    /// <param name="offset">The offset of the snapshot.</param>
     [SkipLocalsInit]
     public static void Recall(ProducerStates producers, IReadOnlyList<Segment> segments, long offset, long nowMs)
     {
@@ -41,7 +45,7 @@ internal static class EarlierBatches
         foreach (var (producerId, batches) in earlier) producers.Producers[producerId].Recall(batches);
     }
 
-    /// <summary>The segments that hold the last bytes below the offset, in their order, and where in each to begin.</summary>
+    /// <summary>The segments that hold the last bytes below the offset, in log order, each with the position at which to start reading.</summary>
     private static List<(Segment Segment, int Position)> Tail(IReadOnlyList<Segment> segments, long offset)
     {
         var tail = new List<(Segment, int)>();

@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>The folders of a log directory, sorted by what their names say.</summary>
+/// <summary>The folders of a log directory, classified by their names.</summary>
 internal sealed record FolderSurvey(
     ImmutableArray<TopicPartition> Partitions,
     ImmutableArray<string> Futures,
@@ -25,7 +25,7 @@ internal sealed record FolderSurvey(
             else if (LogFiles.IsMarked(name, LogFiles.StrayFolderSuffix)) stray.Add(folder);
             else if (!LogFiles.TryParseFolder(name, out var partition, out var isFuture)) unknown.Add(folder);
             else if (isFuture) futures.Add(folder);
-            // The metadata log has an owner of its own.
+            // The metadata log is opened by the metadata quorum, not by the log directory.
             else if (partition.Topic != TopicNames.ClusterMetadata) partitions.Add(partition);
         }
         return new FolderSurvey(partitions.ToImmutable(), futures.ToImmutable(), toDelete.ToImmutable(), stray.ToImmutable(), unknown.ToImmutable());

@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Finishes or undoes what an interrupted process, ours or Kafka's, was doing in a partition's folder.</summary>
+/// <summary>Completes or undoes what an interrupted Milena or Kafka process was doing in a partition's folder.</summary>
 internal static class FolderTidying
 {
     private static readonly string[] IndexSuffixes = [LogFiles.IndexSuffix, LogFiles.TimeIndexSuffix, LogFiles.TransactionIndexSuffix];
@@ -24,7 +24,7 @@ internal static class FolderTidying
         }
         foreach (var path in disk.Files(folder))
         {
-            // An index without a log, or left over from a swap: both are derived, and rebuilt where they are needed.
+            // Delete indexes that have no log file or are left over from a swap. Indexes are derived data, and are rebuilt where needed.
             if (path.EndsWith(LogFiles.SwapSuffix, StringComparison.Ordinal) || IsOrphan(disk, folder, path)) disk.DeleteFile(path);
         }
     }
@@ -38,7 +38,7 @@ internal static class FolderTidying
         return false;
     }
 
-    // The cleaner had written the replacement whole before it was renamed to .swap: the segments that it replaces go, and it takes their place.
+    // The cleaner renames a replacement segment to .swap only when it is complete. So delete the segments that it replaces, and rename it.
     private static void CompleteSwap(IDisk disk, string folder, string path, long baseOffset)
     {
         var end = EndOffsetOf(disk, path, baseOffset);
@@ -48,7 +48,8 @@ internal static class FolderTidying
             if (offset < baseOffset || offset >= Math.Max(end, baseOffset + 1)) continue;
             disk.DeleteFile(other);
         }
-        // Those of the segment whose place it takes say nothing of it, and may be there without that one. The others' go as orphans.
+        // The indexes at this base offset describe the replaced segment, and may exist even if its log file is gone. The indexes of the other
+        // replaced segments are deleted later, as orphans.
         foreach (var suffix in IndexSuffixes) disk.DeleteFile(LogFiles.Path(folder, baseOffset, suffix));
         disk.MoveFile(path, path[..^LogFiles.SwapSuffix.Length]);
     }

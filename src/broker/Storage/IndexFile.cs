@@ -3,15 +3,15 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Storage;
 
-/// <summary>Fixed-size entries in ascending order of one field, the key, as all indexes of a segment have them.</summary>
+/// <summary>A file of fixed-size entries in ascending order of one field, the key. All indexes of a segment use it.</summary>
 /// <remarks>
-/// The newest entries of an active segment, a block at most, are in memory, and all before them in the file. The rest reaches the file when
-/// the segment is sealed, flushed or closed; an index that a crash leaves behind is rebuilt from the log. The file is read by position: it is
-/// halved until what is left fits into a block on the stack, which is read at once.
-/// One writer; readers need no lock, because entries in memory never change: a truncation leaves readers their old ones.
+/// The newest entries of an active segment (at most one block) are in memory; older entries are in the file. The newest are written when the segment
+/// is sealed, flushed or closed; after a crash the index is rebuilt from the log. A lookup does a binary search in the file until the remaining range
+/// fits into one block on the stack, and then reads that block at once. There is one writer. Readers need no lock, because entries in memory never
+/// change: after a truncation, readers keep the old array.
 /// </remarks>
 /// <param name="keyBytes">4 or 8: a big-endian integer.</param>
-/// <param name="keyAt">Where in an entry the key begins.</param>
+/// <param name="keyAt">The position of the key within an entry.</param>
 /// <param name="mayBeMissing">Whether an index without entries needs no file.</param>
 internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int keyBytes, int keyAt = 0, bool mayBeMissing = false) : IDisposable
 {
@@ -24,14 +24,15 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     private bool _writable;
     private int _persisted;
 
-    // While a lost index is made anew, its file has an odd length: a process that ends meanwhile leaves nothing that the next one takes for whole.
+    // True while a lost index is rebuilt. The file's length is then not a multiple of the entry size, so that after a crash the next process does not
+    // mistake the partial index for a complete one.
     private bool _isPart;
 
     public int Count => _tail.Count;
     public string Path => _file.Path;
     public int SizeInBytes => Count * entryBytes;
 
-    /// <summary>Takes the file's length as it is. False when it cannot be a sealed index.</summary>
+    /// <summary>Takes the entry count from the file's length. False if the file is missing or does not hold a whole number of entries.</summary>
     public bool TryOpenSealed()
     {
         if (!disk.FileExists(Path)) return false;
@@ -49,8 +50,8 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         _writable = true;
     }
 
-    /// <summary>Forgets all entries, those of the file too, which may be anything.</summary>
-    /// <param name="rebuild">The log holds records already, whose entries follow until the index is sealed or flushed.</param>
+    /// <summary>Discards all entries, including those in the file, whose content may be invalid.</summary>
+    /// <param name="rebuild">The segment already holds records. The index counts as incomplete until it is sealed or flushed.</param>
     public void MakeEmptyAndWritable(bool rebuild = false)
     {
         lock (_persisting)
@@ -77,7 +78,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         if (count >= Count) return;
         lock (_persisting)
         {
-            // New entries go to a new array: a reader that found its place in the old one keeps that.
+            // New entries go to a new array, so that a reader can finish with the old one.
             _tail = count > _tail.First ? Copy(_tail, _tail.First, count, capacity: count - _tail.First) : ReadTail(count);
             _writable = true;
             if (_persisted <= count) return;
@@ -86,8 +87,8 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         }
     }
 
-    /// <summary>Reads the entries from number <paramref name="index"/> on, as many as fit and lie together.</summary>
-    /// <returns>How many. Where a truncation took one away meanwhile it is zeroes, which stand for the segment's start.</returns>
+    /// <summary>Reads entries from <paramref name="index"/> on: as many as fit, either from the file or from memory.</summary>
+    /// <returns>The number of entries. An entry that a concurrent truncation removed reads as zeros, which mean the segment's start.</returns>
     public int Read(int index, Span<byte> entries)
     {
         var tail = _tail;
@@ -105,7 +106,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     }
 
     /// <summary>Finds the last entry whose key is not above <paramref name="key"/>.</summary>
-    /// <param name="entry">Receives it; untouched when there is none.</param>
+    /// <param name="entry">Receives the entry; unchanged if there is none.</param>
     /// <returns>Its index; -1 when there is none.</returns>
     public int Floor(long key, Span<byte> entry)
     {
@@ -124,7 +125,10 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         }
     }
 
-    /// <summary>Writes what the file lacks; with <paramref name="sync"/> makes it durable. Safe beside the writer, who never waits for the sync.</summary>
+    /// <summary>
+    /// Writes the entries that are not in the file yet; with <paramref name="sync"/>, makes them durable. May run concurrently with the writer, which
+    /// never waits for the sync.
+    /// </summary>
     public void Persist(bool sync) => Persist(sync, isWhole: true);
 
     private void Persist(bool sync, bool isWhole)
@@ -133,11 +137,12 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         {
             var tail = _tail;
             var count = tail.Count;
-            // A segment without an index would be read from end to end at the next start.
+            // Create the file even without entries: a segment without an index would be read completely at the next start.
             if (_persisted < count || (_writable && !mayBeMissing && !disk.FileExists(Path)))
             {
                 if (_isPart && !isWhole) _file.SetLength(((long)count * entryBytes) + 1);
-                _file.Write((long)_persisted * entryBytes, tail.Entries.AsSpan((_persisted - tail.First) * entryBytes, (count - _persisted) * entryBytes));
+                _file.Write(
+                    (long)_persisted * entryBytes, tail.Entries.AsSpan((_persisted - tail.First) * entryBytes, (count - _persisted) * entryBytes));
                 _persisted = count;
             }
             if (_isPart && isWhole)
@@ -149,7 +154,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         if (sync) _file.SyncWritten();
     }
 
-    /// <summary>The segment gets no more entries: the file has them all, and the memory is given back.</summary>
+    /// <summary>Writes all entries to the file and frees their memory. No more entries can be appended.</summary>
     public void Seal()
     {
         Persist(sync: false);
@@ -166,7 +171,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
 
     public void Dispose() => _file.Dispose();
 
-    /// <returns>Where in the new tail's memory the next entry goes.</returns>
+    /// <returns>The position of the next entry in the new tail's array.</returns>
     private int MakeRoom(ref Tail tail)
     {
         if (!_writable) throw new InvalidOperationException($"The index '{Path}' is sealed.");
@@ -175,7 +180,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         if (held >= _mostInMemory)
         {
             Persist(sync: false, isWhole: false);
-            // Most lookups are near the log's end: the newer half stays.
+            // Keep the newer half in memory, because most lookups are near the log's end.
             first = tail.Count - (_mostInMemory / 2);
         }
         _tail = tail = Copy(tail, first, tail.Count, Math.Clamp(held * 2, FirstCapacity, _mostInMemory));
@@ -202,7 +207,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
 
     private void ReadFile(IDiskFile file, int index, Span<byte> entries) => entries[file.Read((long)index * entryBytes, entries)..].Clear();
 
-    // What a truncation takes away meanwhile reads as zeros, as in Read.
+    // Entries that a concurrent truncation removes read as zeros, as in Read.
     [SkipLocalsInit]
     private int FloorInFile(IDiskFile file, int count, long key, Span<byte> entry)
     {
@@ -241,7 +246,9 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     /// <summary>The entries in memory. Those before number <paramref name="first"/> are in the file.</summary>
     private sealed class Tail(int first, byte[] entries, int count)
     {
-        /// <summary>Of all entries, those in the file included. It grows after an entry is written, so that readers see whole entries.</summary>
+        /// <summary>
+        /// The number of all entries, including those in the file. It is raised after an entry is written, so that readers see only whole entries.
+        /// </summary>
         public volatile int Count = count;
 
         public int First => first;

@@ -1,8 +1,12 @@
 namespace Milena.Storage;
 
-/// <summary>A file that is opened by its first use, since most segments of most partitions are never read again, and closed when others are used more.</summary>
-/// <remarks>Each operation holds the file open while it lasts, and so does a reader from <see cref="Hold"/> to <see cref="LetGo"/>. No lock is taken while the file is open.</remarks>
-/// <param name="keepOpen">False for what is used seldom and can be rebuilt: it is closed after each use.</param>
+/// <summary>
+/// A file that is opened on first use, because most segments are never read again, and closed when more recently used files need descriptors.
+/// </summary>
+/// <remarks>
+/// The file stays open during each operation, and from <see cref="Hold"/> to <see cref="LetGo"/>. Using a file that is already open takes no lock.
+/// </remarks>
+/// <param name="keepOpen">False for a file that is rarely used and can be rebuilt: it is closed after each use.</param>
 internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : IDiskFile
 {
     private const int Closed = -1;
@@ -53,14 +57,14 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
 
     public void Sync() => Use(file => file.Sync());
 
-    /// <summary>Makes durable what was written here since the last call, if anything. Safe beside the writer.</summary>
+    /// <summary>Syncs the file if this object has written to it since the last call. May run concurrently with the writer.</summary>
     public void SyncWritten()
     {
-        // Whoever comes second has to wait, too: the bytes are durable only when the first sync ends.
+        // A second caller must wait too: the bytes are durable only when the first caller's sync ends.
         lock (_syncing)
         {
             if (!_written) return;
-            // Before the sync, which may miss what is written meanwhile.
+            // Clear the flag before the sync, because the sync may miss concurrent writes.
             _written = false;
             try
             {
@@ -94,7 +98,7 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
 
     public bool IsClosed => Volatile.Read(ref _holders) < 0;
 
-    /// <summary>Closes the file if nobody holds it and nobody has used it since the last call.</summary>
+    /// <summary>Closes the file if it is not held and has not been used since the last call.</summary>
     /// <returns>False when it stays open.</returns>
     public bool CloseIfIdle()
     {
@@ -103,7 +107,7 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
         return false;
     }
 
-    /// <summary>Renames the file; whoever has it open keeps reading it.</summary>
+    /// <summary>Renames the file. Readers that have it open can continue.</summary>
     public void Rename(string path)
     {
         lock (_lock)
@@ -113,7 +117,7 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
         }
     }
 
-    /// <summary>The file is not opened again, since another log may soon have its path. Whoever has it open goes on.</summary>
+    /// <summary>Prevents opening the file again, because another log may soon use its path. Readers that have it open can continue.</summary>
     public void StayClosed()
     {
         lock (_lock) _staysClosed = true;
@@ -157,12 +161,12 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
             ObjectDisposedException.ThrowIf(_disposed, this);
             if (_holders >= 0)
             {
-                // Another thread was faster, and whoever closes the file needs the lock.
+                // Another thread has opened the file. It cannot be closed now, because closing needs the lock.
                 Interlocked.Increment(ref _holders);
                 return _file!;
             }
             if (_staysClosed) throw new FileNotFoundException("The log of this file is closed.", Path);
-            // Records that have gone since the file was first opened are a fault, and not to be replaced by an empty file.
+            // A log file that has disappeared since it was first opened is an error. Do not replace it with an empty file.
             file = _file = disk.Open(Path, _existed && keepOpen ? FileOpening.Existing : FileOpening.ReadWrite);
             _existed = true;
             Volatile.Write(ref _holders, 1);
@@ -173,7 +177,7 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
 
     private bool TryClose()
     {
-        // Who opens a file may have to close others first, and never waits for one of them.
+        // Never wait for the lock: the caller may be opening another file, and is closing this one to free a descriptor.
         if (!_lock.TryEnter()) return false;
         try
         {

@@ -6,15 +6,17 @@ namespace Milena.Storage;
 /// <summary>A leader epoch and the offset at which it began.</summary>
 public readonly record struct EpochStart(int Epoch, long StartOffset);
 
-/// <summary>The answer to "where does this epoch end here?": -1 and -1 when it is unknown (KIP-101, KIP-279).</summary>
+/// <summary>Where a leader epoch ends in this log; -1 in both fields if that is unknown (KIP-101, KIP-279).</summary>
 public readonly record struct EpochEnd(int Epoch, long EndOffset)
 {
     public static EpochEnd Unknown { get; } = new(-1, -1);
 }
 
-/// <summary>The file <c>leader-epoch-checkpoint</c>: which epoch wrote from which offset on.</summary>
-/// <remarks>Changed by the log's writer only; readers see an immutable list. Written without fsync where the log is appended to, because the
-/// batches say the same and recovery reads them; <see cref="Sync"/> makes it durable with the log.</remarks>
+/// <summary>The file <c>leader-epoch-checkpoint</c>: the start offset of each leader epoch.</summary>
+/// <remarks>
+/// Only the log's writer changes it; readers see an immutable list. Appends write the file without fsync, because recovery can read the epochs from
+/// the batches. <see cref="Sync"/> makes it durable when the log is flushed.
+/// </remarks>
 public sealed class LeaderEpochs
 {
     private readonly IDisk _disk;
@@ -35,7 +37,7 @@ public sealed class LeaderEpochs
     /// <summary>Null before the first batch.</summary>
     public int? Latest => _starts is [.., var last] ? last.Epoch : null;
 
-    /// <param name="damaged">The file was there and unreadable: the epochs have to be read from the log.</param>
+    /// <param name="damaged">True if the file exists but is unreadable: the epochs must be read from the log.</param>
     internal static LeaderEpochs Open(IDisk disk, string folder, out bool damaged)
     {
         var epochs = new LeaderEpochs(disk, folder);
@@ -43,7 +45,9 @@ public sealed class LeaderEpochs
         return epochs;
     }
 
-    /// <summary>Says that <paramref name="epoch"/> writes from <paramref name="startOffset"/> on; an epoch that is not newer is ignored.</summary>
+    /// <summary>
+    /// Records that <paramref name="epoch"/> starts at <paramref name="startOffset"/>. An epoch that is not newer than the latest is ignored.
+    /// </summary>
     internal bool Assign(int epoch, long startOffset, bool write = true)
     {
         if (epoch < 0 || (Latest is { } latest && epoch <= latest)) return false;
@@ -51,10 +55,10 @@ public sealed class LeaderEpochs
         return true;
     }
 
-    // Apart from Assign, which every append calls: the closure would be allocated there each time.
+    // Separate from Assign, because every append calls Assign and would allocate the closure.
     private void Begin(int epoch, long startOffset, bool write)
     {
-        // An epoch that began where this one does has written nothing.
+        // Drop earlier epochs that start at this offset or above: they have no records.
         _starts = _starts.RemoveAll(start => start.StartOffset >= startOffset).Add(new EpochStart(epoch, startOffset));
         if (write) Write(sync: false);
     }
@@ -73,7 +77,7 @@ public sealed class LeaderEpochs
             : new EpochEnd(starts[higher - 1].Epoch, starts[higher].StartOffset);
     }
 
-    /// <summary>The epoch that wrote <paramref name="offset"/>; null when it is below all that is known.</summary>
+    /// <summary>The epoch that wrote <paramref name="offset"/>; null if the offset is below all known epochs.</summary>
     public int? EpochOf(long offset)
     {
         var starts = _starts;
@@ -84,7 +88,7 @@ public sealed class LeaderEpochs
         return null;
     }
 
-    /// <returns>True when an epoch went.</returns>
+    /// <returns>True if an epoch was removed.</returns>
     internal bool TruncateFromEnd(long endOffset, bool write = true)
     {
         var kept = _starts.RemoveAll(start => start.StartOffset >= endOffset);
@@ -93,7 +97,7 @@ public sealed class LeaderEpochs
         return true;
     }
 
-    /// <summary>The epoch that covers <paramref name="startOffset"/> now begins there; earlier ones go.</summary>
+    /// <summary>Moves the start of the epoch that covers <paramref name="startOffset"/> to that offset, and removes earlier epochs.</summary>
     internal void TruncateFromStart(long startOffset)
     {
         if (EpochOf(startOffset) is not { } covering) return;
@@ -108,12 +112,12 @@ public sealed class LeaderEpochs
 
     internal void Write(bool sync)
     {
-        // The flusher's thread writes beside the log's writer.
+        // The flusher's thread and the log's writer may both write the file.
         lock (_writing)
         {
             if (_closed) return;
             var lines = _starts.Select(start => string.Create(CultureInfo.InvariantCulture, $"{start.Epoch} {start.StartOffset}"));
-            // Who syncs the file syncs the folder after it, with the log's other files.
+            // The caller syncs the folder afterwards, once for all files of the log.
             TextCheckpoint.Write(_disk, _path, lines, sync, syncFolder: false);
             _unsynced = !sync;
         }
@@ -124,7 +128,7 @@ public sealed class LeaderEpochs
         if (_unsynced) Write(sync: true);
     }
 
-    /// <summary>Nothing is written from now on: the file may soon be another log's.</summary>
+    /// <summary>Stops all further writes, because the path may soon belong to another log.</summary>
     internal void Close()
     {
         lock (_writing) _closed = true;

@@ -4,20 +4,27 @@ namespace Milena.Storage;
 
 public sealed partial class Log
 {
-    /// <summary>In the place of an entry: the caller vouches for the transaction.</summary>
+    /// <summary>
+    /// A value for the <c>entry</c> of <see cref="Append"/>: the caller guarantees that the transaction is open, so it is not checked.
+    /// </summary>
     public const long AnyTransaction = -2;
 
-    /// <summary>In the place of an entry, for a marker whose transaction has an earlier epoch than the marker itself (KIP-890).</summary>
-    /// <remarks>Where a transaction with the marker's own epoch is open, that is the next one, and the marker a late copy: it is refused.</remarks>
+    /// <summary>
+    /// A value for the <c>entry</c> of <see cref="Append"/>: the marker ends a transaction with an earlier producer epoch than the
+    /// marker's own (KIP-890).
+    /// </summary>
+    /// <remarks>
+    /// If a transaction with the marker's own epoch is open, that is the next transaction. The marker is then a late duplicate, and is refused.
+    /// </remarks>
     public const long EarlierEpoch = -3;
 
     /// <summary>Appends one validated batch as the partition's leader, stamping its base offset and leader epoch in place.</summary>
-    /// <remarks>One write and a fixed amount of work, whatever the number of records; no fsync. The CRC is the caller's to check.</remarks>
+    /// <remarks>One write and a fixed amount of work, regardless of the number of records; no fsync. The caller must check the CRC.</remarks>
     /// <param name="entry">
-    /// What <see cref="TransactionOf"/> said before the batch's transaction was found to be open. A batch that comes late, after the marker, is refused:
-    /// it would begin a transaction that nothing ends.
+    /// The value that <see cref="TransactionOf"/> returned before the batch's transaction was verified to be open. If a marker was written since
+    /// then, the batch is refused: it would begin a transaction that never ends.
     /// </param>
-    /// <returns><see cref="ErrorCode.None"/>, also for a batch that is here already; else why it was refused.</returns>
+    /// <returns><see cref="ErrorCode.None"/>, also for a duplicate batch; otherwise the reason for the refusal.</returns>
     public AppendResult Append(Span<byte> batch, int leaderEpoch, AppendOrigin origin = AppendOrigin.Client, long entry = AnyTransaction)
     {
         ThrowIfUnusable();
@@ -54,11 +61,15 @@ public sealed partial class Log
         return new AppendResult(ErrorCode.None, baseOffset, header.LastOffset, LogStartOffset, appendTime, IsDuplicate: false, null);
     }
 
-    /// <summary>Appends whole batches as a leader sent them, offsets and epochs kept; a batch that is cut off at the end is left out.</summary>
-    /// <remarks>Batches must ascend from the log end offset or above it (compaction leaves gaps), and their epochs must not descend.
-    /// Nothing is appended with an error.</remarks>
-    /// <param name="leaderEpoch">The epoch of the leader that sent them. A later batch, and what follows it, is left out: a leader that was
-    /// deposed while its answer was on the way may by then have its successor's records in its files.</param>
+    /// <summary>Appends batches as the leader sent them, keeping their offsets and epochs. An incomplete last batch is skipped.</summary>
+    /// <remarks>
+    /// Offsets must ascend from the log end offset or above it (compaction leaves gaps), and epochs must not descend. If an error is
+    /// returned, nothing was appended.
+    /// </remarks>
+    /// <param name="leaderEpoch">
+    /// The epoch of the leader that sent the batches. A batch with a later epoch is skipped, with all that follow it: a leader that was replaced
+    /// while it sent its response may already have its successor's records in its files.
+    /// </param>
     public AppendResult AppendAsFollower(ReadOnlySpan<byte> batches, int leaderEpoch = int.MaxValue)
     {
         ThrowIfUnusable();
@@ -96,7 +107,7 @@ public sealed partial class Log
         };
     }
 
-    // A full disk lets a file shrink. Where even that fails, the next recovery finds the torn batch and cuts it.
+    // Shrinking a file works even on a full disk. If it fails anyway, the next recovery finds the torn batch and removes it.
     private void CutFailedWrite()
     {
         try
@@ -126,8 +137,8 @@ public sealed partial class Log
         if (header.IsTransactional) PublishFirstUnstableOffset();
     }
 
-    // The end offset first: a reader that takes the size and then finds the end offset unchanged below its limit knows that
-    // every byte of that size lies below the limit too.
+    // Publish the end offset before the size. A reader reads them in the opposite order, and so knows that every byte within the size it saw lies
+    // below the end offset it saw.
     private void Publish(long logEndOffset, int size)
     {
         Volatile.Write(ref _logEndOffset, logEndOffset);
@@ -188,7 +199,7 @@ public sealed partial class Log
         return at;
     }
 
-    // Batches go out in as few writes as segment boundaries allow.
+    // Writes the batches in as few writes as segment boundaries allow.
     private void AppendRuns(ReadOnlySpan<byte> batches)
     {
         int runStart = 0, at = 0;
@@ -199,7 +210,8 @@ public sealed partial class Log
             {
                 AppendRun(batches[runStart..at]);
                 runStart = at;
-                // Compaction may have left a gap here, which belongs within a segment: between two it looks like records that a crash took away.
+                // Roll at the log end offset, so that a gap left by compaction falls inside the new segment. Recovery would mistake a gap between two
+                // segments for records lost in a crash.
                 RollAt(header.LastOffset - _logEndOffset <= int.MaxValue ? _logEndOffset : header.BaseOffset);
             }
             at += header.SizeInBytes;
@@ -237,12 +249,12 @@ public sealed partial class Log
         if (size == 0) return false;
         if (size + bytes > _settings.SegmentBytes) return true;
         if (active.Offsets.Count >= _settings.SegmentIndexBytes / OffsetIndex.EntryBytes) return true;
-        // One entry is kept free for the closing one.
+        // Keep room for the entry that is added when the segment is sealed.
         if (active.Times.Count >= (_settings.SegmentIndexBytes / TimeIndex.EntryBytes) - 1) return true;
         var waited = active.FirstTimestamp is { } first && header.MaxTimestamp >= 0
             ? header.MaxTimestamp - first
             : _environment.NowMs - active.CreatedMs;
-        // Only sealed segments are compacted.
+        // Only sealed segments are compacted, so max.compaction.lag.ms also limits the age of the active segment.
         var longest = _settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact)
             ? Math.Min(_settings.SegmentMs, _settings.MaxCompactionLagMs)
             : _settings.SegmentMs;
@@ -271,7 +283,7 @@ public sealed partial class Log
     private Segment NewSegment(long baseOffset)
     {
         var segment = new Segment(_environment.Disk, Folder, baseOffset, _environment.NowMs);
-        // Whatever lies there under its name is no part of the log any more.
+        // Empty any existing files with this segment's name: they are no longer part of the log.
         segment.ResetIndexes();
         segment.Transactions.File.MakeEmptyAndWritable();
         segment.File.SetLength(0);

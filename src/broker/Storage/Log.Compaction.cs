@@ -2,11 +2,11 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>What compaction could do for a log now.</summary>
-/// <param name="DirtyFrom">No record below has a newer one of its key below.</param>
-/// <param name="DirtyUntil">Exclusive: records from here on may not be compacted yet.</param>
-/// <param name="IsOverdue">The oldest record that waits has waited for <c>max.compaction.lag.ms</c>.</param>
-/// <param name="Truncations">How many the log had seen: after another one, the rest says nothing of it.</param>
+/// <summary>The part of a log that can be compacted now.</summary>
+/// <param name="DirtyFrom">Below this offset the log is already compacted: each key occurs at most once.</param>
+/// <param name="DirtyUntil">Exclusive: records from here on must not be compacted yet.</param>
+/// <param name="IsOverdue">The oldest uncompacted record is older than <c>max.compaction.lag.ms</c>.</param>
+/// <param name="Truncations">The log's truncation count. After another truncation, the other values are invalid.</param>
 internal readonly record struct Cleanable(long DirtyFrom, long DirtyUntil, long CleanBytes, long DirtyBytes, bool IsOverdue, int Truncations)
 {
     public double DirtyRatio => DirtyBytes == 0 ? 0 : (double)DirtyBytes / (CleanBytes + DirtyBytes);
@@ -14,11 +14,11 @@ internal readonly record struct Cleanable(long DirtyFrom, long DirtyUntil, long 
 
 public sealed partial class Log
 {
-    // Held while segments are replaced, cut or dropped, and not while any file is synced: a roll waits for it.
+    // Held while segments are replaced, truncated or deleted. Never held during a sync, because a roll waits for this lock.
     private readonly Lock _segmentsLock = new();
     private long _cleanedOffset;
 
-    /// <summary>How far the log is compacted: of each key there is one record at most below. Exclusive; the log's start when it never was.</summary>
+    /// <summary>Below this offset each key has at most one record. Exclusive; the log start offset if the log was never compacted.</summary>
     public long CleanedOffset => Math.Max(Volatile.Read(ref _cleanedOffset), LogStartOffset);
 
     internal LogEnvironment Environment => _environment;
@@ -26,15 +26,16 @@ public sealed partial class Log
     internal bool IsClosed => Volatile.Read(ref _closed);
 
     /// <remarks>
-    /// Only segments that end below the last stable offset count: a pass writes segments anew as a whole, and cannot tell yet which records above that offset are aborted.
+    /// Only segments that end below the last stable offset count: a pass rewrites whole segments, and cannot know yet which records above that
+    /// offset will be aborted.
     /// </remarks>
-    /// <returns>Null when the log is not compacted, or there is nothing to do.</returns>
+    /// <returns>Null if the topic is not compacted, or there is nothing to do.</returns>
     internal Cleanable? FindCleanable()
     {
         var settings = Settings;
         if (!settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact) || IsClosed || Failure is not null) return null;
         int truncations;
-        // Before anything else is looked at, and not in the middle of one.
+        // Read the count before any other state, and under the lock, so that no truncation is half done.
         lock (_segmentsLock) truncations = _truncations;
         var segments = Segments;
         var now = _environment.NowMs;
@@ -66,32 +67,36 @@ public sealed partial class Log
     /// <summary>The sealed segments that begin below an offset.</summary>
     internal Segment[] SealedSegmentsBelow(long offset) => [.. Segments.SkipLast(1).TakeWhile(segment => segment.BaseOffset < offset)];
 
-    /// <summary>Whether there was a truncation since there were that many. Waits for the end of one that is under way.</summary>
+    /// <summary>Whether the truncation count differs from the given one. Waits for a truncation in progress to end.</summary>
     internal bool WasTruncatedSince(int truncations)
     {
         lock (_segmentsLock) return truncations != _truncations;
     }
 
-    /// <summary>For a cleaner beside the log's writer.</summary>
+    /// <summary>For the cleaner; may run concurrently with the log's writer.</summary>
     internal LastBatches LastBatchesOfProducers()
     {
-        // While a truncation finds the producers anew, some are missing.
+        // Take the lock, because some producers are missing while a truncation rebuilds the producer state.
         lock (_segmentsLock) return new LastBatches(_producers.LastBatches());
     }
 
-    /// <summary>Puts a cleaned and synced segment in the place of those that it was made of.</summary>
+    /// <summary>Replaces segments with the cleaned and synced segment that was made from them.</summary>
     /// <remarks>
-    /// A crash leaves either the old segments or the new one: the new file is called <c>.swap</c> while the old ones go, and opening the log finishes what was begun.
-    /// File systems write renames down in their order. The old files can be read for <c>file.delete.delay.ms</c>, and as long as a reader holds them.
+    /// A crash leaves either the old segments or the new one: the new file is named <c>.swap</c> while the old ones are removed, and opening the log
+    /// completes the swap. This relies on file systems persisting renames in order. The old files stay readable for <c>file.delete.delay.ms</c>, and
+    /// as long as a reader holds them.
     /// </remarks>
-    /// <param name="old">Neighbours.</param>
+    /// <param name="old">Consecutive segments.</param>
     /// <param name="truncations">From <see cref="FindCleanable"/>.</param>
-    /// <returns>False, and nothing has changed, when the log has dropped one of them meanwhile, was truncated or closed, or is not compacted any more.</returns>
+    /// <returns>
+    /// False, with nothing changed, if the log has meanwhile deleted one of the segments, was truncated or closed, or is no longer compacted.
+    /// </returns>
     internal bool TryReplace(ReadOnlySpan<Segment> old, Segment cleaned, int truncations)
     {
         lock (_segmentsLock)
         {
-            if (_closed || _failure is not null || truncations != _truncations || !_settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact)) return false;
+            if (_closed || _failure is not null || truncations != _truncations || !_settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact))
+                return false;
             var segments = _segments;
             var at = Array.IndexOf(segments, old[0]);
             if (at < 0 || at + old.Length >= segments.Length || !old.SequenceEqual(segments.AsSpan(at, old.Length))) return false;
@@ -102,23 +107,23 @@ public sealed partial class Log
                 foreach (var segment in old) Condemn(segment);
                 cleaned.RenameIndexes(mark: "");
                 cleaned.File.Rename(cleaned.PathOf(LogFiles.LogSuffix));
-                // What the producers were at the start of a segment that is no more.
+                // Delete the producer snapshots at the base offsets of the segments that no longer exist.
                 foreach (var segment in old[1..]) _environment.Disk.DeleteFile(LogFiles.Path(Folder, segment.BaseOffset, LogFiles.SnapshotSuffix));
                 return true;
             }
             catch (Exception error)
             {
-                // Whatever has stopped it halfway, only opening the log anew completes the swap.
+                // Any error fails the log, because only reopening it can complete a half-done swap.
                 throw FailWriting(error);
             }
         }
     }
 
-    /// <summary>The log is compacted up to that offset.</summary>
-    /// <returns>False when it was truncated meanwhile.</returns>
+    /// <summary>Records that the log is compacted up to the offset.</summary>
+    /// <returns>False if the log was truncated meanwhile.</returns>
     internal bool TryAdvanceCleanedOffset(long offset, int truncations)
     {
-        // The names of the new segments have to be durable before any file says that they hold one record of each key.
+        // The renames of the new segments must be durable before a checkpoint says that they are compacted.
         _environment.Disk.SyncFolder(Folder);
         lock (_segmentsLock)
         {
@@ -128,7 +133,7 @@ public sealed partial class Log
         }
     }
 
-    /// <summary>As <see cref="DeleteFilesDue()"/>, for a cleaner, whom a log that fails or is closed does not concern.</summary>
+    /// <summary>Like <see cref="DeleteFilesDue()"/>, for the cleaner: does not throw if the log is closed or its disk fails.</summary>
     internal void TryDeleteFilesDue()
     {
         lock (_segmentsLock)

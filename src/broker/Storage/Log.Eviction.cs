@@ -2,7 +2,8 @@ namespace Milena.Storage;
 
 public sealed partial class Log
 {
-    // Each time its newest records are written out, which takes a disk a moment; what is not evicted then is tried again with the next steps.
+    // Each eviction covers this many steps. The system needs time to write the newest bytes to disk and cannot evict them before, so the following
+    // evictions try the same range again.
     private const int EvictionSteps = 4;
     private const long EvictionStep = 8 << 20;
 
@@ -11,10 +12,12 @@ public sealed partial class Log
     private volatile bool _evicting;
 
     /// <summary>
-    /// Has the system write out what a replica that only follows appends, and keep no more than the newest <see cref="LogEnvironment.CachedBytes"/> of it in its page
-    /// cache. Call it after each append; it waits for no disk.
+    /// For a follower: asks the operating system to write appended bytes to disk, and to keep only the newest
+    /// <see cref="LogEnvironment.CachedBytes"/> in the page cache. Call it after each append; it does not wait for the disk.
     /// </summary>
-    /// <remarks>Records stay where somebody has read from this replica of late, and where the topic is compacted, since those are read as a whole by whoever leads next.</remarks>
+    /// <remarks>
+    /// Records stay cached if this replica was read recently, or if the topic is compacted, because the next leader reads such a log completely.
+    /// </remarks>
     /// <param name="appended">Bytes appended since the last call.</param>
     public void EvictFollowed(int appended)
     {
@@ -32,8 +35,8 @@ public sealed partial class Log
         _environment.Aside(() => Evict(cached, cached + (EvictionSteps * EvictionStep)));
     }
 
-    /// <param name="from">Bytes from the log's end back to the newest one that goes.</param>
-    /// <param name="to">And to the oldest one.</param>
+    /// <param name="from">The distance in bytes from the log's end to the newest byte to evict.</param>
+    /// <param name="to">The distance in bytes from the log's end to the oldest byte to evict.</param>
     private void Evict(long from, long to)
     {
         try

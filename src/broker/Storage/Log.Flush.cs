@@ -2,7 +2,7 @@ namespace Milena.Storage;
 
 public sealed partial class Log
 {
-    /// <summary><c>flush.messages</c> or <c>flush.ms</c> say that it is time, or a sealed segment is not durable yet.</summary>
+    /// <summary>True if <c>flush.messages</c> or <c>flush.ms</c> is reached, or a sealed segment is not durable yet.</summary>
     public bool FlushDue
     {
         get
@@ -17,8 +17,10 @@ public sealed partial class Log
         }
     }
 
-    /// <summary>Makes everything below <paramref name="upToOffset"/> durable and moves the recovery point there. Blocks for the disk: call it on
-    /// a thread of your own, beside the writer if you like.</summary>
+    /// <summary>
+    /// Makes everything below <paramref name="upToOffset"/> durable and moves the recovery point there. Blocks on the disk, so call it on a dedicated
+    /// thread. May run concurrently with the writer.
+    /// </summary>
     /// <returns>The recovery point.</returns>
     public long Flush(long upToOffset = long.MaxValue)
     {
@@ -40,7 +42,7 @@ public sealed partial class Log
         var truncations = Volatile.Read(ref _truncations);
         var target = Math.Min(upToOffset, LogEndOffset);
         var from = RecoveryPoint;
-        // A truncation has to reach the disk too, though it leaves nothing above the recovery point.
+        // A truncation must be synced too, even though it leaves no records above the recovery point.
         if (target <= from && truncations == Volatile.Read(ref _syncedTruncations)) return false;
         SyncSegments(from, target);
         LeaderEpochs.Sync();
@@ -49,7 +51,7 @@ public sealed partial class Log
         lock (_recoveryPointLock)
         {
             Volatile.Write(ref _syncedTruncations, truncations);
-            // A truncation meanwhile may have replaced what was synced.
+            // Do not advance the recovery point after a concurrent truncation: the synced records may have been replaced.
             if (truncations == _truncations) Volatile.Write(ref _recoveryPoint, Math.Max(_recoveryPoint, target));
         }
         return true;
@@ -58,7 +60,7 @@ public sealed partial class Log
     private void SyncSegments(long from, long to)
     {
         var segments = Segments;
-        // From the segment before, whose end a truncation may have moved.
+        // Start at the segment that holds the offset before the range, because a truncation may have shortened that segment.
         for (var i = FloorSegment(segments, from - 1); i < segments.Length && segments[i].BaseOffset <= to; i++)
         {
             if (!segments[i].TryAcquire()) continue;
@@ -85,7 +87,7 @@ public sealed partial class Log
         }
         catch (FileNotFoundException)
         {
-            // Retention deleted it meanwhile, with the records that it stood for.
+            // Retention has deleted the snapshot meanwhile, together with its segment.
         }
     }
 

@@ -28,13 +28,19 @@ public sealed partial class Log
         return TimestampOffset.None;
     });
 
-    /// <summary>The latest record from the log's start on, the first of several (ListOffsets -3, KIP-734); none in an empty log.</summary>
-    /// <remarks>Kafka answers a record below the log's start when that one is the latest of its segment: an offset that nobody can read.</remarks>
+    /// <summary>
+    /// The record with the largest timestamp at or above the log start offset; the first if several have it (ListOffsets -3,
+    /// KIP-734). None in an empty log.
+    /// </summary>
+    /// <remarks>
+    /// Kafka can return a record below the log start offset, if it has the largest timestamp of its segment. No client can read that offset.
+    /// </remarks>
     public TimestampOffset FindMaxTimestamp() => Guarded(() =>
     {
         var startOffset = LogStartOffset;
         var latest = TimestampOffset.None;
-        // The first one has it, unless that record lies below the log's start: then each bounds what those after it can hold.
+        // The first segment in this order has the record, unless that record is below the log start offset. Then continue until no remaining segment
+        // can have a larger timestamp.
         foreach (var segment in Segments.OrderByDescending(segment => segment.LargestTimestamp))
         {
             if (segment.LargestTimestamp <= latest.TimestampMs) break;
@@ -55,7 +61,7 @@ public sealed partial class Log
     /// <summary>Where <paramref name="epoch"/>, or the largest known below it, ends in this log (OffsetForLeaderEpoch).</summary>
     public EpochEnd EndOffsetForEpoch(int epoch) => LeaderEpochs.EndOf(epoch, LogEndOffset);
 
-    // Batches are told apart by their header's maximum; only one that may hold the record is read and unpacked.
+    // Skips batches by the maximum timestamp in their header. Only a batch that may hold the record is read and decompressed.
     [SkipLocalsInit]
     private static TimestampOffset FindIn(Segment segment, long fromOffset, long timestampMs, long startAt)
     {
@@ -74,13 +80,13 @@ public sealed partial class Log
     private static TimestampOffset FindLatestIn(Segment segment, long fromOffset)
     {
         if (segment.OffsetOfLargestTimestamp < fromOffset) return SearchLatestIn(segment, fromOffset);
-        // The batch in which the timestamp stands may hold the record before its last one, and so below the log's start. A batch of which
-        // the indexes know and that readers do not see yet is not found either.
+        // This search can fail in two cases. The index has the batch's last offset, but the record may be earlier in the batch and below the log
+        // start offset. Or the batch is indexed but not yet visible to readers.
         var found = FindIn(segment, fromOffset, segment.LargestTimestamp, segment.OffsetOfLargestTimestamp);
         return found.IsFound ? found : SearchLatestIn(segment, fromOffset);
     }
 
-    // The time index knows only of timestamps that are later than all before them, so every batch header behind the log's start is looked at.
+    // Reads every batch header from the log start offset on, because the time index holds only timestamps that exceed all earlier ones.
     [SkipLocalsInit]
     private static TimestampOffset SearchLatestIn(Segment segment, long fromOffset)
     {
@@ -92,10 +98,10 @@ public sealed partial class Log
         (RecordBatchHeader Header, int Position)? batch = null;
         while (scanner.MoveNext())
         {
-            // Compaction leaves batches without records, with the timestamp that they had.
+            // Compaction leaves empty batches that keep their old timestamp.
             if (scanner.Header.LastOffset < fromOffset || scanner.Header.RecordCount == 0) continue;
             if (scanner.Header.MaxTimestamp <= (batch?.Header.MaxTimestamp ?? latest.TimestampMs)) continue;
-            // Where the log starts within a batch, its header may speak of a record below.
+            // If the log starts inside a batch, the header's timestamp may belong to a record below the start, so read the records.
             if (scanner.Header.BaseOffset >= fromOffset) batch = (scanner.Header, scanner.Position);
             else latest = Choose(Latest, segment, scanner.Header, scanner.Position, fromOffset, scanner.Header.MaxTimestamp);
         }
@@ -107,13 +113,15 @@ public sealed partial class Log
     private static TimestampOffset Choose(
         RecordChoice choice, Segment segment, in RecordBatchHeader header, int position, long fromOffset, long timestampMs)
     {
-        // All records of such a batch have the append time: it is not read.
+        // All records of such a batch have the append time, so the batch need not be read.
         if (header.TimestampType == TimestampType.LogAppendTime) return ChooseIn(choice, [], header, fromOffset, timestampMs);
         var bytes = ArrayPool<byte>.Shared.Rent(header.SizeInBytes);
         try
         {
             var batch = bytes.AsSpan(0, header.SizeInBytes);
-            return segment.File.Read(position, batch) == batch.Length ? ChooseIn(choice, batch, header, fromOffset, timestampMs) : TimestampOffset.None;
+            return segment.File.Read(position, batch) == batch.Length
+                ? ChooseIn(choice, batch, header, fromOffset, timestampMs)
+                : TimestampOffset.None;
         }
         finally
         {
@@ -121,11 +129,12 @@ public sealed partial class Log
         }
     }
 
-    /// <summary>The first record of a batch that lies at an offset or behind it, and whose timestamp is at least <paramref name="timestampMs"/>.</summary>
+    /// <summary>The first record of a batch at or above an offset whose timestamp is at least <paramref name="timestampMs"/>.</summary>
     public static TimestampOffset FindInBatch(ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs) =>
         ChooseIn(FirstAt, batch, header, fromOffset, timestampMs);
 
-    private static TimestampOffset ChooseIn(RecordChoice choice, ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs)
+    private static TimestampOffset ChooseIn(
+        RecordChoice choice, ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs)
     {
         if (header.TimestampType == TimestampType.LogAppendTime)
         {

@@ -12,7 +12,7 @@ public sealed partial class Log
         ThrowIfUnusable();
         if (offset >= _logEndOffset)
         {
-            // An epoch that this replica led without writing anything would be told to its leader again and again.
+            // Drop an epoch that this replica led without writing a record. Otherwise it would report that epoch to its leader for ever.
             Guarded(() => LeaderEpochs.TruncateFromEnd(_logEndOffset));
             return false;
         }
@@ -28,7 +28,7 @@ public sealed partial class Log
             Volatile.Write(ref _segments, _segments[..(floor + 1)]);
             Active.MakeWritable();
             Active.TruncateTo(offset);
-            // The offset may have lain within a batch, which went as a whole.
+            // If the offset was inside a batch, the whole batch was removed.
             var end = Active.ReadTail() ?? offset;
             EndAt(Math.Min(offset, Math.Max(end, Active.BaseOffset)));
         });
@@ -36,7 +36,7 @@ public sealed partial class Log
         return true;
     }
 
-    /// <summary>Drops everything and goes on at <paramref name="offset"/>, as a follower does that lies outside its leader's log.</summary>
+    /// <summary>Drops all records and continues at <paramref name="offset"/>, as a follower does whose log is outside its leader's range.</summary>
     public void TruncateFullyAndStartAt(long offset)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
@@ -52,7 +52,9 @@ public sealed partial class Log
         StorageEvents.Truncated(_environment.Logger, TopicPartition, offset);
     }
 
-    /// <summary>Moves the log's start up, for DeleteRecords or as the leader says, never back; whole segments below it are deleted.</summary>
+    /// <summary>
+    /// Raises the log start offset, for DeleteRecords or to follow the leader; never lowers it. Whole segments below it are deleted.
+    /// </summary>
     /// <returns><see cref="ErrorCode.OffsetOutOfRange"/> when <paramref name="offset"/> is above the log end offset.</returns>
     public ErrorCode AdvanceLogStartOffset(long offset)
     {
@@ -63,9 +65,14 @@ public sealed partial class Log
         return ErrorCode.None;
     }
 
-    /// <summary>Deletes the oldest segments that <c>retention.ms</c>, <c>retention.bytes</c> or the log's start have outlived, and files whose
-    /// delay is over. With an empty <c>cleanup.policy</c> only the log's start counts.</summary>
-    /// <param name="highWatermark">What is not committed is not deleted. With <c>remote.storage.enable</c>: what is not committed and copied.</param>
+    /// <summary>
+    /// Deletes the oldest segments that exceed <c>retention.ms</c> or <c>retention.bytes</c> or are below the log start offset, and the files whose
+    /// deletion delay has passed. With an empty <c>cleanup.policy</c> only the log start offset counts.
+    /// </summary>
+    /// <param name="highWatermark">
+    /// Only segments below this offset are deleted. With <c>remote.storage.enable</c>, pass the offset below which records are
+    /// both committed and copied.
+    /// </param>
     /// <returns>Segments deleted.</returns>
     public int DeleteExpiredSegments(long highWatermark)
     {
@@ -74,21 +81,24 @@ public sealed partial class Log
         {
             var now = _environment.NowMs;
             DeleteFilesDue(now);
-            // Only closed segments are copied, and a quiet topic would never close its last one.
+            // Roll an expired active segment: only sealed segments are copied to tiered storage, and an idle topic would never seal it.
             if (_settings.RemoteStorageEnable && Active.Size > 0 && IsAged(Active, now)) RollAt(_logEndOffset);
             count = ExpiredSegments(now, highWatermark);
             if (count == 0) return;
-            // The last one goes too when it is as old; records then go on in an empty one.
+            // If the active segment has expired too, roll first, so that appends continue in an empty segment.
             if (count == _segments.Length) RollAt(_logEndOffset);
             MoveStartTo(Math.Max(_logStartOffset, _segments[count].BaseOffset));
         });
         return count;
     }
 
-    /// <summary>Deletes the files of segments that went <c>file.delete.delay.ms</c> ago; what a reader holds is deleted when it lets go.</summary>
+    /// <summary>
+    /// Deletes the files of segments that were removed <c>file.delete.delay.ms</c> ago. A segment that a reader holds is deleted when
+    /// the reader releases it.
+    /// </summary>
     public void DeleteFilesDue() => WithSegments(() => DeleteFilesDue(_environment.NowMs));
 
-    /// <summary>Changes which segments there are, or what is in them, while no cleaner does.</summary>
+    /// <summary>Runs an action that changes the segment list or a segment's content, under the lock that excludes the cleaner.</summary>
     private void WithSegments(Action action) => Guarded(() =>
     {
         lock (_segmentsLock) action();
@@ -142,7 +152,7 @@ public sealed partial class Log
         lock (_recoveryPointLock) Volatile.Write(ref _recoveryPoint, Math.Max(_recoveryPoint, Math.Min(offset, _logEndOffset)));
     }
 
-    // The last one first: a crash in between leaves a shorter log, and none that lacks its beginning or its middle.
+    // Remove the last segment first, so that a crash leaves a shorter log, and never a log without its beginning or middle.
     private void CondemnFrom(int index)
     {
         for (var i = _segments.Length - 1; i >= index; i--) Condemn(_segments[i]);

@@ -5,13 +5,15 @@ namespace Milena.Storage;
 
 public sealed partial class Log
 {
-    /// <summary>Bytes of the log from the batch that holds <paramref name="offset"/>, out of one segment; lock-free, safe on any thread.</summary>
+    /// <summary>Reads bytes of one segment, starting at the batch that holds <paramref name="offset"/>. Lock-free and thread-safe.</summary>
     /// <param name="maxOffsetExclusive">No batch from this offset on is returned: the high watermark, the last stable or the log end offset.</param>
     /// <param name="maxBytes">The last batch may be cut to fit; clients expect it.</param>
-    /// <param name="atLeastOneBatch">Return the first batch whole, though it is larger than <paramref name="maxBytes"/> (KIP-74).</param>
-    /// <returns>Null without bytes; <see cref="LogReadInfo.Error"/> then is <see cref="ErrorCode.OffsetOutOfRange"/>, none,
-    /// <see cref="ErrorCode.CorruptMessage"/> when the file holds something else than a batch there,
-    /// or <see cref="ErrorCode.NotLeaderOrFollower"/> when the log was closed meanwhile.</returns>
+    /// <param name="atLeastOneBatch">Return the whole first batch even if it is larger than <paramref name="maxBytes"/> (KIP-74).</param>
+    /// <returns>
+    /// Null if there are no bytes. <see cref="LogReadInfo.Error"/> is then none, <see cref="ErrorCode.OffsetOutOfRange"/>,
+    /// <see cref="ErrorCode.CorruptMessage"/> if the file holds no valid batch there, or <see cref="ErrorCode.NotLeaderOrFollower"/> if the
+    /// log was closed meanwhile.
+    /// </returns>
     public LogSlice? Read(long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info)
     {
         info = default;
@@ -26,11 +28,11 @@ public sealed partial class Log
             }
             catch (Exception error) when (error.IsDiskError())
             {
-                // The files of a log that was closed meanwhile are not opened any more.
+                // If the log was closed meanwhile, the error is no disk failure: a closed log refuses to open its files.
                 if (!Volatile.Read(ref _closed)) throw Fail(error);
             }
         }
-        // A log that is closed while it is read has no segments left to look into, which is not its end.
+        // A log that was closed during the read has no readable segments. Report an error, so that this is not mistaken for the log's end.
         if (slice is null && Volatile.Read(ref _closed))
         {
             info = new LogReadInfo(ErrorCode.NotLeaderOrFollower, new LogPosition(offset, -1, -1), 0, LogStartOffset, LogEndOffset);
@@ -53,7 +55,7 @@ public sealed partial class Log
     }
 
     /// <summary>The aborted transactions that a READ_COMMITTED reader of these offsets has to skip.</summary>
-    /// <exception cref="LogIOException">The disk failed, or the log or these records went meanwhile.</exception>
+    /// <exception cref="LogIOException">The disk failed, or meanwhile the log was closed or these records were deleted.</exception>
     public ImmutableArray<AbortedTransaction> AbortedTransactions(long fromOffset, long toExclusive)
     {
         var found = ImmutableArray.CreateBuilder<AbortedTransaction>();
@@ -67,10 +69,11 @@ public sealed partial class Log
 
     private bool FindAborted(Segment segment, long fromOffset, long toExclusive, ImmutableArray<AbortedTransaction>.Builder found)
     {
-        // To leave out a transaction would show its records to the reader.
+        // Fail instead of skipping the segment: omitting an aborted transaction would show its records to the consumer.
         if (!segment.TryAcquire())
         {
-            throw new LogIOException($"The records of {TopicPartition} from {segment.BaseOffset} on are deleted.", new ObjectDisposedException(segment.Path));
+            throw new LogIOException(
+                $"The records of {TopicPartition} from {segment.BaseOffset} on are deleted.", new ObjectDisposedException(segment.Path));
         }
         try
         {
@@ -93,7 +96,7 @@ public sealed partial class Log
             var truncations = Volatile.Read(ref _truncations);
             var segments = Segments;
             var startOffset = LogStartOffset;
-            // Sizes before the end offset; see Publish.
+            // Read the size before the end offset; see Publish.
             var activeSize = segments[^1].Size;
             var endOffset = LogEndOffset;
             var inRange = offset >= startOffset && offset <= endOffset;
@@ -108,7 +111,7 @@ public sealed partial class Log
                 if (segment.BaseOffset >= max) return null;
                 if (!segment.TryAcquire())
                 {
-                    // Retention took it between the two steps: the list, and perhaps the log's start, have changed.
+                    // Retention has just deleted the segment. Retry, because the segment list and perhaps the log start offset have changed.
                     retry = true;
                     break;
                 }
@@ -121,7 +124,7 @@ public sealed partial class Log
                     if (slice is not null) return slice;
                     if (info.Error != ErrorCode.None)
                     {
-                        // Other records may have taken the place of those that were looked for.
+                        // Retry after a concurrent truncation: other records may have replaced those that were looked for.
                         retry = truncations != Volatile.Read(ref _truncations);
                         break;
                     }
@@ -135,13 +138,13 @@ public sealed partial class Log
         }
     }
 
-    // The segment is held; a slice takes that hold over.
+    // The caller holds the segment. A returned slice takes over that hold.
     private LogSlice? SliceOf(
         Segment segment, long offset, long max, bool all, int end, int maxBytes, bool atLeastOneBatch, ref LogReadInfo info)
     {
         if (!segment.TryLocate(offset, end, out var position, out var header))
         {
-            // To go on in the next segment would leave out records. What a truncation has just taken away is no damage.
+            // Report damage, because continuing in the next segment would skip records. Bytes that a concurrent truncation removed are no damage.
             if (position < end && segment.Size >= end) info = info with { Error = ErrorCode.CorruptMessage };
             return null;
         }
@@ -156,7 +159,7 @@ public sealed partial class Log
         return wanted > 0 ? new LogSlice(this, segment, position, wanted) : null;
     }
 
-    /// <summary>Where the segment ends that begins at an offset, or holds it.</summary>
+    /// <summary>The end offset of the segment that holds the given offset.</summary>
     /// <returns>Null for the active segment.</returns>
     public long? NextSegmentBase(long baseOffset)
     {

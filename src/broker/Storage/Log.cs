@@ -6,9 +6,9 @@ namespace Milena.Storage;
 
 /// <summary>One partition's log on disk: segments, indexes, producer state, leader epochs; in Kafka's files.</summary>
 /// <remarks>
-/// One writer at a time (the replica's actor) calls everything that changes the log. Beside it any thread may call <see cref="Read"/>, the
-/// lookups, the offsets and sizes, <see cref="Flush"/> and slices. Bad requests are answered with an <see cref="ErrorCode"/>; a failing
-/// disk is told to the environment's error sink, and throws <see cref="LogIOException"/> from then on: the log has to be opened anew.
+/// Only one writer at a time (the replica's actor) may change the log. Concurrently, any thread may use <see cref="Read"/>, the lookups, offsets and
+/// sizes, <see cref="Flush"/> and slices. Bad requests get an <see cref="ErrorCode"/>. A disk error is reported to the environment's error sink; from
+/// then on the log throws <see cref="LogIOException"/> and must be opened again.
 /// </remarks>
 public sealed partial class Log : IDisposable
 {
@@ -34,7 +34,8 @@ public sealed partial class Log : IDisposable
 
     private const long NoOffset = -1;
 
-    private Log(string folder, TopicPartition topicPartition, LogSettings settings, LogEnvironment environment, LoadedLog loaded, in LogRecovery recovery)
+    private Log(
+        string folder, TopicPartition topicPartition, LogSettings settings, LogEnvironment environment, LoadedLog loaded, in LogRecovery recovery)
     {
         Folder = folder;
         TopicPartition = topicPartition;
@@ -48,13 +49,13 @@ public sealed partial class Log : IDisposable
         _logEndOffset = loaded.LogEndOffset;
         _highWatermark = Math.Clamp(recovery.HighWatermark, _logStartOffset, _logEndOffset);
         _recoveryPoint = loaded.RecoveryPoint;
-        // Beyond the log's end it was written of records that a crash took away: better all of it is compacted again.
+        // A cleaned offset above the log's end refers to records that a crash removed. To be safe, compact the whole log again.
         _cleanedOffset = recovery.CleanedOffset <= _logEndOffset ? recovery.CleanedOffset : 0;
         _lastFlushMs = environment.NowMs;
         _rollJitterMs = NextRollJitter();
         _topicId = PartitionMetadata.TryRead(environment.Disk, folder);
         _purgedOffset = ReadPurgedOffset();
-        // It may not move before the next append, and readers of committed records would wait until then.
+        // Apply the high watermark now. It may not move until the next append, and READ_COMMITTED consumers would wait until then.
         _producers.OnHighWatermark(_highWatermark);
         PublishFirstUnstableOffset();
     }
@@ -70,13 +71,15 @@ public sealed partial class Log : IDisposable
     /// <summary>The first offset that readers may ask for.</summary>
     public long LogStartOffset => Volatile.Read(ref _logStartOffset);
 
-    /// <summary>Where the log starts after a crash of the process: behind <see cref="LogStartOffset"/> until its directory has written that down.</summary>
+    /// <summary>
+    /// The log start offset after a crash of the process. It is below <see cref="LogStartOffset"/> until the directory has checkpointed that offset.
+    /// </summary>
     public long KeptStartOffset => Math.Min(LogStartOffset, Math.Max(FirstSegmentOffset, Volatile.Read(ref _writtenStartOffset)));
 
     /// <summary>The offset that the next record gets.</summary>
     public long LogEndOffset => Volatile.Read(ref _logEndOffset);
 
-    /// <summary>Everything below is committed, as far as this replica has heard. Exclusive; between the log's start and its end.</summary>
+    /// <summary>Everything below is committed, as far as this replica knows. Exclusive; between the log's start and its end.</summary>
     public long HighWatermark => Volatile.Read(ref _highWatermark);
 
     /// <summary>Everything below is durable.</summary>
@@ -101,25 +104,28 @@ public sealed partial class Log : IDisposable
     public int SegmentCount => Segments.Length;
     public int ProducerCount => _producers.Count;
 
-    /// <summary>Whether the log remembers a batch of that producer. For the log's writer.</summary>
+    /// <summary>Whether the log has state for this producer. Only the log's writer may call it.</summary>
     public bool KnowsProducer(long producerId) => _producers.Producers.ContainsKey(producerId);
 
-    /// <summary>Whether that batch was appended before, as its producer's sequences tell. For the log's writer.</summary>
+    /// <summary>Whether the batch is a duplicate, judged by its producer's sequence numbers. Only the log's writer may call it.</summary>
     public bool HasAlready(ReadOnlySpan<byte> batch) =>
         RecordBatchHeader.TryRead(batch, out var header) == ErrorCode.None
         && _producers.Producers.TryGetValue(header.ProducerId, out var producer)
         && producer.TryFindDuplicate(header, out _);
 
-    /// <summary>Whether a producer has a transaction open here, and what tells this transaction from later ones (see <see cref="Append"/>). Safe on any thread.</summary>
+    /// <summary>
+    /// Whether a producer has an open transaction here, and the entry value that distinguishes this transaction from later ones (see
+    /// <see cref="Append"/>). Thread-safe.
+    /// </summary>
     public (bool IsOpen, long Entry) TransactionOf(long producerId, short epoch) => _producers.TransactionOf(producerId, epoch);
 
     /// <summary>The producers that the partition remembers. Safe on any thread.</summary>
     public IReadOnlyList<ProducerDescription> DescribeProducers() => _producers.Describe();
 
-    /// <summary>The disk error that ended this log; null while it works.</summary>
+    /// <summary>The disk error that made this log unusable; null while it works.</summary>
     public Exception? Failure => Volatile.Read(ref _failure);
 
-    /// <summary>How many there were.</summary>
+    /// <summary>The number of truncations since the log was opened.</summary>
     internal int Truncations => Volatile.Read(ref _truncations);
 
     private Segment[] Segments => Volatile.Read(ref _segments);
@@ -127,11 +133,13 @@ public sealed partial class Log : IDisposable
 
     /// <summary>Opens a partition's folder, creates it when it is missing, and repairs what a crash left.</summary>
     /// <param name="folder">Named <c>topic-partition</c>, or as <see cref="LogFiles.FutureFolder"/>.</param>
-    /// <exception cref="LogIOException">The disk failed; the error sink knows.</exception>
+    /// <exception cref="LogIOException">The disk failed; the error was reported to the error sink.</exception>
     public static Log Open(string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery) =>
         Open(folder, settings, environment, recovery, replaced: null);
 
-    /// <param name="replaced">A log with the same records that is written no more. It knows more of their producers than the files hold.</param>
+    /// <param name="replaced">
+    /// A log with the same records that is no longer written. Its producer state is taken over, because it is more complete than that in the files.
+    /// </param>
     internal static Log Open(string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery, Log? replaced)
     {
         folder = Path.GetFullPath(folder);
@@ -162,7 +170,7 @@ public sealed partial class Log : IDisposable
     public long LastStableOffset(long highWatermark) =>
         FirstUnstableOffset is { } unstable && unstable < highWatermark ? unstable : highWatermark;
 
-    /// <summary>Tells the log that everything below is committed: ended transactions below it become stable.</summary>
+    /// <summary>Sets the high watermark. Transactions that ended below it become stable.</summary>
     public void OnHighWatermark(long highWatermark)
     {
         Volatile.Write(ref _highWatermark, highWatermark);
@@ -171,14 +179,15 @@ public sealed partial class Log : IDisposable
         PublishFirstUnstableOffset();
     }
 
-    /// <summary>Says that a leader epoch begins at the log end offset, as a leader does before its first append; an older epoch is ignored.</summary>
+    /// <summary>Starts a leader epoch at the log end offset, as a leader does before its first append. An older epoch is ignored.</summary>
     public void AssignLeaderEpoch(int epoch) => Guarded(() =>
     {
-        // A copy that leads before it has caught up writes other records from here on than those that were compacted elsewhere.
+        // If a replica becomes leader before it has caught up, lower its purged offset to its log end offset. The records that it writes from there
+        // on are not those that were compacted on the former leader.
         if (LeaderEpochs.Assign(epoch, _logEndOffset)) KeepPurgedOffset(own => Math.Min(own, _logEndOffset));
     });
 
-    /// <summary>New settings hold from the next append, roll and retention check on.</summary>
+    /// <summary>The new settings apply from the next append, roll and retention check.</summary>
     public void UpdateSettings(LogSettings settings)
     {
         Volatile.Write(ref _settings, settings);
@@ -188,7 +197,7 @@ public sealed partial class Log : IDisposable
     /// <summary>Forgets producers that were silent for <c>producer.id.expiration.ms</c>.</summary>
     public void ExpireProducers() => _producers.Expire(_environment.NowMs, _settings.ProducerIdExpirationMs);
 
-    /// <summary>The topic that the records belong to, whatever its name is; null where the folder does not say.</summary>
+    /// <summary>The id of the topic that the records belong to; null if the folder does not record one.</summary>
     public Guid? TopicId => _topicId;
 
     /// <summary>Binds the folder to a topic id.</summary>
@@ -209,7 +218,7 @@ public sealed partial class Log : IDisposable
                 Guarded(() =>
                 {
                     Active.Seal(trim: _settings.Preallocate);
-                    // What was not touched since it was opened costs no sync, and most partitions of a large node are not.
+                    // A log that has not changed since it was opened needs no sync. On a large node that is true of most partitions.
                     var snapshotWritten = WriteProducerSnapshot(sync: true);
                     if (!FlushNow(long.MaxValue) && snapshotWritten) _environment.Disk.SyncFolder(Folder);
                 });
@@ -224,14 +233,14 @@ public sealed partial class Log : IDisposable
     /// <summary>Closes the files without writing anything, as a crash would.</summary>
     public void Dispose() => ReleaseAll();
 
-    /// <summary>The log's directory has noted that the log starts there.</summary>
+    /// <summary>Called when the log directory has checkpointed this log start offset.</summary>
     internal void StartWritten(long offset) => Volatile.Write(ref _writtenStartOffset, offset);
 
-    /// <returns>What to throw. The log has ended by then, unless there was no file descriptor left for a reader.</returns>
+    /// <returns>The exception to throw. The log is marked as failed, unless it is closed or a reader only ran out of file descriptors.</returns>
     internal LogIOException Fail(Exception error)
     {
         if (error is LogIOException known) return known;
-        // Its folder may be gone or renamed under a reader that came late: no fault of the disk.
+        // The folder of a closed log may have been deleted or renamed before a late reader opened a file. That is no disk failure.
         if (Volatile.Read(ref _closed)) return new LogIOException($"The log of {TopicPartition} is closed.", error);
         var failure = new LogIOException($"The disk under {TopicPartition} in '{Folder}' failed: {error.Message}", error);
         if (Interlocked.CompareExchange(ref _failure, failure, null) is { } earlier) return earlier;
@@ -240,7 +249,7 @@ public sealed partial class Log : IDisposable
         return failure;
     }
 
-    // The memory may be ahead of the files then, also where the disk is well.
+    // Any failed write makes the log unusable, even if the disk is healthy, because the state in memory may be ahead of the files.
     private LogIOException FailWriting(Exception error)
     {
         var failure = Fail(error);
@@ -250,7 +259,7 @@ public sealed partial class Log : IDisposable
     internal void Release(Segment segment)
     {
         if (!segment.LetGo()) return;
-        // Neither a reader nor the writer has to wait until a large file is gone.
+        // Delete in the background, so that neither a reader nor the writer waits for the deletion of a large file.
         if (segment.IsCondemned) _environment.Aside(() => End(segment));
         else End(segment);
     }
@@ -263,7 +272,7 @@ public sealed partial class Log : IDisposable
         }
         catch (Exception error) when (error.IsDiskError())
         {
-            // Who lets go has what it wanted; the file that could not be deleted is the log's trouble.
+            // Fail the log, but do not throw: the caller's own operation has succeeded.
             Fail(error);
         }
     }
@@ -274,14 +283,14 @@ public sealed partial class Log : IDisposable
         {
             if (_closed) return;
             lock (_purging) Volatile.Write(ref _closed, true);
-            // A flush or a reader may still be under way, and the folder's name another log's before it ends.
+            // A running flush or read must not open files any more, because the folder's name may belong to another log before it ends.
             LeaderEpochs.Close();
             foreach (var segment in _segments)
             {
                 segment.StayClosed();
                 segment.Release();
             }
-            // Their delay is for readers of this process; what is still held is deleted by the last reader.
+            // Skip the deletion delay, which exists only for readers in this process. The last reader deletes a segment that is still held.
             foreach (var (segment, _) in _condemned)
             {
                 segment.StayClosed();
@@ -323,11 +332,14 @@ public sealed partial class Log : IDisposable
         }
     }
 
-    /// <remarks>Retention may have deleted the beginning of an open transaction. Consumers are told no offset that is gone.</remarks>
+    /// <remarks>
+    /// Retention may have deleted the start of an open transaction. The offset is then raised to the log start offset, so that consumers
+    /// never get a deleted offset.
+    /// </remarks>
     private void PublishFirstUnstableOffset() =>
         Volatile.Write(ref _firstUnstableOffset, _producers.FirstUnstableOffset is { } first ? Math.Max(first, _logStartOffset) : NoOffset);
 
-    /// <returns>False when the file says the same already.</returns>
+    /// <returns>False if the file already has this content.</returns>
     private bool WriteProducerSnapshot(bool sync)
     {
         var path = LogFiles.Path(Folder, _producers.EndOffset, LogFiles.SnapshotSuffix);

@@ -3,25 +3,28 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Brings a second log of a partition up to the first, which may grow, be cut and lose its beginning meanwhile.</summary>
+/// <summary>Copies a partition's log to a second log. Meanwhile the source may grow, be truncated or lose its oldest records.</summary>
 /// <remarks>
-/// Whoever calls is the only writer of the target. An epoch and an offset together name one record, so what the target has is a part of the
-/// source exactly if its last epoch does not end before it there (KIP-279); what is not, goes.
+/// The caller must be the only writer of the target. A leader epoch and an offset identify one record. So the target is part of the source exactly if
+/// the source's end offset for the target's last epoch is not below the target's end (KIP-279). Anything else is truncated from the target.
 /// </remarks>
 public sealed class LogCopy(Log source, Log target)
 {
-    /// <summary>Offsets that the target lacks.</summary>
+    /// <summary>The number of offsets that the target still lacks.</summary>
     public long Lag => Math.Max(0, source.LogEndOffset - Math.Max(target.LogEndOffset, source.LogStartOffset));
 
     /// <summary>How much was copied, in bytes.</summary>
     public long Copied { get; private set; }
 
-    /// <summary>Whether everything in <paramref name="log"/> is in <paramref name="other"/> too, as far as that one still begins so early.</summary>
+    /// <summary>
+    /// Whether <paramref name="other"/> holds every record of <paramref name="log"/>, apart from those below its own log start offset.
+    /// </summary>
     public static bool IsPartOf(Log log, Log other) => log.LogEndOffset == log.LogStartOffset
-        || (log.LeaderEpochs.Latest is { } epoch && other.EndOffsetForEpoch(epoch) is var end && end.Epoch == epoch && end.EndOffset >= log.LogEndOffset);
+        || (log.LeaderEpochs.Latest is { } epoch && other.EndOffsetForEpoch(epoch) is var end
+            && end.Epoch == epoch && end.EndOffset >= log.LogEndOffset);
 
-    /// <summary>Copies what comes next, durable or not.</summary>
-    /// <param name="maxBytes">About so much; a larger batch is copied whole.</param>
+    /// <summary>Copies the next batches, without making them durable.</summary>
+    /// <param name="maxBytes">An approximate limit: a larger batch is copied whole.</param>
     /// <returns>False when there is nothing more to copy now.</returns>
     /// <exception cref="InvalidDataException">A batch of the source is damaged.</exception>
     /// <exception cref="ObjectDisposedException">The source was closed.</exception>
@@ -30,13 +33,14 @@ public sealed class LogCopy(Log source, Log target)
         var truncations = source.Truncations;
         if (CutWhatParts())
         {
-            // Else a crash could bring back what was cut, below what is copied next.
+            // Flush the truncation. Otherwise a crash could bring the removed records back, below those that are copied next.
             target.Flush();
         }
         var from = Math.Max(target.LogEndOffset, source.LogStartOffset);
         using var slice = source.Read(from, source.LogEndOffset, maxBytes, atLeastOneBatch: true, out var info);
         ObjectDisposedException.ThrowIf(info.Error == ErrorCode.NotLeaderOrFollower, source);
-        if (info.Error == ErrorCode.CorruptMessage) throw new InvalidDataException($"The log of {source.TopicPartition} holds no whole batch at offset {from}.");
+        if (info.Error == ErrorCode.CorruptMessage)
+            throw new InvalidDataException($"The log of {source.TopicPartition} holds no whole batch at offset {from}.");
         if (source.PurgedOffset is var purged && target.MustAdoptPurgedOffset(purged))
         {
             if (target.HasMissedTombstones(purged)) target.TruncateFullyAndStartAt(source.FirstSegmentOffset);
@@ -46,18 +50,18 @@ public sealed class LogCopy(Log source, Log target)
         }
         if (target.LogEndOffset < from)
         {
-            // The source begins later, perhaps within a batch, which comes whole.
+            // The source starts above the target's end. If it starts inside a batch, the whole batch is copied.
             target.TruncateFullyAndStartAt(slice is null ? from : info.Start.Offset);
             target.Flush();
         }
         if (slice is not null && !TryAppend(slice, truncations)) return true;
         target.AdvanceLogStartOffset(Math.Min(source.LogStartOffset, target.LogEndOffset));
-        // Out of range where the source was cut or moved its start in between.
+        // The offset is out of range if the source was truncated or its start moved meanwhile. Another step is needed then.
         return slice is not null || info.Error == ErrorCode.OffsetOutOfRange;
     }
 
-    /// <summary>Copies all that is left, while nobody writes the source.</summary>
-    /// <exception cref="InvalidDataException">As of <see cref="Step"/>; or the end of the source cannot be reached.</exception>
+    /// <summary>Copies all remaining records. The source must not be written meanwhile.</summary>
+    /// <exception cref="InvalidDataException">As for <see cref="Step"/>; or the end of the source cannot be reached.</exception>
     public void Finish(int maxBytes)
     {
         while (Step(maxBytes))
@@ -65,13 +69,14 @@ public sealed class LogCopy(Log source, Log target)
         }
         if (target.LogEndOffset != source.LogEndOffset)
         {
-            throw new InvalidDataException($"The copy of {source.TopicPartition} ends at {target.LogEndOffset}, and what is copied at {source.LogEndOffset}.");
+            throw new InvalidDataException(
+                $"The copy of {source.TopicPartition} ends at {target.LogEndOffset}, and what is copied at {source.LogEndOffset}.");
         }
-        // A leader's epoch that has written nothing yet.
+        // Also copy a leader epoch that has no records yet.
         if (source.LeaderEpochs.Latest is { } epoch) target.AssignLeaderEpoch(epoch);
     }
 
-    /// <returns>False where the source was cut meanwhile: what it has here now may not follow what the target has.</returns>
+    /// <returns>False if the source was truncated meanwhile: the bytes read may not continue the target.</returns>
     private bool TryAppend(LogSlice slice, int truncations)
     {
         var buffer = ArrayPool<byte>.Shared.Rent(slice.Length);
@@ -90,7 +95,8 @@ public sealed class LogCopy(Log source, Log target)
         }
     }
 
-    /// <returns>Whether anything went.</returns>
+    /// <summary>Truncates the target where it diverges from the source.</summary>
+    /// <returns>Whether anything was removed.</returns>
     private bool CutWhatParts()
     {
         var before = target.LogEndOffset;
@@ -106,7 +112,7 @@ public sealed class LogCopy(Log source, Log target)
             var own = target.EndOffsetForEpoch(theirs.Epoch);
             target.TruncateTo(Math.Min(target.LogEndOffset, own.Epoch == theirs.Epoch ? Math.Min(own.EndOffset, theirs.EndOffset) : own.EndOffset));
         }
-        // Batches without an epoch, which only Kafka of long ago wrote.
+        // The target has no leader epochs. Only very old Kafka versions wrote batches without them.
         if (source.LogEndOffset is var end && end < target.LogEndOffset) target.TruncateTo(end);
         return target.LogEndOffset != before;
     }

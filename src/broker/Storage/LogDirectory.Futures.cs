@@ -3,15 +3,20 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <remarks>A replica that moves in lies in a folder <c>…-future</c>, which a start finds again, until it takes the place of the one elsewhere.</remarks>
+/// <remarks>
+/// A replica that moves into this directory (a future replica) is kept in a folder <c>…-future</c> until it replaces the original. The folder is
+/// loaded again after a restart.
+/// </remarks>
 public sealed partial class LogDirectory
 {
     private readonly ConcurrentDictionary<TopicPartition, Log> _futures = new();
 
-    /// <summary>The replicas that move in from other directories, each of which its mover alone writes.</summary>
+    /// <summary>The replicas that are moving in from other directories. Each is written only by its move.</summary>
     public IReadOnlyDictionary<TopicPartition, Log> Futures => _futures;
 
-    /// <summary>Creates the log of a replica that moves in, or opens the one that was begun. One that a deleted topic of the name has left goes.</summary>
+    /// <summary>
+    /// Creates the log of a future replica, or returns the existing one. A future log left by a deleted topic with the same name is deleted.
+    /// </summary>
     public Log OpenFuture(TopicPartition topicPartition, Guid topicId, LogSettings settings) => Guarded(() =>
     {
         lock (_opening)
@@ -26,19 +31,19 @@ public sealed partial class LogDirectory
         }
     });
 
-    /// <summary>Closes and deletes what has been copied, if anything: the replica does not move in after all.</summary>
+    /// <summary>Closes and deletes the future replica, if there is one, because its move is cancelled.</summary>
     public void DeleteFuture(TopicPartition topicPartition)
     {
         if (!_futures.TryRemove(topicPartition, out var log)) return;
         Guarded(() => _environment.Disk.DeleteFolder(Rename(log, LogFiles.DeletedFolder(topicPartition, _environment.NextUuid()))));
     }
 
-    /// <summary>Makes a replica that has moved in the partition's log here: whole and durable before it bears the partition's name.</summary>
+    /// <summary>Makes a future replica the partition's log in this directory. It is made durable before it gets the partition's name.</summary>
     /// <param name="source">
-    /// The log that was copied, which is written no more. Its producers go on as they are: the files say neither which marker each of them
-    /// wrote last, nor which markers are not committed yet.
+    /// The log that was copied, which is no longer written. Its producer state is taken over, because the files record neither each producer's last
+    /// marker nor which markers are not committed yet.
     /// </param>
-    /// <returns>The same records in another <see cref="Log"/>; the copy is closed.</returns>
+    /// <returns>A new <see cref="Log"/> with the same records; the future log is closed.</returns>
     public Log PromoteFuture(Log source, LogSettings settings) => Guarded(() =>
     {
         lock (_opening)
@@ -54,7 +59,7 @@ public sealed partial class LogDirectory
             _environment.Disk.SyncFolder(FullPath);
             _futures.TryRemove(topicPartition, out _);
             var log = Log.Open(folder, settings, _environment, recovery, replaced: source);
-            // One that has written nothing yet is not in the batches from which an opened log has its epochs.
+            // Assign the latest epoch again in case it has no records yet: epochs that are rebuilt from the batches would lack it.
             if (epoch is { } latest) log.AssignLeaderEpoch(latest);
             return _logs[topicPartition] = log;
         }
@@ -63,7 +68,7 @@ public sealed partial class LogDirectory
     private void LoadFuture(string folder, Func<TopicPartition, LogSettings> settings)
     {
         LogFiles.TryParseFolder(Path.GetFileName(folder), out var partition, out _);
-        // Nothing vouches for a copy that was under way; one batch after the other is looked at, which is cheaper than to copy them again.
+        // A future log has no checkpoint, so after a crash every batch is checked. That is cheaper than copying it again.
         var log = Log.Open(folder, settings(partition), _environment, new LogRecovery(WasCleanShutdown));
         if (_futures.TryAdd(partition, log)) return;
         _environment.Disk.DeleteFolder(Rename(log, LogFiles.DeletedFolder(partition, _environment.NextUuid())));

@@ -8,7 +8,7 @@ namespace Milena.Storage;
 
 /// <summary>What loading a log directory found besides its logs.</summary>
 /// <param name="StrayFolders">Named <c>…-stray</c>: set aside by an earlier start, and never deleted.</param>
-/// <param name="UnknownFolders">No partition's folder by its name; left alone.</param>
+/// <param name="UnknownFolders">Their names are not those of partitions; they are left alone.</param>
 /// <param name="RemovedFolders">Named <c>…-delete</c>: an earlier process had begun to delete them.</param>
 /// <param name="Repaired">Partitions that had to be repaired.</param>
 public sealed record LoadReport(
@@ -18,7 +18,7 @@ public sealed record LoadReport(
     ImmutableDictionary<TopicPartition, RecoveryReport> Repaired);
 
 /// <summary>One entry of <c>log.dirs</c>: its lock, identity, checkpoints, clean-shutdown marker and partitions.</summary>
-/// <remarks>A disk error reaches the environment's sink and throws <see cref="LogIOException"/>. Safe for several threads.</remarks>
+/// <remarks>A disk error is reported to the environment's error sink and throws <see cref="LogIOException"/>. Thread-safe.</remarks>
 public sealed partial class LogDirectory : IDisposable
 {
     public const string LockFile = ".lock";
@@ -47,20 +47,20 @@ public sealed partial class LogDirectory : IDisposable
     public string FullPath { get; }
     public MetaProperties Identity { get; }
 
-    /// <summary>It had no <c>meta.properties</c>: it is new, was emptied, or its disk is not mounted.</summary>
+    /// <summary>The directory had no <c>meta.properties</c>: it is new, was emptied, or its disk is not mounted.</summary>
     public bool IsNew { get; private init; }
 
     /// <summary>The last process closed every log of the directory.</summary>
     public bool WasCleanShutdown { get; }
 
-    /// <summary>The broker epoch of the process that closed cleanly; null when it did not, or did not know one.</summary>
+    /// <summary>The broker epoch of the previous process; null if that process did not shut down cleanly or had no epoch.</summary>
     public long? PreviousBrokerEpoch { get; }
 
     public IReadOnlyDictionary<TopicPartition, Log> Logs => _logs;
 
-    /// <summary>Locks the directory, which is created when it is missing, and checks or writes whose it is.</summary>
+    /// <summary>Creates the directory if it is missing, locks it, and checks or writes its cluster id and node id.</summary>
     /// <param name="clusterId">The cluster that this node belongs to.</param>
-    /// <param name="problem">What to do about it, in a sentence, when the answer is false.</param>
+    /// <param name="problem">If the result is false, a sentence that explains why.</param>
     public static bool TryOpen(
         string path, string clusterId, int nodeId, LogEnvironment environment, out LogDirectory? directory, out string problem)
     {
@@ -96,16 +96,16 @@ public sealed partial class LogDirectory : IDisposable
     }
 
     /// <summary>
-    /// The cluster has registered this process in a new epoch. Where the directory was cleanly left it still is, so the marker names that epoch from now on: a process that
-    /// ends before it has loaded its logs has lost nothing, and the next one must be able to say so.
+    /// Writes the broker's new epoch into the clean-shutdown marker, if the marker exists. A process that ends before it has loaded its logs has lost
+    /// nothing, and the next process needs this epoch to prove that to the controller.
     /// </summary>
     public void Registered(long brokerEpoch) => Guarded(() =>
     {
         if (_environment.Disk.FileExists(Path.Combine(FullPath, CleanShutdownFile))) WriteMarker(brokerEpoch);
     });
 
-    /// <summary>Opens every partition's folder, several at a time, and takes the clean-shutdown marker away: from here on this process appends.</summary>
-    /// <param name="settings">Of a topic that may no longer exist, too: what the metadata does not know is the caller's to set aside.</param>
+    /// <summary>Opens all partition folders in parallel, then deletes the clean-shutdown marker, because this process may now append.</summary>
+    /// <param name="settings">Also called for topics that no longer exist. The caller must set aside logs that the metadata does not know.</param>
     /// <param name="threads">The broker's <c>num.recovery.threads.per.data.dir</c>.</param>
     public LoadReport LoadLogs(Func<TopicPartition, LogSettings> settings, int threads) => Guarded(() =>
     {
@@ -119,11 +119,12 @@ public sealed partial class LogDirectory : IDisposable
             _logs[partition] = log;
             if (!log.Recovery.IsClean) repaired[partition] = log.Recovery;
         });
-        // What is appended where damage or a crash has taken records away must not pass for durable, committed or compacted at the next start.
+        // Lower the checkpoints of logs that lost records to damage or a crash. Otherwise the next start would treat new records at those offsets as
+        // durable, committed or compacted.
         foreach (var log in _logs.Values) _checkpoints.Lower(log);
         _checkpoints.ReplaceLost();
         InParallel(found.Futures, threads, folder => LoadFuture(folder, settings));
-        // Not before: a log that was cleanly left is opened without a change to it, and may be opened so again.
+        // Delete the marker only now. Opening a cleanly closed log does not change it, so the marker stays valid during loading.
         _environment.Disk.DeleteFile(Path.Combine(FullPath, CleanShutdownFile));
         _environment.Disk.SyncFolder(FullPath);
         return new LoadReport(found.Stray, found.Unknown, found.ToDelete, repaired.ToImmutableDictionary());
@@ -143,14 +144,16 @@ public sealed partial class LogDirectory : IDisposable
         }
     });
 
-    /// <summary>Closes a partition's log and deletes its folder, which is renamed first, so that a crash in between leaves no half topic.</summary>
+    /// <summary>
+    /// Closes a partition's log and deletes its folder. The folder is renamed first, so that a crash leaves no half-deleted partition.
+    /// </summary>
     public void DeleteLog(TopicPartition topicPartition)
     {
         if (MarkDeleted(topicPartition) is { } folder) DeleteMarked(folder);
     }
 
-    /// <summary>The first half of <see cref="DeleteLog"/>, which takes no time.</summary>
-    /// <returns>What is left to be deleted, by the next start at the latest; null when there is no such log.</returns>
+    /// <summary>The quick first half of <see cref="DeleteLog"/>: closes the log and renames its folder.</summary>
+    /// <returns>The folder to delete, which the next start does at the latest; null if there is no such log.</returns>
     public string? MarkDeleted(TopicPartition topicPartition) => MoveAside(topicPartition, LogFiles.DeletedFolder);
 
     /// <param name="folder">From <see cref="MarkDeleted"/>.</param>
@@ -160,10 +163,10 @@ public sealed partial class LogDirectory : IDisposable
     /// <returns>The folder's new path; null when there is no such log.</returns>
     public string? SetAsideAsStray(TopicPartition topicPartition) => MoveAside(topicPartition, LogFiles.StrayFolder);
 
-    /// <summary>The volume's size and what is left of it, for DescribeLogDirs (KIP-827).</summary>
+    /// <summary>The volume's total and usable bytes, for DescribeLogDirs (KIP-827).</summary>
     public (long TotalBytes, long UsableBytes) Space() => Guarded(() => _environment.Disk.Space(FullPath));
 
-    /// <summary>Writes from where the next start goes on: how far each log is durable and committed, and where it starts.</summary>
+    /// <summary>Checkpoints the recovery point, high watermark and log start offset of each log, for the next start.</summary>
     public void WriteCheckpoints() => Guarded(_checkpoints.Write);
 
     /// <inheritdoc cref="DirectoryCheckpoints.Lower"/>
@@ -175,14 +178,14 @@ public sealed partial class LogDirectory : IDisposable
     /// <inheritdoc cref="DirectoryCheckpoints.KeepCleaned"/>
     internal void KeepCleaned() => Guarded(_checkpoints.KeepCleaned);
 
-    /// <summary>Closes every log, writes the checkpoints and, when all went well, the clean-shutdown marker; then lets the directory go.</summary>
+    /// <summary>Closes every log, writes the checkpoints and the clean-shutdown marker if no log has failed, and unlocks the directory.</summary>
     /// <param name="brokerEpoch">-1 when it is not known.</param>
     public void Close(long brokerEpoch = -1)
     {
         if (_checkpoints.IsClosed) return;
         try
         {
-            // Syncs of many files at once cost the disk little more than one.
+            // Close in parallel: syncing many files at once costs the disk little more than syncing one.
             Parallel.ForEach(_logs.Values.Concat(_futures.Values), new ParallelOptions { MaxDegreeOfParallelism = ClosingThreads }, TryClose);
             if (_logs.Values.Concat(_futures.Values).All(log => log.Failure is null))
             {
@@ -196,7 +199,7 @@ public sealed partial class LogDirectory : IDisposable
         }
     }
 
-    /// <summary>Lets everything go without writing, as a crash would.</summary>
+    /// <summary>Closes the logs and unlocks the directory without writing anything, as a crash would.</summary>
     public void Dispose()
     {
         if (!_checkpoints.Close()) return;
@@ -204,7 +207,8 @@ public sealed partial class LogDirectory : IDisposable
         _lock.Dispose();
     }
 
-    // A log that fails while it is closed has told the sink, and leaves the directory without its marker; the others close.
+    // A log that fails while closing has already reported to the error sink. The other logs still close, but the directory gets no
+    // clean-shutdown marker.
     private static void TryClose(Log log)
     {
         try
@@ -247,7 +251,7 @@ public sealed partial class LogDirectory : IDisposable
         }
         catch (JsonException)
         {
-            // Older brokers leave the marker empty; that it is there is what counts.
+            // Older brokers leave the marker empty. It still means a clean shutdown.
             return null;
         }
     }
@@ -267,7 +271,7 @@ public sealed partial class LogDirectory : IDisposable
         return target;
     }
 
-    /// <exception cref="LogIOException">The first of those that the actions threw; what could be done is done.</exception>
+    /// <exception cref="LogIOException">The first one that an action threw. The other actions still run.</exception>
     private static void InParallel<T>(IEnumerable<T> items, int threads, Action<T> action)
     {
         var failures = new ConcurrentQueue<LogIOException>();

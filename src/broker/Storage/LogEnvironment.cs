@@ -3,33 +3,38 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Milena.Storage;
 
-/// <summary>The one place that hears of every disk error, and takes the log directory offline.</summary>
+/// <summary>Receives every disk error, and takes the log directory offline.</summary>
 public interface IDiskErrorSink
 {
     /// <summary>Called on whichever thread met the error, at least once per failing log; must not block or throw.</summary>
     void DiskFailed(string logDirectory, Exception error);
 }
 
-/// <summary>What a log takes from the outside: disk, clock, chance, and where errors and events go.</summary>
+/// <summary>The dependencies of a log: disk, clock, random numbers, error sink and logger.</summary>
 public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Random, IDiskErrorSink Errors)
 {
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
-    /// <summary>Does what takes long and nobody waits for: deletes the files of old segments, evicts records from memory. At once where nothing else is said.</summary>
+    /// <summary>
+    /// Runs slow work in the background: deleting the files of old segments, evicting records from the page cache. The default runs it at once,
+    /// on the calling thread.
+    /// </summary>
     public Action<Action> Aside { get; init; } = static action => action();
 
-    /// <summary>How many of its newest bytes a log that only follows leaves to the system's page cache; <see cref="LogSettings.Unlimited"/> for as many as the system likes.</summary>
+    /// <summary>
+    /// How many of its newest bytes a follower's log leaves in the page cache; <see cref="LogSettings.Unlimited"/> lets the operating system decide.
+    /// </summary>
     public long CachedBytes { get; init; } = LogSettings.Unlimited;
 
     internal long NowMs => Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>Seeded generators are not safe for several threads; logs of one directory share one.</summary>
+    /// <summary>Takes a lock, because the logs of a directory share one generator and a seeded generator is not thread-safe.</summary>
     internal int NextRandom()
     {
         lock (Random) return Random.Next();
     }
 
-    /// <summary>Random, as KIP-858 wants a directory's id: none of the first hundred, and no leading dash in its text.</summary>
+    /// <summary>A random id that is valid as a directory id (KIP-858): not one of the 100 reserved ids, and no leading dash in its text.</summary>
     internal Guid NextUuid()
     {
         Span<byte> bytes = stackalloc byte[16];
@@ -41,9 +46,9 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
         return new Guid(bytes, bigEndian: true);
     }
 
-    // URL-safe base64's digit 62.
+    // The dash is digit 62 of URL-safe base64.
     private const int DashDigit = 62;
 }
 
-/// <summary>A disk error. The error sink has been told; the log that threw it answers every later call with it too.</summary>
+/// <summary>A disk error that was already reported to the error sink. The log that threw it also throws it on every later call.</summary>
 public sealed class LogIOException(string message, Exception inner) : IOException(message, inner);

@@ -18,7 +18,7 @@ public static class LogFiles
     public const string LeaderEpochs = "leader-epoch-checkpoint";
     public const string Metadata = "partition.metadata";
 
-    /// <summary>Holds <see cref="Log.PurgedOffset"/>. Kafka has no such file, and passes over it.</summary>
+    /// <summary>Holds <see cref="Log.PurgedOffset"/>. Kafka has no such file, and ignores it.</summary>
     public const string PurgedOffset = "purged-offset-checkpoint";
 
     /// <summary>A folder that waits for its removal: <c>topic-0.{32 hex digits}-delete</c>.</summary>
@@ -53,13 +53,15 @@ public static class LogFiles
 
     public static string StrayFolder(TopicPartition topicPartition, Guid unique) => Marked(topicPartition, unique, StrayFolderSuffix);
 
-    /// <summary>The folder of a replica that moves in. Its name gives the partition back, so it is never cut: see <see cref="HasFutureFolder"/>.</summary>
+    /// <summary>
+    /// The folder of a future replica. The name is never shortened, because the partition is parsed from it: see <see cref="HasFutureFolder"/>.
+    /// </summary>
     public static string FutureFolder(TopicPartition topicPartition, Guid unique) => $"{topicPartition}.{unique:N}{FutureFolderSuffix}";
 
-    /// <summary>Whether the partition's name leaves room for what marks a replica that moves in.</summary>
+    /// <summary>Whether the partition's name is short enough for the name of a future folder.</summary>
     public static bool HasFutureFolder(TopicPartition topicPartition) => FutureFolder(topicPartition, Guid.Empty).Length <= MaxFolderName;
 
-    /// <summary>The partition of a folder's name, be it the replica itself or one that moves in.</summary>
+    /// <summary>Parses the partition from the name of a replica's or a future replica's folder.</summary>
     public static bool TryParseFolder(string name, out TopicPartition topicPartition, out bool isFuture)
     {
         isFuture = IsMarked(name, FutureFolderSuffix);
@@ -67,7 +69,9 @@ public static class LogFiles
         return TopicPartition.TryParse(name, out topicPartition) && topicPartition.ToString() == name;
     }
 
-    /// <summary>Whether a name is <c>topic-partition.{32 hex digits}</c> and the suffix, and no topic of a user that merely ends so.</summary>
+    /// <summary>
+    /// Whether a name is <c>topic-partition.{32 hex digits}</c> plus the suffix. A user's topic that only ends with the suffix does not match.
+    /// </summary>
     internal static bool IsMarked(string name, string suffix)
     {
         const int UniqueDigits = 32;

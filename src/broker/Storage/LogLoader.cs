@@ -14,10 +14,12 @@ internal sealed record LoadedLog(
     long RecoveryPoint,
     RecoveryReport Report);
 
-/// <summary>Opens a partition's folder: tidies what an interrupted process left, checks what a crash may have torn, rebuilds the rest.</summary>
+/// <summary>
+/// Opens a partition's folder: cleans up after an interrupted process, checks what a crash may have damaged, and rebuilds indexes and state.
+/// </summary>
 /// <remarks>
-/// After a clean shutdown only the tail behind the last index entry is read. After any other, every batch from the segment of the recovery
-/// point on is checked by its CRC; at the first bad one the log ends, and what follows is deleted and reported.
+/// After a clean shutdown, only the batches after the last index entry are read. Otherwise the CRC of every batch is checked, from the segment of the
+/// recovery point on. The log ends at the first bad batch; what follows is deleted and reported.
 /// </remarks>
 internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery)
 {
@@ -47,7 +49,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         }
         if (_epochsDamaged || (_epochs.Latest is null && logEndOffset > logStartOffset)) RebuildEpochs();
         else if (_epochsChanged) _epochs.Write(sync: false);
-        // After a clean end, an epoch without records is known to have begun: a partition that never had any is told from one that has lost them.
+        // After a clean shutdown, keep a last epoch that has no records. It distinguishes a partition that never had records from a
+        // partition that has lost them.
         _epochs.TruncateFromEnd(recovery.CleanShutdown ? logEndOffset + 1 : logEndOffset);
         _epochs.TruncateFromStart(logStartOffset);
         var producersAreThere = _producersLoaded && _producers.EndOffset <= logEndOffset;
@@ -67,8 +70,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         _segments.Clear();
     }
 
-    // Before anything is appended: the checkpointed recovery point vouches for files that were just replaced. All below it was durable,
-    // and all above it was checked, so that afterwards the whole log is.
+    // Sync before the first append, because the checkpointed recovery point claims that the rebuilt files are durable. Afterwards the whole log is
+    // durable: the part below the recovery point already was, and the part above it was rebuilt.
     private void SyncRebuilt()
     {
         if (_rebuilt.Count == 0) return;
@@ -88,7 +91,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         foreach (var baseOffset in bases)
         {
             var segment = new Segment(_disk, folder, baseOffset, environment.NowMs);
-            // A file beyond 2 GiB is none that this or any broker writes; its excess is cut like a torn tail.
+            // No broker writes a segment above 2 GiB. The excess is cut off like a torn tail.
             segment.Publish((int)Math.Min(int.MaxValue, _disk.FileLength(segment.Path)));
             _segments.Add(segment);
         }
@@ -102,7 +105,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         for (var i = 0; i < _segments.Count; i++)
         {
             var segment = _segments[i];
-            // Which transactions were aborted follows from the records of all producers, so all from here on are read again.
+            // If a transaction index is damaged, replay all segments from here on: aborted transactions follow from the batches of all producers.
             if (i < firstUnchecked && !segment.Transactions.TryOpen()) firstUnchecked = i;
             var last = i == _segments.Count - 1;
             var lastUnchecked = i == firstUnchecked - 1;
@@ -117,19 +120,19 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             var intact = Rebuild(segment, checkBatches, replay: i >= firstUnchecked, limit, out logEndOffset);
             if (intact && !EndsTooEarly(i, checkBatches, logEndOffset))
             {
-                // At once: a log may have thousands of segments to rebuild.
+                // Seal now to free the indexes' memory: a log may have thousands of segments to rebuild.
                 if (!last) segment.Seal(trim: false);
                 continue;
             }
-            // What follows a cut was appended after what is gone: none of it may stay.
+            // Delete all later segments: their records were appended after the lost ones, and would leave a hole.
             DeleteSegmentsAfter(i);
             break;
         }
         return logEndOffset;
     }
 
-    // Snapshots and epochs from here on were noted of records that a crash may have taken away, or replaced by those that a truncation
-    // had taken away before: only the batches tell.
+    // Drop the producer snapshots and leader epochs from this segment on, and rebuild them from the batches. They may describe records that the crash
+    // lost, or replaced with records that an earlier truncation had removed.
     private void StartCheckingAt(Segment segment)
     {
         _epochsChanged |= _epochs.TruncateFromEnd(segment.BaseOffset, write: false);
@@ -149,7 +152,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     {
         var index = _segments.Count - 1;
         while (index > 0 && _segments[index].BaseOffset > recovery.RecoveryPoint) index--;
-        // A truncation to just where the next segment then began may be missing on the disk, in any of the files; their tails tell.
+        // Check the previous segment too if one of its files extends past this segment's base offset: a truncation to exactly that offset may not
+        // have reached the disk.
         if (index > 0 && !EndsBefore(_segments[index - 1], _segments[index].BaseOffset)) index--;
         return Math.Max(index, 0);
     }
@@ -159,7 +163,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         && (segment.Times.Count == 0 || segment.Times.Last.Offset < offset)
         && segment.Transactions.TryOpen() && segment.Transactions.LastOffset < offset;
 
-    // A segment that was sealed at the recovery point was synced before that: the crash may have taken the closing entry of its time index.
+    // Adds the closing entry of the time index if the crash lost it. A segment that ends at the recovery point may have been
+    // synced before it was sealed.
     private void CloseTimes(Segment segment)
     {
         if (segment.LargestTimestamp <= segment.Times.Last.Timestamp) return;
@@ -219,14 +224,14 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         return false;
     }
 
-    // A truncation that did not reach the disk: what it took away stands again below the segment that was begun after it.
+    // The segment overlaps the next one: a truncation did not reach the disk, but the segment that was started after it did.
     private bool CutOverlap(Segment segment, int valid, long endOffset)
     {
         Cut(segment, valid, endOffset, "records that the next segment replaces");
         return true;
     }
 
-    // Writes reach the disk in any order: the segment's tail may be missing where the next segment is there.
+    // Writes reach the disk in any order, so a segment's tail may be missing although the next segment exists.
     private bool EndsTooEarly(int index, bool checkedBatches, long endOffset)
     {
         if (!checkedBatches || index == _segments.Count - 1) return false;
@@ -236,7 +241,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         return true;
     }
 
-    // Our cleaner keeps the last batch of each segment, and followers roll where their log ends. Kafka leaves gaps between segments.
+    // Only Kafka's cleaner leaves gaps between segments. Milena's keeps the last batch of each segment, and followers roll at their log end offset.
     private bool MayBeCompactedByKafka(long segmentEnd) =>
         settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact)
         && (recovery.CheckpointIsLost || segmentEnd <= Math.Max(recovery.RecoveryPoint, recovery.CleanedOffset));
@@ -259,7 +264,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     {
         if (header.BaseOffset < expected || !segment.CanHold(header.LastOffset)) return $"a batch with the offset {header.BaseOffset}";
         if (!checkCrc) return null;
-        // Epochs only ascend. Where they do not, a truncation did not reach the disk, and the old leader's records show up again behind the new's.
+        // Epochs never descend. If they do, a truncation did not reach the disk, and the old leader's records reappear after the new leader's.
         if (header.LeaderEpoch < epoch) return $"a batch of the earlier leader epoch {header.LeaderEpoch}";
         var bytes = ArrayPool<byte>.Shared.Rent(header.SizeInBytes);
         try
@@ -276,7 +281,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     private void DeleteSegmentsAfter(int index)
     {
-        // The last one first: a crash in between leaves the cut to be found again, and no log with a hole.
+        // Delete the last segment first: after a crash, the next recovery then finds the same damage, and never a log with a hole.
         foreach (var segment in Enumerable.Reverse(_segments[(index + 1)..]))
         {
             _report = _report with { BytesCut = _report.BytesCut + segment.Size, SegmentsDeleted = _report.SegmentsDeleted + 1 };

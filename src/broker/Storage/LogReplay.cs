@@ -8,18 +8,21 @@ public delegate void ReplayedRecord(in RecordBatchHeader header, in RecordView r
 /// <summary>The end of a transaction in a replayed log; the header is that of its control batch.</summary>
 public delegate void ReplayedMarker(in RecordBatchHeader header, in EndTransactionMarker marker);
 
-/// <summary>Walks the records of a stretch of a log, unpacked: to rebuild a state that was written down in one.</summary>
-/// <remarks>Control batches are passed over, but for the ends of transactions where they are wanted. Memory is bounded by the chunk, or by one batch where that is larger.</remarks>
+/// <summary>Iterates over the decompressed records in a range of a log, to rebuild state that is stored in the log.</summary>
+/// <remarks>
+/// Control batches are skipped, except transaction markers if the caller asks for them. Memory use is at most one chunk, or one
+/// batch if that is larger.
+/// </remarks>
 public static class LogReplay
 {
     private const int ChunkBytes = 1 << 20;
 
-    /// <param name="from">The first offset wanted; records before it in the same batch are passed over.</param>
+    /// <param name="from">The first offset wanted; earlier records of the same batch are skipped.</param>
     /// <param name="toExclusive">A batch boundary, such as the log's end or its high watermark.</param>
     /// <exception cref="LogIOException">The disk failed.</exception>
     /// <exception cref="ObjectDisposedException">The log was closed, as when its replica has moved to another directory.</exception>
     /// <exception cref="InvalidDataException">
-    /// A batch cannot be unpacked or holds no valid records, or the log does not hold the whole stretch any more.
+    /// A batch cannot be decompressed or holds invalid records, or the log no longer holds the whole range.
     /// </exception>
     public static void Run(Log log, long from, long toExclusive, ReplayedRecord onRecord, ReplayedMarker? onMarker = null)
     {
@@ -30,11 +33,13 @@ public static class LogReplay
             ObjectDisposedException.ThrowIf(info.Error == ErrorCode.NotLeaderOrFollower, log);
             if (slice is null)
             {
-                if (info.Error == ErrorCode.CorruptMessage) throw new InvalidDataException($"The log of {log.TopicPartition} holds no whole batch at offset {next}.");
-                // Compaction may leave no record of the last offsets.
+                if (info.Error == ErrorCode.CorruptMessage)
+                    throw new InvalidDataException($"The log of {log.TopicPartition} holds no whole batch at offset {next}.");
+                // Compaction may have removed all records at the last offsets.
                 if (info.Error == ErrorCode.None && info.LogEndOffset >= toExclusive) return;
                 throw new InvalidDataException(
-                    $"The log of {log.TopicPartition} was to be read from offset {next} to {toExclusive}, and reaches from {info.LogStartOffset} to {info.LogEndOffset}.");
+                    $"The log of {log.TopicPartition} was to be read from offset {next} to {toExclusive}, "
+                    + $"and reaches from {info.LogStartOffset} to {info.LogEndOffset}.");
             }
             var before = next;
             next = Chunk(slice.ToArray(), next, toExclusive, onRecord, onMarker);

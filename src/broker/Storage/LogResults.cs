@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>What became of a batch that was given to the log.</summary>
+/// <summary>The result of an append.</summary>
 /// <param name="BaseOffset">-1 with an error. A duplicate has the offset that it was first given.</param>
 /// <param name="LogAppendTimeMs">-1 unless the batch carries LogAppendTime.</param>
 public readonly record struct AppendResult(
@@ -18,7 +18,7 @@ public readonly record struct AppendResult(
         new(error, -1, -1, logStartOffset, -1, IsDuplicate: false, message);
 }
 
-/// <summary>A place in the log: of the batch in which an offset lies.</summary>
+/// <summary>The location of the batch that holds an offset.</summary>
 public readonly record struct LogPosition(long Offset, long SegmentBaseOffset, int Position);
 
 /// <summary>What a read found besides the bytes.</summary>
@@ -34,7 +34,7 @@ public readonly record struct TimestampOffset(long TimestampMs, long Offset, int
     public bool IsFound => Offset >= 0;
 }
 
-/// <summary>How a partition was left, as the log directory's checkpoints and marker tell.</summary>
+/// <summary>The state in which the previous process left a partition, according to the directory's checkpoints and clean-shutdown marker.</summary>
 /// <param name="CleanShutdown">The last process closed every log: nothing has to be checked.</param>
 /// <param name="RecoveryPoint">Everything below was made durable.</param>
 /// <param name="LogStartOffset">What DeleteRecords and retention had reached; 0 when nothing is known.</param>
@@ -50,10 +50,10 @@ public sealed record RecoveryReport
     /// <summary>Segments whose batches were checked one by one.</summary>
     public int SegmentsChecked { get; init; }
 
-    /// <summary>Bytes behind the last intact batch that were cut off, deleted segments included.</summary>
+    /// <summary>Bytes cut off after the last intact batch, including deleted segments.</summary>
     public long BytesCut { get; init; }
 
-    /// <summary>Offset from which records were lost to the cut; null when there was none.</summary>
+    /// <summary>The first offset that was cut off; null if nothing was cut.</summary>
     public long? CutAtOffset { get; init; }
     public string? CutReason { get; init; }
     public int SegmentsDeleted { get; init; }
@@ -61,7 +61,8 @@ public sealed record RecoveryReport
 
     public bool IsClean => BytesCut == 0 && SegmentsDeleted == 0 && IndexesRebuilt == 0;
 
-    /// <summary>As an operator reads it.</summary>
+    /// <summary>A summary for operators.</summary>
     public override string ToString() =>
-        $"{BytesCut} bytes cut off{(CutAtOffset is { } offset ? $" from offset {offset} on ({CutReason})" : "")}, {SegmentsDeleted} segments deleted, {IndexesRebuilt} indexes rebuilt";
+        $"{BytesCut} bytes cut off{(CutAtOffset is { } offset ? $" from offset {offset} on ({CutReason})" : "")}, "
+        + $"{SegmentsDeleted} segments deleted, {IndexesRebuilt} indexes rebuilt";
 }

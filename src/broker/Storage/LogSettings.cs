@@ -16,7 +16,7 @@ public sealed record LogSettings
 {
     public const long Unlimited = -1;
 
-    /// <summary>A local retention that is no other than the retention itself.</summary>
+    /// <summary>As a local retention: use the value of the total retention.</summary>
     public const long AsRetention = -2;
 
     public int SegmentBytes { get; init; } = 1 << 30;
@@ -33,25 +33,27 @@ public sealed record LogSettings
     /// <summary><see cref="Unlimited"/> keeps records whatever the log's size.</summary>
     public long RetentionBytes { get; init; } = Unlimited;
 
-    /// <summary>Closed segments are copied to a store. They are deleted here only when they are there: see <see cref="Log.DeleteExpiredSegments"/>.</summary>
+    /// <summary>
+    /// Sealed segments are copied to tiered storage, and deleted locally only after that: see <see cref="Log.DeleteExpiredSegments"/>.
+    /// </summary>
     public bool RemoteStorageEnable { get; init; }
 
-    /// <summary>With <see cref="RemoteStorageEnable"/>, how old records become here.</summary>
+    /// <summary>With <see cref="RemoteStorageEnable"/>, how long records stay on the local disk.</summary>
     public long LocalRetentionMs { get; init; } = AsRetention;
 
-    /// <summary>With <see cref="RemoteStorageEnable"/>, how large the log becomes here.</summary>
+    /// <summary>With <see cref="RemoteStorageEnable"/>, how many bytes stay on the local disk.</summary>
     public long LocalRetentionBytes { get; init; } = AsRetention;
     public long FlushMessages { get; init; } = long.MaxValue;
     public long FlushMs { get; init; } = long.MaxValue;
     public CleanupPolicies CleanupPolicy { get; init; } = CleanupPolicies.Delete;
 
-    /// <summary>Compaction waits until records that it has not seen make up more than this part of the log's bytes.</summary>
+    /// <summary>Compaction waits until uncompacted records make up more than this fraction of the log's bytes.</summary>
     public double MinCleanableDirtyRatio { get; init; } = 0.5;
 
-    /// <summary>Younger records are not compacted yet.</summary>
+    /// <summary>Records younger than this are not compacted.</summary>
     public long MinCompactionLagMs { get; init; }
 
-    /// <summary>Older ones are, whatever the dirty ratio.</summary>
+    /// <summary>Records older than this are compacted regardless of the dirty ratio.</summary>
     public long MaxCompactionLagMs { get; init; } = long.MaxValue;
 
     /// <summary>How long a tombstone stays once compaction has seen it.</summary>
@@ -70,7 +72,7 @@ public sealed record LogSettings
     /// <summary>The broker's <c>producer.id.expiration.ms</c>.</summary>
     public long ProducerIdExpirationMs { get; init; } = 86_400_000;
 
-    /// <summary>What the log on the disk is kept by.</summary>
+    /// <summary>The retention limits that apply to the local disk.</summary>
     internal (long Ms, long Bytes) RetentionHere => RemoteStorageEnable
         ? (Lower(LocalRetentionMs, RetentionMs), Lower(LocalRetentionBytes, RetentionBytes))
         : (RetentionMs, RetentionBytes);

@@ -4,8 +4,8 @@ using Milena.Protocol;
 
 namespace Milena.Storage;
 
-/// <summary>Bytes of the log that a reader holds: batch after batch as they lie in the file, the last one perhaps cut.</summary>
-/// <remarks>The segment's file stays readable until <see cref="Dispose"/>, though retention may have deleted it meanwhile.</remarks>
+/// <summary>A range of log bytes that a reader holds: consecutive batches as they are in the file. The last batch may be incomplete.</summary>
+/// <remarks>The segment's file stays readable until <see cref="Dispose"/>, even if retention deletes the segment meanwhile.</remarks>
 public sealed class LogSlice : IRecordsSource
 {
     private readonly Log _log;
@@ -17,7 +17,7 @@ public sealed class LogSlice : IRecordsSource
     {
         _log = log;
         _segment = segment;
-        // Open until the end: the log's folder may be renamed meanwhile.
+        // Keep the file open until Dispose, because the log's folder may be renamed meanwhile.
         _file = segment.File.Hold();
         _position = position;
         Length = length;

@@ -4,14 +4,16 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>The file <c>meta.properties</c>: whose log directory this is.</summary>
-/// <param name="DirectoryId">Tells the directories of one node apart (KIP-858).</param>
+/// <summary>The file <c>meta.properties</c>: the cluster and node that a log directory belongs to.</summary>
+/// <param name="DirectoryId">Distinguishes the directories of one node (KIP-858).</param>
 public sealed record MetaProperties(string ClusterId, int NodeId, Guid DirectoryId)
 {
     public const string FileName = "meta.properties";
     private const string CurrentVersion = "1";
 
-    /// <summary>Null with an empty <paramref name="problem"/> when there is no file; null with a sentence when it cannot be used.</summary>
+    /// <summary>
+    /// Returns null if the file is missing (<paramref name="problem"/> is empty) or unusable (<paramref name="problem"/> says why).
+    /// </summary>
     public static MetaProperties? TryRead(IDisk disk, string directory, out string problem)
     {
         problem = "";

@@ -14,7 +14,7 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
 
     private readonly string _path = Path.Combine(directory, name);
 
-    /// <summary>What was last written; empty when the file is missing or, which is logged, damaged: its offsets only save work.</summary>
+    /// <summary>The offsets last written. Empty if the file is missing or damaged, because the offsets only save work. Damage is logged.</summary>
     public Dictionary<TopicPartition, long> Read() => TryRead() ?? [];
 
     /// <summary>As <see cref="Read"/>; null when the file is missing, empty or damaged.</summary>
@@ -38,7 +38,7 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
         return null;
     }
 
-    /// <summary>Replaces the file and makes it durable: not for an actor's thread.</summary>
+    /// <summary>Replaces the file and syncs it. Blocks on the disk, so do not call it on an actor's thread.</summary>
     public void Write(IEnumerable<KeyValuePair<TopicPartition, long>> offsets) => TextCheckpoint.Write(
         disk,
         _path,

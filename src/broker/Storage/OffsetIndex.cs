@@ -11,7 +11,7 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
     public IndexFile File => _entries;
     public int Count => _entries.Count;
 
-    /// <summary>A sealed index whose last entry fits the segment; false when it has to be rebuilt.</summary>
+    /// <summary>Opens a sealed index and checks that its last entry fits the segment. False if the index must be rebuilt.</summary>
     public bool TryOpen(int segmentBytes)
     {
         if (!_entries.TryOpenSealed()) return false;
@@ -43,7 +43,7 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
         return _entries.Floor(offset - baseOffset, entry) < 0 ? (baseOffset, 0) : Parse(entry);
     }
 
-    /// <summary>Where a batch begins from which one comes to <paramref name="position"/>: the last entry's that does not lie behind it, 0 where there is none.</summary>
+    /// <summary>The largest indexed batch position that is not above <paramref name="position"/>; 0 if there is none.</summary>
     public int FloorPosition(int position)
     {
         var (low, high) = (0, Count);

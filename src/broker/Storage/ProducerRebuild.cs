@@ -3,10 +3,12 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Brings the producers to an offset: from the latest intact snapshot at or below it, and by the batches after that.</summary>
+/// <summary>
+/// Rebuilds the producer state up to an offset, from the latest intact snapshot at or below it and the batches after that snapshot.
+/// </summary>
 internal sealed class ProducerRebuild(LogEnvironment environment, string folder, IReadOnlyList<Segment> segments, ProducerStates producers)
 {
-    /// <param name="force">Start over from a snapshot; else go on from what the producers have seen.</param>
+    /// <param name="force">True to start again from a snapshot; false to continue from the current producer state.</param>
     [SkipLocalsInit]
     public void Run(long offset, bool force)
     {
@@ -38,7 +40,8 @@ internal sealed class ProducerRebuild(LogEnvironment environment, string folder,
 
     private void RestoreSnapshot(long offset)
     {
-        // A snapshot from before the log's first segment misses the records in between: those producers are better unknown than out of step.
+        // Ignore snapshots below the first segment, because the records in between are gone. An unknown producer may send any sequence, but a
+        // producer with outdated state would be refused.
         var first = segments.Count > 0 ? segments[0].BaseOffset : 0;
         var snapshots = new List<long>();
         foreach (var path in environment.Disk.Files(folder))

@@ -30,7 +30,7 @@ internal static class ProducerSnapshot
         return bytes;
     }
 
-    /// <summary>Null when the bytes are no intact snapshot.</summary>
+    /// <summary>Null if the bytes are not an intact snapshot.</summary>
     public static List<ProducerState>? TryRead(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < EntriesAt || BinaryPrimitives.ReadInt16BigEndian(bytes) != Version) return null;

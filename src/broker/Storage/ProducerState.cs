@@ -34,13 +34,15 @@ internal sealed class ProducerState(long producerId)
     /// <summary>-1 when no transaction is open.</summary>
     public long TransactionFirstOffset { get; set; } = RecordBatchHeader.None;
 
-    /// <summary>The offset of the last marker that this process has seen, by which one transaction is told from the next; -1 for none.</summary>
+    /// <summary>
+    /// The offset of the producer's last marker that this process has seen; -1 for none. It distinguishes one transaction from the next.
+    /// </summary>
     public long LastMarkerOffset { get; set; } = RecordBatchHeader.None;
     public bool InTransaction => TransactionFirstOffset != RecordBatchHeader.None;
 
     public ProducerBatch? LastBatch => _count == 0 ? null : _batches[(_oldest + _count - 1) % RememberedBatches];
 
-    /// <summary>A new epoch forgets the batches of the old one.</summary>
+    /// <summary>Sets the producer epoch. A new epoch discards the batches of the old one.</summary>
     public void MoveTo(short epoch)
     {
         if (epoch == Epoch) return;
@@ -60,7 +62,7 @@ internal sealed class ProducerState(long producerId)
         _count++;
     }
 
-    /// <summary>Remembers what came before the only batch that is known, the oldest first.</summary>
+    /// <summary>Inserts earlier batches, given oldest first, before the only known batch.</summary>
     public void Recall(IReadOnlyCollection<ProducerBatch> earlier)
     {
         if (LastBatch is not { } last) return;

@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Who sent a batch, and so which checks it has to pass.</summary>
+/// <summary>The source of a batch, which decides the checks that it must pass.</summary>
 public enum AppendOrigin
 {
     Client,
@@ -14,28 +14,32 @@ public enum AppendOrigin
     Replication,
 }
 
-/// <summary>What a partition remembers of one producer; -1 where there is nothing.</summary>
-/// <param name="TransactionFirstOffset">Of the producer's open transaction.</param>
-public readonly record struct ProducerDescription(long ProducerId, short Epoch, int LastSequence, long LastTimestamp, int CoordinatorEpoch, long TransactionFirstOffset);
+/// <summary>The state of one producer in a partition; -1 in fields without a value.</summary>
+/// <param name="TransactionFirstOffset">The first offset of the producer's open transaction.</param>
+public readonly record struct ProducerDescription(
+    long ProducerId, short Epoch, int LastSequence, long LastTimestamp, int CoordinatorEpoch, long TransactionFirstOffset);
 
 /// <summary>A transaction that a marker ended.</summary>
 internal readonly record struct CompletedTransaction(long ProducerId, long FirstOffset, long LastOffset, bool Aborted);
 
-/// <summary>Every producer of one partition: sequences, duplicates, open transactions (KIP-98). No I/O; one writer, beside which what takes the lock may be called.</summary>
-/// <remarks>As in Kafka 4, a producer that is not known may start with any sequence: UNKNOWN_PRODUCER_ID is no longer an answer.</remarks>
+/// <summary>
+/// All producers of one partition: sequences, duplicates, open transactions (KIP-98). No I/O. There is one writer; other threads may call only the
+/// read methods that take the lock.
+/// </summary>
+/// <remarks>As in Kafka 4, an unknown producer may start with any sequence: UNKNOWN_PRODUCER_ID is never returned.</remarks>
 internal sealed class ProducerStates
 {
     private readonly Dictionary<long, ProducerState> _producers = [];
     private readonly Lock _lock = new();
 
-    // First offset → last offset, which is unknown until the marker comes.
+    // Transactions by first offset. The value is the marker's offset, or long.MaxValue while the transaction is open.
     private readonly SortedDictionary<long, long> _ongoing = [];
     private readonly SortedDictionary<long, long> _unreplicated = [];
 
     public int Count => _producers.Count;
     public IReadOnlyDictionary<long, ProducerState> Producers => _producers;
 
-    /// <summary>The offset that this state has seen everything below.</summary>
+    /// <summary>This state includes all batches below this offset.</summary>
     public long EndOffset { get; set; }
 
     /// <summary>First offset of the earliest transaction that is open, or whose marker is not yet below the high watermark.</summary>
@@ -52,7 +56,8 @@ internal sealed class ProducerStates
     /// <param name="entry">As for <see cref="Log.Append"/>.</param>
     /// <param name="duplicate">The batch as it was first appended, when the answer is <see cref="ErrorCode.DuplicateSequenceNumber"/>.</param>
     public ErrorCode Check(
-        in RecordBatchHeader header, AppendOrigin origin, in EndTransactionMarker? marker, long entry, out ProducerBatch duplicate, out string? message)
+        in RecordBatchHeader header, AppendOrigin origin, in EndTransactionMarker? marker, long entry,
+        out ProducerBatch duplicate, out string? message)
     {
         duplicate = default;
         message = null;
@@ -67,7 +72,8 @@ internal sealed class ProducerStates
         {
             if (entry == Log.EarlierEpoch && producer.InTransaction && header.ProducerEpoch == producer.Epoch)
             {
-                message = $"The marker of producer {header.ProducerId} with epoch {header.ProducerEpoch} comes after its transaction, and another is open.";
+                message =
+                    $"The marker of producer {header.ProducerId} with epoch {header.ProducerEpoch} comes after its transaction, and another is open.";
                 return ErrorCode.InvalidProducerEpoch;
             }
             if (end.CoordinatorEpoch >= producer.CoordinatorEpoch) return ErrorCode.None;
@@ -90,7 +96,7 @@ internal sealed class ProducerStates
         return ErrorCode.InvalidTxnState;
     }
 
-    /// <summary>Takes note of an appended batch.</summary>
+    /// <summary>Updates the state for an appended batch.</summary>
     public CompletedTransaction? Apply(in RecordBatchHeader header, in EndTransactionMarker? marker)
     {
         EndOffset = header.NextOffset;
@@ -99,10 +105,12 @@ internal sealed class ProducerStates
         lock (_lock) return Note(header, marker);
     }
 
-    /// <summary>What a cleaner has to leave of each producer.</summary>
+    /// <summary>The last batch of each producer, which the cleaner must keep.</summary>
     public Dictionary<long, LastBatch> LastBatches()
     {
-        lock (_lock) return _producers.ToDictionary(producer => producer.Key, producer => new LastBatch(producer.Value.Epoch, producer.Value.LastBatch?.LastOffset));
+        lock (_lock)
+            return _producers.ToDictionary(
+                producer => producer.Key, producer => new LastBatch(producer.Value.Epoch, producer.Value.LastBatch?.LastOffset));
     }
 
     public (bool IsOpen, long Entry) TransactionOf(long producerId, short epoch)
@@ -122,7 +130,8 @@ internal sealed class ProducerStates
             return
             [
                 .. _producers.Values.Select(producer => new ProducerDescription(
-                    producer.ProducerId, producer.Epoch, producer.LastBatch?.LastSequence ?? RecordBatchHeader.None, producer.LastTimestamp, producer.CoordinatorEpoch, producer.TransactionFirstOffset)),
+                    producer.ProducerId, producer.Epoch, producer.LastBatch?.LastSequence ?? RecordBatchHeader.None,
+                    producer.LastTimestamp, producer.CoordinatorEpoch, producer.TransactionFirstOffset)),
             ];
         }
     }
@@ -145,17 +154,17 @@ internal sealed class ProducerStates
         return null;
     }
 
-    /// <summary>Below it no other transaction was open when <paramref name="completed"/> ended.</summary>
+    /// <summary>The last stable offset after <paramref name="completed"/> ended: no other transaction was open below it.</summary>
     public long LastStableOffset(in CompletedTransaction completed) =>
         _ongoing.Count > 0 ? Math.Min(_ongoing.First().Key, completed.LastOffset + 1) : completed.LastOffset + 1;
 
-    /// <summary>Transactions that ended below <paramref name="highWatermark"/> hold nobody back any more.</summary>
+    /// <summary>Forgets transactions that ended below <paramref name="highWatermark"/>: they no longer limit the last stable offset.</summary>
     public void OnHighWatermark(long highWatermark)
     {
         while (_unreplicated.Count > 0 && _unreplicated.First() is var first && first.Value < highWatermark) _unreplicated.Remove(first.Key);
     }
 
-    /// <summary>Transactions that ended below the log's start are gone with their records.</summary>
+    /// <summary>Forgets transactions that ended below the log start offset, because their records are deleted.</summary>
     public void OnLogStart(long logStartOffset)
     {
         while (_unreplicated.Count > 0 && _unreplicated.First() is var first && first.Value < logStartOffset) _unreplicated.Remove(first.Key);

@@ -3,10 +3,11 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>A stretch of the log in one file, with its indexes.</summary>
+/// <summary>A range of the log in one file, with its indexes.</summary>
 /// <remarks>
-/// One writer, any number of readers. Its files stay open, or readable though renamed, while somebody holds it: the log itself, or a reader
-/// between <see cref="TryAcquire"/> and <see cref="Release"/>. The last one out closes, and deletes a segment that was condemned.
+/// One writer, any number of readers. The files stay readable, even after a rename, while the segment is held: by the log itself, or by a reader
+/// between <see cref="TryAcquire"/> and <see cref="Release"/>. The last holder closes the files, and deletes them if the segment is condemned
+/// (marked for deletion).
 /// </remarks>
 internal sealed class Segment
 {
@@ -18,7 +19,7 @@ internal sealed class Segment
     private long _largestTimestamp = RecordBatchHeader.None;
     private int _bytesSinceIndexEntry;
 
-    /// <param name="mark">What its files' names end with while they are no part of the log yet.</param>
+    /// <param name="mark">A suffix for the file names while the segment is not yet part of the log.</param>
     public Segment(IDisk disk, string folder, long baseOffset, long createdMs, string mark = "")
     {
         _disk = disk;
@@ -38,7 +39,7 @@ internal sealed class Segment
     public TimeIndex Times { get; }
     public TransactionIndex Transactions { get; }
 
-    /// <summary>The records. It is open while one of its operations lasts, or somebody holds it.</summary>
+    /// <summary>The file with the records. It stays open at least during each operation, and while a reader holds it.</summary>
     public LazyFile File { get; }
     public string Path => File.Path;
     public int Size => _size;
@@ -52,14 +53,14 @@ internal sealed class Segment
     /// <summary>The maximum timestamp of the first batch, against which <c>segment.ms</c> is measured; null in an empty segment.</summary>
     public long? FirstTimestamp { get; private set; }
 
-    /// <summary>Milliseconds at which retention takes the segment to have been written last.</summary>
+    /// <summary>The time of the segment's last write as retention sees it, in milliseconds.</summary>
     public long RetentionTimestamp(long fallbackMs) => LargestTimestamp >= 0 ? LargestTimestamp : fallbackMs;
 
     public string PathOf(string suffix) => LogFiles.Path(Folder, BaseOffset, suffix);
 
     public bool CanHold(long offset) => offset - BaseOffset is >= 0 and <= int.MaxValue;
 
-    /// <summary>Writes whole batches at the end. Nothing is seen of them before <see cref="Publish"/>.</summary>
+    /// <summary>Writes whole batches at the end. Readers do not see them before <see cref="Publish"/>.</summary>
     public void Write(ReadOnlySpan<byte> batches) => File.Write(_size, batches);
 
     /// <summary>Notes one batch at <paramref name="position"/> in the indexes.</summary>
@@ -78,20 +79,22 @@ internal sealed class Segment
 
     public void Publish(int size) => _size = size;
 
-    /// <summary>Has the system keep no copy in memory of what lies between two positions, if there is anything.</summary>
+    /// <summary>Asks the operating system to drop the bytes between two positions from the page cache. An empty range does nothing.</summary>
     public void Evict(long from, long to)
     {
         if (to > from) File.Evict(from, to - from);
     }
 
-    /// <summary>Takes back what a failed write may have left behind the end. The next recovery does it, should this fail too.</summary>
+    /// <summary>Removes any bytes that a failed write left after the end. If this fails too, the next recovery removes them.</summary>
     public void CutToSize() => File.SetLength(_size);
 
     public void Preallocate(int bytes) => File.SetLength(bytes);
 
-    /// <summary>Where the batch is that holds <paramref name="offset"/>, or the first one after it.</summary>
-    /// <param name="position">Where there is none: <paramref name="end"/>, or the position before it at which something else than a batch begins.</param>
-    /// <returns>False when there is none before <paramref name="end"/>, a position.</returns>
+    /// <summary>Finds the batch that holds <paramref name="offset"/>, or the first batch after it.</summary>
+    /// <param name="position">
+    /// The batch's position. If there is no such batch: <paramref name="end"/>, or the earlier position at which invalid bytes begin.
+    /// </param>
+    /// <returns>False if there is no such batch before the position <paramref name="end"/>.</returns>
     [SkipLocalsInit]
     public bool TryLocate(long offset, int end, out int position, out RecordBatchHeader header)
     {
@@ -109,8 +112,8 @@ internal sealed class Segment
         return false;
     }
 
-    /// <summary>Restores timestamps from the indexes and the batches behind the last index entry of an intact segment.</summary>
-    /// <returns>The offset after the last batch; null when the file does not end with one.</returns>
+    /// <summary>Restores the timestamps of an intact segment from the indexes and from the batches after the last index entry.</summary>
+    /// <returns>The offset after the last batch; null if the file does not end with a whole batch.</returns>
     [SkipLocalsInit]
     public long? ReadTail()
     {
@@ -140,7 +143,7 @@ internal sealed class Segment
         return _size > 0 && first.MoveNext() ? first.Header.MaxTimestamp : null;
     }
 
-    /// <summary>Only the time index is read: good for a sealed segment.</summary>
+    /// <summary>Reads only the time index, which is enough for a sealed segment.</summary>
     public void ReadLargestTimestamp()
     {
         var (timestamp, offset) = Times.Last;
@@ -148,7 +151,7 @@ internal sealed class Segment
         OffsetOfLargestTimestamp = offset;
     }
 
-    /// <summary>Forgets what the indexes and timestamps say.</summary>
+    /// <summary>Empties the offset and time indexes and resets the timestamps.</summary>
     /// <param name="rebuild"><inheritdoc cref="IndexFile.MakeEmptyAndWritable" path="/param[@name='rebuild']"/></param>
     public void ResetIndexes(bool rebuild = false)
     {
@@ -167,7 +170,7 @@ internal sealed class Segment
         Transactions.File.MakeWritable();
     }
 
-    /// <summary>No more batches come: the time index gets its closing entry, the files their final length.</summary>
+    /// <summary>Ends appending: the time index gets its closing entry, and the files get their final length.</summary>
     public void Seal(bool trim)
     {
         Times.MaybeAppend(_largestTimestamp, OffsetOfLargestTimestamp);
@@ -177,7 +180,7 @@ internal sealed class Segment
         if (trim) CutToSize();
     }
 
-    /// <summary>Makes everything durable that is in the segment now. Safe beside the writer.</summary>
+    /// <summary>Makes the segment's current content durable. May run concurrently with the writer.</summary>
     public void Sync()
     {
         if (_size > 0 || _truncated) File.Sync();
@@ -217,16 +220,16 @@ internal sealed class Segment
         return false;
     }
 
-    /// <summary>As <see cref="LetGo"/>, and closes the files with it.</summary>
+    /// <summary>Calls <see cref="LetGo"/>, and <see cref="End"/> if the caller was the last holder.</summary>
     public void Release()
     {
         if (LetGo()) End();
     }
 
-    /// <returns>True when that was the last one who held it, and now has to <see cref="End"/> it.</returns>
+    /// <returns>True if the caller was the last holder, and must now call <see cref="End"/>.</returns>
     public bool LetGo() => Interlocked.Decrement(ref _holders) == 0;
 
-    /// <summary>Closes the files, and deletes those of a condemned segment, which takes the longer the larger they are.</summary>
+    /// <summary>Closes the files, and deletes them if the segment is condemned. Deleting large files is slow.</summary>
     public void End()
     {
         CloseFiles();
@@ -235,7 +238,9 @@ internal sealed class Segment
 
     public bool IsCondemned => _condemned;
 
-    /// <summary>The log is closed: whoever still holds the segment opens none of its files any more, whose paths may soon be another log's.</summary>
+    /// <summary>
+    /// Called when the log closes. Remaining holders can no longer open the files, because their paths may soon belong to another log.
+    /// </summary>
     public void StayClosed()
     {
         File.StayClosed();
@@ -249,13 +254,13 @@ internal sealed class Segment
     {
         _condemned = true;
         var mark = LogFiles.DeletedSuffix;
-        // A segment that had the same base offset may still wait for its end, and be read until then.
+        // Find a free name: an earlier segment with the same base offset may still wait for deletion, and have readers.
         for (var i = 1; _disk.FileExists(PathOf(LogFiles.LogSuffix) + mark); i++) mark = $".{i}{LogFiles.DeletedSuffix}";
         File.Rename(PathOf(LogFiles.LogSuffix) + mark);
         RenameIndexes(mark);
     }
 
-    /// <summary>Gives the indexes the segment's name and a mark.</summary>
+    /// <summary>Renames the index files to the segment's name plus the given suffix.</summary>
     public void RenameIndexes(string mark)
     {
         Offsets.File.Rename(PathOf(LogFiles.IndexSuffix) + mark);

@@ -3,13 +3,13 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>What the room writes to the program's log.</summary>
+/// <summary>The log messages of the storage layer.</summary>
 internal static partial class StorageEvents
 {
     [LoggerMessage(1, LogLevel.Warning, "{TopicPartition}: repaired when it was opened: {Report}")]
     public static partial void Repaired(ILogger logger, TopicPartition topicPartition, RecoveryReport report);
 
-    // The directory's failure is told once, where it is taken offline; its logs may be thousands.
+    // Debug level, because a directory may have thousands of logs. Its failure is reported once, when it is taken offline.
     [LoggerMessage(2, LogLevel.Debug, "{TopicPartition}: the disk failed in {Folder}")]
     public static partial void Failed(ILogger logger, TopicPartition topicPartition, string folder, Exception error);
 
@@ -25,8 +25,10 @@ internal static partial class StorageEvents
     [LoggerMessage(6, LogLevel.Warning, "{Path}: unreadable, its content is rebuilt or taken as empty")]
     public static partial void Unreadable(ILogger logger, string path);
 
-    [LoggerMessage(7, LogLevel.Information, "{TopicPartition}: compacted up to offset {Offset}, {BytesBefore} bytes are now {BytesAfter}, in {Milliseconds} ms")]
-    public static partial void Cleaned(ILogger logger, TopicPartition topicPartition, long offset, long bytesBefore, long bytesAfter, long milliseconds);
+    [LoggerMessage(
+        7, LogLevel.Information, "{TopicPartition}: compacted up to offset {Offset}, {BytesBefore} bytes are now {BytesAfter}, in {Milliseconds} ms")]
+    public static partial void Cleaned(
+        ILogger logger, TopicPartition topicPartition, long offset, long bytesBefore, long bytesAfter, long milliseconds);
 
     [LoggerMessage(8, LogLevel.Error, "{TopicPartition}: not compacted until the next start, because records are damaged: {Reason}")]
     public static partial void Uncleanable(ILogger logger, TopicPartition topicPartition, string reason);

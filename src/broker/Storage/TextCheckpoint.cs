@@ -12,9 +12,9 @@ internal static class TextCheckpoint
     public static List<string[]>? TryRead(IDisk disk, string path, int fields)
     {
         if (!disk.FileExists(path)) return [];
-        // An empty cleaner checkpoint is what Kafka creates before it first writes one.
+        // The file may be empty: Kafka creates its cleaner checkpoint that way.
         var bytes = disk.ReadAll(path);
-        // Written without a sync, it may be there in part after a crash: "5 58" that became "5 5" would be as good a line as any.
+        // Require the final line break. A file written without a sync may be incomplete after a crash, and "5 58" cut to "5 5" would still parse.
         if (bytes is not [.., (byte)'\n']) return null;
         var lines = Encoding.UTF8.GetString(bytes).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         if (lines.Length < 2 || lines[0] != Version) return null;

@@ -20,7 +20,9 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
         return offset >= baseOffset && (Count == 1 || At(0).Timestamp < timestamp);
     }
 
-    /// <summary>Both fields ascend: an entry that is not later than the last one says nothing new and is left out.</summary>
+    /// <summary>
+    /// Appends an entry only if its timestamp is later than the last entry's and its offset is not lower, so that both fields ascend.
+    /// </summary>
     public void MaybeAppend(long timestamp, long offset)
     {
         if (Count > 0)

@@ -4,12 +4,12 @@ using System.Collections.Immutable;
 namespace Milena.Storage;
 
 /// <summary>A transaction whose records a READ_COMMITTED reader has to skip.</summary>
-/// <param name="LastOffset">Of its ABORT marker.</param>
-/// <param name="LastStableOffset">When the marker was written: below it no other transaction was open.</param>
+/// <param name="LastOffset">The offset of its ABORT marker.</param>
+/// <param name="LastStableOffset">The last stable offset when the marker was written: no other transaction was open below it.</param>
 public readonly record struct AbortedTransaction(long ProducerId, long FirstOffset, long LastOffset, long LastStableOffset);
 
 /// <summary>The aborted transactions whose marker lies in one segment, in the order of the markers: int16 version 0 and four int64 each.</summary>
-/// <remarks>A segment without any has no such file.</remarks>
+/// <remarks>A segment without aborted transactions has no such file.</remarks>
 internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
 {
     public const int EntryBytes = 34;
@@ -20,10 +20,10 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
 
     public IndexFile File => _entries;
 
-    /// <summary>Of the last marker; -1 when there is none.</summary>
+    /// <summary>The offset of the last marker; -1 if there is none.</summary>
     public long LastOffset => _entries.Count is var count and > 0 ? At(count - 1).LastOffset : -1;
 
-    /// <summary>False when the file is none that a broker wrote, and has to be rebuilt.</summary>
+    /// <summary>False if the file is damaged and must be rebuilt.</summary>
     public bool TryOpen()
     {
         if (!disk.FileExists(_entries.Path)) return true;
@@ -55,7 +55,7 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
     }
 
     /// <summary>Adds the transactions that a reader of these offsets has to skip to <paramref name="found"/>.</summary>
-    /// <returns>False when later segments have no more of them.</returns>
+    /// <returns>False if later segments cannot hold more such transactions.</returns>
     public bool Find(long fromOffset, long toExclusive, ImmutableArray<AbortedTransaction>.Builder found)
     {
         if (_entries.Count == 0) return true;
@@ -66,10 +66,10 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
             for (var i = 0; i < read; i++)
             {
                 var aborted = Parse(entries.Slice(i * EntryBytes, EntryBytes));
-                // A marker is never the first record: these are the zeros of an entry that a truncation has just taken away.
+                // A marker is never at offset 0. These are the zeros of an entry that a concurrent truncation has removed.
                 if (aborted.LastOffset == 0) return false;
                 if (aborted.FirstOffset < toExclusive) found.Add(aborted);
-                // Below its last stable offset nothing was open, so later markers begin above the range.
+                // No transaction was open below this last stable offset, so those with later markers begin above the range.
                 if (aborted.LastStableOffset >= toExclusive) return false;
             }
         }

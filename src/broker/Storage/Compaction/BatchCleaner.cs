@@ -3,14 +3,13 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Decides which records of a batch stay, and writes the batch anew where some go.</summary>
+/// <summary>Decides which records of a batch are kept, and rewrites the batch if some are removed.</summary>
 /// <remarks>
-/// A batch keeps its base offset, last offset, sequences and leader epoch whatever becomes of its records. The first pass that sees a
-/// tombstone, or the marker of a transaction without records, writes into the batch when they may go: the delete horizon, which takes the
-/// place of the base timestamp (KIP-534). Both then stay for <c>delete.retention.ms</c>, so that a consumer that reads the log from its
-/// start within that time hears of every deletion.
+/// A batch always keeps its base offset, last offset, sequences and leader epoch. The first pass that sees a tombstone, or the marker of a
+/// transaction without records, writes the delete horizon into the batch, in place of the base timestamp (KIP-534). That is the time from which they
+/// may be removed. So both stay for <c>delete.retention.ms</c>, and a consumer that reads the whole log within that time sees every deletion.
 /// </remarks>
-/// <param name="purgesBelow">From this offset on, tombstones and markers stay however old they are.</param>
+/// <param name="purgesBelow">From this offset on, tombstones and markers are kept regardless of their age.</param>
 /// <param name="purgedBefore">The log's <see cref="Log.PurgedOffset"/> when the pass began.</param>
 internal sealed class BatchCleaner(
     OffsetMap map, CleanerTransactions transactions, LastBatches lastBatches, long nowMs, long deleteRetentionMs, long purgesBelow,
@@ -20,12 +19,12 @@ internal sealed class BatchCleaner(
     private readonly PooledBytes _output = new(64 << 10);
     private readonly long _horizon = deleteRetentionMs > long.MaxValue - nowMs ? long.MaxValue : nowMs + deleteRetentionMs;
 
-    /// <summary>Behind the last tombstone or marker that went for its age; 0 while none did.</summary>
+    /// <summary>The offset after the last expired tombstone or marker that was removed; 0 if none was.</summary>
     public long PurgedOffset { get; private set; }
 
-    /// <param name="keepsPlace">The batch stays though it has no records left.</param>
-    /// <param name="abortion">An aborted transaction that the batch ends, for the index beside it.</param>
-    /// <returns>The batch as it is from now on, until the next call; empty when it goes.</returns>
+    /// <param name="keepsPlace">Keep the batch even if it has no records left.</param>
+    /// <param name="abortion">The aborted transaction that the batch ends, if any, for the transaction index.</param>
+    /// <returns>The cleaned batch, valid until the next call; empty if the batch is removed.</returns>
     /// <exception cref="InvalidDataException">The records cannot be read.</exception>
     public ReadOnlySpan<byte> Clean(in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool keepsPlace, out AbortedTransaction? abortion)
     {
@@ -34,7 +33,7 @@ internal sealed class BatchCleaner(
         if (header.IsControl) return CleanMarker(header, batch, keepsPlace, out abortion);
         transactions.OnRecords(header);
         if (transactions.IsAborted(header)) return WithoutRecords(header, keepsPlace);
-        // What the map does not reach may be newer than what it holds.
+        // Keep batches above the range of the map: their records may be newer than those in the map.
         if (header.BaseOffset > map.LatestOffset) return batch;
         var section = batch[RecordBatchHeader.Size..];
         if (header.Codec == CompressionCodec.None) return CleanRecords(header, batch, section, keepsPlace);
@@ -54,13 +53,14 @@ internal sealed class BatchCleaner(
     private bool MayPurge(in RecordBatchHeader header) =>
         header.HasDeleteHorizon && nowMs >= header.BaseTimestamp && header.LastOffset < purgesBelow;
 
-    private ReadOnlySpan<byte> CleanMarker(scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool keepsPlace, out AbortedTransaction? abortion)
+    private ReadOnlySpan<byte> CleanMarker(
+        scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool keepsPlace, out AbortedTransaction? abortion)
     {
         abortion = null;
         if (!EndTransactionMarker.TryRead(batch, out _)) return batch;
         if (transactions.OnMarker(header, out abortion) || lastBatches.Contains(header)) return batch;
-        // A marker may outlive later tombstones, and a copy that has adopted their offset may hold records of its transaction. That copy
-        // notices the removal only when the offset rises.
+        // Removing a marker must raise the purged offset, because only then does a copy of the log notice the removal. A marker may outlive later
+        // tombstones, and a copy that has adopted their purged offset may hold records of the marker's transaction.
         if (MayPurge(header) && purgedBefore < purgesBelow)
         {
             PurgedOffset = Math.Max(header.NextOffset, purgedBefore + 1);
@@ -82,7 +82,7 @@ internal sealed class BatchCleaner(
         {
             var offset = header.BaseOffset + record.OffsetDelta;
             var isMapped = offset <= map.LatestOffset;
-            // Records without a key have no place here: they are older than the topic's cleanup policy.
+            // Records without a key are removed. They were written before the topic became compacted.
             var stays = !isMapped || (record.HasKey && offset >= map.OffsetOf(record.Key));
             if (stays && isMapped && !record.HasValue && !tombstonesStay) (stays, PurgedOffset) = (false, Math.Max(PurgedOffset, offset + 1));
             if (stays)
@@ -91,7 +91,7 @@ internal sealed class BatchCleaner(
                 latest = Math.Max(latest, header.BaseTimestamp + record.TimestampDelta);
                 hasNewTombstone |= isMapped && !record.HasValue;
             }
-            // Records that stay side by side are copied at once.
+            // Consecutive kept records are copied in one step.
             if (!stays)
             {
                 _records.Append(section[from..at]);
@@ -112,7 +112,7 @@ internal sealed class BatchCleaner(
         return Write(header, kept, latest, header.HasDeleteHorizon || setsHorizon);
     }
 
-    /// <summary>Copies records whose base timestamp changes.</summary>
+    /// <summary>Copies records and shifts their timestamp deltas, for a batch whose base timestamp changes.</summary>
     private void CopyRecords(ReadOnlySpan<byte> section, long shift)
     {
         _records.Clear();
@@ -148,7 +148,7 @@ internal sealed class BatchCleaner(
         };
         if (!isLast)
         {
-            // Only its offsets count: as a part of a transaction it would keep that one's marker.
+            // This batch is kept only for its offsets. Clear its producer, because a transactional batch would keep its marker from being removed.
             empty = empty with
             {
                 Attributes = (short)(header.Attributes & RecordBatchHeader.TimestampTypeBit),
@@ -160,7 +160,7 @@ internal sealed class BatchCleaner(
         return Write(empty, recordCount: 0, header.MaxTimestamp, hasHorizon: false);
     }
 
-    /// <summary>The batch with what <see cref="_records"/> holds.</summary>
+    /// <summary>Builds a batch from the header and the records in <see cref="_records"/>.</summary>
     private ReadOnlySpan<byte> Write(scoped in RecordBatchHeader header, int recordCount, long maxTimestamp, bool hasHorizon)
     {
         _output.Clear();

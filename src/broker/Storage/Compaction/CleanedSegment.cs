@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>The segment that a cleaner writes to take the place of others.</summary>
+/// <summary>The segment that the cleaner writes to replace other segments.</summary>
 internal sealed class CleanedSegment : IDisposable
 {
     private const int WriteBytes = 1 << 20;
@@ -10,13 +10,13 @@ internal sealed class CleanedSegment : IDisposable
     private readonly CleanerThrottle _throttle;
     private readonly int _indexIntervalBytes;
 
-    /// <param name="first">Of those that it takes the place of.</param>
-    /// <param name="pending">Lent until this one is disposed.</param>
+    /// <param name="first">The first of the segments that it replaces.</param>
+    /// <param name="pending">A write buffer, borrowed until this object is disposed.</param>
     public CleanedSegment(LogEnvironment environment, Segment first, int indexIntervalBytes, PooledBytes pending, CleanerThrottle throttle)
     {
         (_indexIntervalBytes, _pending, _throttle) = (indexIntervalBytes, pending, throttle);
         _pending.Clear();
-        // Where the topic is deleted and made again meanwhile, another cleaner may write in a folder of the same name.
+        // Use a random file name: if the topic is deleted and created again meanwhile, another cleaner thread may write to the same folder.
         var mark = $".{environment.NextRandom():x8}{LogFiles.CleanedSuffix}";
         Segment = new Segment(environment.Disk, first.Folder, first.BaseOffset, first.CreatedMs, mark);
         Segment.ResetIndexes();
@@ -26,7 +26,7 @@ internal sealed class CleanedSegment : IDisposable
 
     public Segment Segment { get; }
 
-    /// <summary>Bytes written and waiting.</summary>
+    /// <summary>Bytes written plus bytes still in the buffer.</summary>
     public int Size => Segment.Size + _pending.Length;
 
     public void Append(ReadOnlySpan<byte> batch)
@@ -40,7 +40,7 @@ internal sealed class CleanedSegment : IDisposable
 
     public void Append(AbortedTransaction abortion) => Segment.Transactions.Append(abortion);
 
-    /// <summary>Makes all of it durable.</summary>
+    /// <summary>Writes the buffer, seals the segment and makes it durable.</summary>
     public void Finish()
     {
         WritePending();
@@ -48,7 +48,7 @@ internal sealed class CleanedSegment : IDisposable
         Segment.Sync();
     }
 
-    /// <summary>Deletes the files, unless the log has begun to take them: after a swap that failed halfway, they are all that is left.</summary>
+    /// <summary>Deletes the files unless the swap has begun: after a swap that failed halfway, they may be the only copy of the records.</summary>
     public void Dispose()
     {
         if (Segment.Path.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal)) Segment.Discard();

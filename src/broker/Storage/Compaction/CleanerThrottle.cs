@@ -1,15 +1,15 @@
 namespace Milena.Storage;
 
 /// <summary>Keeps what all cleaner threads read and write together below a rate.</summary>
-/// <param name="bytesPerSecond">Asked again while a thread waits, so that a higher rate ends a wait that a lower one began.</param>
-/// <param name="stopping">Ends a wait.</param>
+/// <param name="bytesPerSecond">Called again while a thread waits, so that raising the rate shortens the wait.</param>
+/// <param name="stopping">Cancels a wait.</param>
 internal sealed class CleanerThrottle(TimeProvider clock, Func<double> bytesPerSecond, CancellationToken stopping)
 {
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
 
-    // Bytes since the start. What is taken is paid for at the rate, and the next thread waits until that is done.
+    // Byte counts since the start. _paid follows _taken at the allowed rate; a thread waits until the bytes taken before its own are paid.
     private double _taken;
     private double _paid;
     private long _paidAt = clock.GetTimestamp();
@@ -33,7 +33,7 @@ internal sealed class CleanerThrottle(TimeProvider clock, Func<double> bytesPerS
         }
     }
 
-    /// <returns>Null when everything before those bytes is paid for.</returns>
+    /// <returns>How long to wait; null if all earlier bytes are paid for.</returns>
     private TimeSpan? WaitFor(double due)
     {
         var rate = bytesPerSecond();
@@ -45,7 +45,7 @@ internal sealed class CleanerThrottle(TimeProvider clock, Func<double> bytesPerS
             if (_paid >= due) return null;
             var seconds = (due - _paid) / rate;
             if (seconds >= LongestWait.TotalSeconds) return LongestWait;
-            // The system's timer counts milliseconds.
+            // Skip waits below 1 ms, the resolution of the system's timer.
             if (seconds >= 0.001) return TimeSpan.FromSeconds(seconds);
             _paid = due;
             return null;

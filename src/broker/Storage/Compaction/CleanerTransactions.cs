@@ -2,8 +2,8 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>What a cleaner has to know of transactions while it walks a log from its start.</summary>
-/// <param name="aborted">Those of the log, in any order.</param>
+/// <summary>Tracks transactions while the cleaner reads a log from its start.</summary>
+/// <param name="aborted">The log's aborted transactions, in any order.</param>
 internal sealed class CleanerTransactions(IEnumerable<AbortedTransaction> aborted)
 {
     private readonly ILookup<long, AbortedTransaction> _aborted = aborted.Distinct().ToLookup(transaction => transaction.ProducerId);
@@ -20,14 +20,14 @@ internal sealed class CleanerTransactions(IEnumerable<AbortedTransaction> aborte
         return false;
     }
 
-    /// <summary>Notes a batch of records, which keeps the marker that follows it.</summary>
+    /// <summary>Notes that a transaction still has records, so that its marker is kept.</summary>
     public void OnRecords(in RecordBatchHeader header)
     {
         if (header.IsTransactional) _withRecords.Add(header.ProducerId);
     }
 
     /// <summary>Notes the marker that ends a transaction.</summary>
-    /// <param name="abortion">What readers have to know of it as long as the transaction had records; null for a committed one.</param>
+    /// <param name="abortion">The entry for the transaction index, if the transaction was aborted and still had records; otherwise null.</param>
     /// <returns>False when the log holds no record of the transaction any more.</returns>
     public bool OnMarker(in RecordBatchHeader header, out AbortedTransaction? abortion)
     {

@@ -2,7 +2,10 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>The last batch of each producer that may still write: it stays, without records if need be, since its sequence and epoch are found in no other place after a crash.</summary>
+/// <summary>
+/// The last batch of each active producer. Compaction keeps it, if necessary without its records, because after a crash the producer's sequence and
+/// epoch can be read only from it.
+/// </summary>
 /// <param name="producers">By producer id.</param>
 internal sealed class LastBatches(IReadOnlyDictionary<long, LastBatch> producers)
 {

@@ -4,11 +4,13 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Compacts the logs whose <c>cleanup.policy</c> says so, on threads of its own: the one with the largest part of new records first.</summary>
-/// <remarks>Beside appends, reads and followers, which never wait for it. Dispose it before the logs are closed.</remarks>
-/// <param name="directories">Those whose logs are open and whose disks work.</param>
-/// <param name="settings">Asked anew before each pass.</param>
-/// <param name="copiedOffset">How far the slowest follower is that copies a log now; null where logs have no followers.</param>
+/// <summary>
+/// Compacts the logs whose <c>cleanup.policy</c> requires it, on its own threads. The log with the highest dirty ratio comes first.
+/// </summary>
+/// <remarks>Runs concurrently with appends, reads and replication, which never wait for it. Dispose it before the logs are closed.</remarks>
+/// <param name="directories">Returns the log directories whose logs are open and whose disks work.</param>
+/// <param name="settings">Called again before each pass.</param>
+/// <param name="copiedOffset">Returns the offset that the slowest fetching follower of a log has reached; null if logs have no followers.</param>
 public sealed class LogCleaner(
     Func<IEnumerable<LogDirectory>> directories, Func<CleanerSettings> settings, TimeProvider clock, ILogger logger,
     Func<Log, long>? copiedOffset = null) : IDisposable
@@ -19,17 +21,17 @@ public sealed class LogCleaner(
     private readonly CancellationTokenSource _stopping = new();
     private readonly HashSet<Log> _busy = [];
 
-    // Until the next start, or until the log is opened anew: to read it again and again would find the same damage.
+    // Damaged logs are skipped until they are opened again, because another pass would find the same damage.
     private readonly HashSet<Log> _damaged = [];
 
-    // Until no other log needs a pass: a full disk concerns only what lies on it.
+    // Logs whose pass failed are skipped until no other log needs a pass, so that one full disk does not stop compaction on the others.
     private readonly HashSet<Log> _putOff = [];
     private ImmutableArray<Task> _threads = [];
     private CleanerThrottle? _throttle;
 
     private CleanerThrottle Throttle => _throttle ??= new CleanerThrottle(clock, () => settings().IoMaxBytesPerSecond, _stopping.Token);
 
-    /// <summary>Has as many threads run as the settings say. Call it again when they have changed.</summary>
+    /// <summary>Starts as many threads as the settings require. Call it again when the settings change.</summary>
     public void Start()
     {
         lock (_lock)
@@ -47,7 +49,7 @@ public sealed class LogCleaner(
     }
 
     /// <summary>Makes one pass over the log that needs it most.</summary>
-    /// <returns>False when none needs it.</returns>
+    /// <returns>False if no log needs a pass.</returns>
     public bool CleanNext()
     {
         while (Choose() is var (directory, log, cleanable))
@@ -57,7 +59,7 @@ public sealed class LogCleaner(
         return false;
     }
 
-    /// <summary>Ends the passes that are under way, which leaves the logs as good as before, and waits for that.</summary>
+    /// <summary>Cancels the running passes, which leaves the logs intact, and waits for the threads to end.</summary>
     public void Dispose()
     {
         ImmutableArray<Task> threads;
@@ -69,7 +71,7 @@ public sealed class LogCleaner(
         Task.WaitAll(threads);
     }
 
-    /// <returns>False when the pass is put off.</returns>
+    /// <returns>False if the pass is postponed.</returns>
     private bool TryClean(LogDirectory directory, Log log, in Cleanable cleanable)
     {
         try
@@ -83,14 +85,14 @@ public sealed class LogCleaner(
         }
         catch (Exception error) when (error.IsDiskError() || error is ObjectDisposedException)
         {
-            // A log that failed has told the error sink, and one that was closed is another's by now.
+            // Log nothing for a failed log, which has reported to the error sink, or for a closed log, which is no longer the cleaner's concern.
             if (log.Failure is null && !log.IsClosed) StorageEvents.CleaningPutOff(logger, log.TopicPartition, error.Message);
             lock (_lock) _putOff.Add(log);
             return false;
         }
         catch
         {
-            // Otherwise the cleaner would choose the same log again, and never come to the others.
+            // Postpone the log. Otherwise the cleaner would choose it again and never reach the others.
             lock (_lock) _putOff.Add(log);
             throw;
         }
@@ -105,7 +107,7 @@ public sealed class LogCleaner(
 
     private void Run(int number)
     {
-        // .NET's priorities of threads mean nothing on Linux. A system that refuses has the cleaner compete with clients.
+        // .NET thread priorities have no effect on Linux. If the system refuses this call, the cleaner competes with client threads.
         if (OperatingSystem.IsLinux()) _ = LibC.SetPriority(0, 0, Niceness);
         while (!_stopping.IsCancellationRequested && settings() is var current && number < Wanted(current))
         {
@@ -114,7 +116,7 @@ public sealed class LogCleaner(
         }
     }
 
-    // Retention looks for them too, and so seldom that a log which is compacted all the time would lie on the disk many times over.
+    // Retention deletes these files too, but so rarely that a log under constant compaction would take many times its size on disk.
     private void DeleteFilesDue()
     {
         foreach (var log in directories().SelectMany(directory => directory.Logs.Values)) log.TryDeleteFilesDue();
@@ -126,14 +128,17 @@ public sealed class LogCleaner(
         {
             (LogDirectory, Log, Cleanable)? chosen = null;
             var best = (IsOverdue: false, DirtyRatio: 0.0);
-            // A copy that is on its way may hold records whose tombstones it has not come to yet.
+            // Skip logs that are being moved to another directory: the copy may hold old records whose tombstones are not copied yet, and compaction
+            // could remove these tombstones.
             var moving = directories().SelectMany(directory => directory.Futures.Keys).ToHashSet();
             foreach (var directory in directories())
             {
                 _damaged.RemoveWhere(log => log.IsClosed);
                 foreach (var log in directory.Logs.Values)
                 {
-                    if (moving.Contains(log.TopicPartition) || _busy.Contains(log) || _damaged.Contains(log) || _putOff.Contains(log) || log.FindCleanable() is not { } cleanable) continue;
+                    if (moving.Contains(log.TopicPartition) || _busy.Contains(log) || _damaged.Contains(log) || _putOff.Contains(log)
+                        || log.FindCleanable() is not { } cleanable)
+                        continue;
                     var need = (cleanable.IsOverdue, cleanable.DirtyRatio);
                     if (!cleanable.IsOverdue && cleanable.DirtyRatio <= log.Settings.MinCleanableDirtyRatio) continue;
                     if (chosen is not null && need.CompareTo(best) <= 0) continue;
@@ -152,6 +157,7 @@ public sealed class LogCleaner(
         using var cleaning = new LogCleaning(log, cleanable, settings(), Throttle, copiedOffset?.Invoke(log) ?? long.MaxValue);
         if (cleaning.Run() is not { } report) return;
         directory.KeepCleaned();
-        StorageEvents.Cleaned(logger, log.TopicPartition, report.Until, report.BytesBefore, report.BytesAfter, (long)clock.GetElapsedTime(started).TotalMilliseconds);
+        StorageEvents.Cleaned(
+            logger, log.TopicPartition, report.Until, report.BytesBefore, report.BytesAfter, (long)clock.GetElapsedTime(started).TotalMilliseconds);
     }
 }

@@ -4,42 +4,47 @@ namespace Milena.Storage;
 
 /// <summary>What a pass did.</summary>
 /// <param name="Until">The log is compacted below this offset.</param>
-/// <param name="IsWhole">False when the map was full before the end: the next pass goes on from there.</param>
+/// <param name="IsWhole">False if the offset map filled up before the end: the next pass continues from there.</param>
 internal readonly record struct CleaningReport(long Until, long BytesBefore, long BytesAfter, bool IsWhole);
 
-/// <summary>One pass over one log: finds the newest offset of each key in the part that was never compacted, then writes all segments up to its end anew without the records that it outdates.</summary>
+/// <summary>
+/// One compaction pass over one log. It finds the newest offset of each key in the uncompacted part, then rewrites all segments up to the end of that
+/// part without the outdated records.
+/// </summary>
 /// <remarks>
-/// Offsets never move. Segments go in ascending order, so that a pass that ends early leaves no record alive whose tombstone is gone.
-/// Neighbours are joined as long as the result stays below <c>segment.bytes</c>.
+/// Offsets never change. Segments are cleaned in ascending order, so that a pass that ends early leaves no record whose tombstone is gone.
+/// Consecutive segments are merged as long as the result stays below <c>segment.bytes</c>.
 /// </remarks>
-/// <param name="copiedOffset">A follower is still copying the log from there on: tombstones and markers that it has not come to stay.</param>
+/// <param name="copiedOffset">A follower has copied the log only up to this offset: tombstones and markers from here on are kept.</param>
 internal sealed class LogCleaning(
     Log log, Cleanable cleanable, CleanerSettings settings, CleanerThrottle throttle, long copiedOffset = long.MaxValue) : IDisposable
 {
-    // The old segments stay for file.delete.delay.ms, and appends go on.
+    // Free disk space required per byte rewritten: the old segments stay for file.delete.delay.ms, and appends continue.
     private const int SpacePerByte = 2;
 
-    // Epochs ascend from 0, so that nothing ends where that one begins.
+    // Epoch 0 is left out, because no earlier epoch ends at its start.
     private readonly HashSet<long> _epochStarts = [.. log.LeaderEpochs.Starts.Where(start => start.Epoch > 0).Select(start => start.StartOffset)];
     private readonly PooledBytes _read = new(settings.IoBufferSize);
     private readonly PooledBytes _written = new(settings.IoBufferSize);
     private long _bytesBefore;
     private long _bytesAfter;
 
-    /// <returns>Null when the log has changed under the pass, and the rest is left to the next one.</returns>
+    /// <returns>Null if the log changed during the pass; the next pass does the rest.</returns>
     /// <exception cref="UncleanableLogException">Records are damaged.</exception>
-    /// <exception cref="IOException">The disk does not take the new segments. The log goes on as it is, unless it has failed itself.</exception>
+    /// <exception cref="IOException">The new segments cannot be written. The log continues unchanged, unless it has failed itself.</exception>
     public CleaningReport? Run()
     {
         var lastBatches = log.LastBatchesOfProducers();
-        // A record goes for a newer one, or for the marker that commits or aborts: no power cut may take those back afterwards.
+        // Flush first. Records are removed because of newer records or transaction markers, so a power cut must not lose those afterwards.
         log.Flush();
         var transactions = new CleanerTransactions(log.AbortedTransactions(0, cleanable.DirtyUntil));
         var mostKeys = cleanable.DirtyUntil - cleanable.DirtyFrom;
-        using var map = new OffsetMap(settings.DedupeBufferSize / Math.Max(1, settings.Threads), settings.IoBufferLoadFactor, mostKeys, log.Environment.NextRandom());
+        using var map = new OffsetMap(
+            settings.DedupeBufferSize / Math.Max(1, settings.Threads), settings.IoBufferLoadFactor, mostKeys, log.Environment.NextRandom());
         if (!TryFill(map, transactions)) return null;
         var until = map.LatestOffset + 1;
-        // A tombstone outlives what it deletes by a pass at least, so that no copy that begins during a pass gets the one without the other.
+        // Remove a tombstone at least one pass after the records that it deletes, so that a copy that starts during a pass never gets those records
+        // without the tombstone.
         var purgesBelow = Math.Min(cleanable.DirtyFrom, copiedOffset);
         using var cleaner = new BatchCleaner(
             map, transactions, lastBatches, log.Environment.NowMs, log.Settings.DeleteRetentionMs, purgesBelow, log.PurgedOffset);
@@ -49,7 +54,9 @@ internal sealed class LogCleaning(
             if (CleanSome(left, cleaner) is not (var done and > 0)) return null;
             left = left[done..];
         }
-        return log.TryAdvanceCleanedOffset(until, cleanable.Truncations) ? new CleaningReport(until, _bytesBefore, _bytesAfter, until == cleanable.DirtyUntil) : null;
+        return log.TryAdvanceCleanedOffset(until, cleanable.Truncations)
+            ? new CleaningReport(until, _bytesBefore, _bytesAfter, until == cleanable.DirtyUntil)
+            : null;
     }
 
     public void Dispose()
@@ -81,7 +88,7 @@ internal sealed class LogCleaning(
             ref readonly var header = ref batches.Header;
             if (header.BaseOffset >= cleanable.DirtyUntil) break;
             if (header.LastOffset < cleanable.DirtyFrom) continue;
-            // What was aborted was never written, and outdates nothing.
+            // Aborted records do not replace earlier records of their keys.
             if (!header.IsControl && !transactions.IsAborted(header) && !TryAdd(map, header, batches)) return false;
             map.LatestOffset = header.LastOffset;
         }
@@ -112,13 +119,14 @@ internal sealed class LogCleaning(
         return reader.Failed ? throw batches.Damaged("a malformed record") : true;
     }
 
-    /// <summary>Writes as many segments anew as one can hold, and puts it in their place.</summary>
-    /// <returns>How many they were; 0 when the log has changed meanwhile.</returns>
+    /// <summary>Rewrites as many segments as fit into one, and replaces them with it.</summary>
+    /// <returns>The number of segments replaced; 0 if the log has changed meanwhile.</returns>
     private int CleanSome(ReadOnlySpan<Segment> segments, BatchCleaner cleaner)
     {
         var usable = log.Environment.Disk.Space(log.Folder).UsableBytes;
         var room = usable / SpacePerByte;
-        if (room < segments[0].Size) throw new IOException($"The disk has {usable} bytes left, and the new segment needs a multiple of {segments[0].Size}.");
+        if (room < segments[0].Size)
+            throw new IOException($"The disk has {usable} bytes left, and the new segment needs a multiple of {segments[0].Size}.");
         using var cleaned = new CleanedSegment(log.Environment, segments[0], log.Settings.IndexIntervalBytes, _written, throttle);
         var (count, before) = (0, 0L);
         do
@@ -144,8 +152,8 @@ internal sealed class LogCleaning(
             AbortedTransaction? abortion;
             try
             {
-                // The last one of a segment keeps its place, so that no gap before the next segment looks like records that a crash took away; and the first one of a
-                // leader epoch, by which followers, and this log after a crash, know where the epoch before it ended.
+                // Two kinds of batch are kept even if empty. The last batch of a segment: recovery would mistake a gap before the next segment for
+                // lost records. The first batch of a leader epoch: followers and recovery learn from it where the previous epoch ended.
                 var keepsPlace = batches.IsLast || _epochStarts.Contains(batches.Header.BaseOffset);
                 batch = cleaner.Clean(batches.Header, batches.Batch, keepsPlace, out abortion);
             }
@@ -164,7 +172,7 @@ internal sealed class LogCleaning(
         && cleaned.Segment.Offsets.Count + segment.Offsets.Count < log.Settings.SegmentIndexBytes / OffsetIndex.EntryBytes
         && cleaned.Segment.Times.Count + segment.Times.Count < (log.Settings.SegmentIndexBytes / TimeIndex.EntryBytes) - 1;
 
-    /// <returns>False when the log has dropped or cut the segment.</returns>
+    /// <returns>False if the log has deleted or truncated the segment.</returns>
     private bool TryRead(Segment segment, long fromOffset, Action<WholeBatches> action)
     {
         if (!segment.TryAcquire()) return false;
@@ -175,7 +183,7 @@ internal sealed class LogCleaning(
         }
         catch (UncleanableLogException) when (log.WasTruncatedSince(cleanable.Truncations))
         {
-            // The file was cut while it was read, and is not damaged.
+            // The file was truncated during the read; it is not damaged.
             return false;
         }
         finally

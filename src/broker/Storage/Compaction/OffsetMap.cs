@@ -3,10 +3,10 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Storage;
 
-/// <summary>The newest offset of each key in a stretch of the log, in a fixed amount of memory outside the managed heap.</summary>
+/// <summary>The newest offset of each key in a range of the log, in a fixed amount of memory outside the managed heap.</summary>
 /// <remarks>
-/// A key is known by its 128-bit hash, as in Kafka, so that 24 bytes hold a key of any length. The hash is seeded by chance: no client can
-/// prepare two keys that are taken for one.
+/// A key is identified by its 128-bit hash, as in Kafka, so that 24 bytes hold a key of any length. The hash has a random seed, so that no client can
+/// prepare two keys that collide.
 /// </remarks>
 internal sealed unsafe class OffsetMap : IDisposable
 {
@@ -19,10 +19,10 @@ internal sealed unsafe class OffsetMap : IDisposable
 
     /// <param name="memoryBytes">The most that the map may take.</param>
     /// <param name="loadFactor">How full the map may get: lookups in a fuller one take longer.</param>
-    /// <param name="mostKeys">A smaller map does where there cannot be more keys.</param>
+    /// <param name="mostKeys">An upper bound on the number of keys. The map is made no larger than they need.</param>
     public OffsetMap(long memoryBytes, double loadFactor, long mostKeys, long seed)
     {
-        // One slot stays empty, at which every search ends.
+        // One slot always stays empty, so that every search ends.
         _slots = Math.Max(2, Math.Min(memoryBytes / EntryBytes, (long)(mostKeys / loadFactor) + 2));
         _capacity = Math.Clamp((long)(_slots * loadFactor), 1, _slots - 1);
         _seed = seed;
@@ -36,7 +36,7 @@ internal sealed unsafe class OffsetMap : IDisposable
     /// <summary>Everything up to this offset is in the map; -1 when it holds nothing yet.</summary>
     public long LatestOffset { get; set; } = -1;
 
-    /// <summary>Notes a key's offset, which is above all those before.</summary>
+    /// <summary>Stores a key's offset, which must be above all offsets stored before.</summary>
     /// <returns>False when the map is full and the key is not in it.</returns>
     public bool TryPut(ReadOnlySpan<byte> key, long offset)
     {
@@ -74,7 +74,7 @@ internal sealed unsafe class OffsetMap : IDisposable
         return _entries + slot;
     }
 
-    // Zeros are an empty slot.
+    // An entry of all zeros is an empty slot.
     private struct Entry
     {
         public ulong First;

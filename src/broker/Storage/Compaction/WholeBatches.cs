@@ -2,8 +2,8 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Walks the batches of a sealed segment with their bytes, in large reads.</summary>
-/// <exception cref="UncleanableLogException">The file holds something else than whole batches with the right CRC.</exception>
+/// <summary>Iterates over the batches of a sealed segment and their bytes, using large reads.</summary>
+/// <exception cref="UncleanableLogException">The file holds something other than whole batches with correct CRCs.</exception>
 internal sealed class WholeBatches(Segment segment, int position, PooledBytes buffer, int readBytes, CleanerThrottle throttle)
 {
     private readonly int _end = segment.Size;
@@ -23,7 +23,7 @@ internal sealed class WholeBatches(Segment segment, int position, PooledBytes bu
     {
         if (_next >= _end) return false;
         if (!Buffered(RecordBatchHeader.Size) || !TryReadHeader() || !Buffered(_header.SizeInBytes)) throw Damaged("no whole batch");
-        // Where a batch changes it gets a new CRC, which would vouch for damage that is older.
+        // Check the CRC now: a rewritten batch gets a new CRC, which would hide earlier damage.
         if (RecordBatchHeader.ComputeCrc(Batch) != _header.Crc) throw Damaged("a batch with a wrong CRC");
         _next += _header.SizeInBytes;
         return true;
@@ -35,7 +35,7 @@ internal sealed class WholeBatches(Segment segment, int position, PooledBytes bu
     private bool TryReadHeader() =>
         RecordBatchHeader.TryRead(buffer.Span[_at..], out _header) == ErrorCode.None && _header.LastOffsetDelta >= 0;
 
-    /// <summary>Has the next bytes in the buffer, from the current position on.</summary>
+    /// <summary>Ensures that the buffer holds this many bytes from the current position on. False if the file has fewer.</summary>
     private bool Buffered(int bytes)
     {
         _at = _next - _bufferedFrom;

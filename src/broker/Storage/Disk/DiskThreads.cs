@@ -1,12 +1,12 @@
 namespace Milena.Storage;
 
-/// <summary>Threads for what waits for a disk and cannot be awaited: files that are made, renamed, synced and deleted. There are as many as there is work for, up to a bound.</summary>
+/// <summary>Threads for blocking file operations: create, rename, sync and delete. Threads are started as needed, up to a limit.</summary>
 /// <remarks>
-/// On a disk that has much to write each of these steps may take a second. The shared pool has as many threads as the machine has processors, and lets another one in
-/// only after half a second: a few such steps there stop the whole node, and the others take it for gone.
+/// On a busy disk each such operation may take a second. The .NET thread pool has one thread per processor, and adds another only after half a
+/// second. A few such operations there would stall the whole node, and other nodes would consider it dead.
 /// </remarks>
-/// <param name="name">Of each of the threads.</param>
-/// <param name="most">How many there are at most.</param>
+/// <param name="name">The name of each thread.</param>
+/// <param name="most">The maximum number of threads.</param>
 public sealed class DiskThreads(string name, int most)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -16,7 +16,7 @@ public sealed class DiskThreads(string name, int most)
     private int _threads;
     private int _idle;
 
-    /// <returns>Ends as <paramref name="action"/> does; what awaits it goes on on the shared pool.</returns>
+    /// <returns>A task that completes with <paramref name="action"/>. Its continuations run on the thread pool.</returns>
     public Task RunAsync(Action action)
     {
         var task = new Task(action, TaskCreationOptions.RunContinuationsAsynchronously);

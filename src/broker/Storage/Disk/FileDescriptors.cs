@@ -5,7 +5,7 @@ namespace Milena.Storage;
 /// <summary>How many files and sockets this process may have open at once.</summary>
 public static partial class FileDescriptors
 {
-    // Windows has no limit of its own, and some systems say that there is none.
+    // Used on Windows, which has no limit, and on systems that report none.
     private const int Unlimited = 1_000_000;
     private const int TooManyInProcess = 24;
     private const int TooManyInSystem = 23;

@@ -15,9 +15,10 @@ public enum FileOpening
 }
 
 /// <summary>The file operations that a log needs, so that tests can tear, fill, slow down and corrupt a disk.</summary>
-/// <remarks>Every failure is an <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>; a missing file a
-/// <see cref="FileNotFoundException"/>. Want of file descriptors is no failure of the disk, and a <see cref="LogIOException"/>.
-/// Safe for any number of threads.</remarks>
+/// <remarks>
+/// Every failure is an <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>; a missing file is a
+/// <see cref="FileNotFoundException"/>. Running out of file descriptors is no disk failure, and throws <see cref="LogIOException"/>. Thread-safe.
+/// </remarks>
 public interface IDisk
 {
     OpenFiles OpenFiles { get; }
@@ -56,11 +57,11 @@ public interface IDisk
     /// <summary>Bytes of the volume that holds the folder, and how many of them this process may still use.</summary>
     (long TotalBytes, long UsableBytes) Space(string folder);
 
-    /// <summary>An exclusive lock on the file, which is created; null when another process has it.</summary>
+    /// <summary>Takes an exclusive lock on the file, creating the file if needed. Null if another process holds the lock.</summary>
     IDisposable? TryLock(string path);
 }
 
-/// <summary>An open file. Positional reads are safe beside one writer.</summary>
+/// <summary>An open file. Positional reads may run concurrently with one writer.</summary>
 public interface IDiskFile : IDisposable
 {
     /// <returns>Bytes read; fewer than asked for only at the end of the file.</returns>
@@ -73,18 +74,21 @@ public interface IDiskFile : IDisposable
     /// <summary>Returns when the file's content is durable.</summary>
     void Sync();
 
-    /// <summary>Tells the system that nobody will read these bytes soon: it writes them out, and those that are written leave its page cache. Does nothing where a system has no such call.</summary>
+    /// <summary>
+    /// Advises the operating system that these bytes will not be read soon. It starts writing them to disk, and drops those already written from the
+    /// page cache. Does nothing on systems without such a call.
+    /// </summary>
     void Evict(long position, long length)
     {
     }
 
-    /// <summary>The system's own handle, closed with the file; null where every read has to go through <see cref="Read"/>.</summary>
+    /// <summary>The operating system's handle, closed with the file; null if every read must go through <see cref="Read"/>.</summary>
     SafeFileHandle? Handle => null;
 }
 
 public static class DiskExtensions
 {
-    /// <summary>What a failing disk throws: these, and no other exceptions, take a log directory offline.</summary>
+    /// <summary>Whether a failing disk throws this exception. Only these exceptions take a log directory offline.</summary>
     public static bool IsDiskError(this Exception exception) => exception is IOException or UnauthorizedAccessException;
 
     public static byte[] ReadAll(this IDisk disk, string path)
@@ -95,7 +99,10 @@ public static class DiskExtensions
         return read == bytes.Length ? bytes : bytes[..read];
     }
 
-    /// <summary>Replaces a small file as a whole: a reader finds the old content or the new, after a crash too if <paramref name="sync"/>.</summary>
+    /// <summary>
+    /// Replaces a small file atomically: a reader finds either the old or the new content. With <paramref name="sync"/>, this
+    /// also holds after a crash.
+    /// </summary>
     /// <param name="syncFolder">False when the caller syncs the folder itself, after several files.</param>
     public static void Replace(this IDisk disk, string path, ReadOnlySpan<byte> bytes, bool sync, bool syncFolder = true)
     {

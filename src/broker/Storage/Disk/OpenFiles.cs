@@ -1,7 +1,7 @@
 namespace Milena.Storage;
 
-/// <summary>The files that the logs on a disk keep open. When there are too many, those that were not used of late are closed until their next use.</summary>
-/// <param name="most">Files that are in use stay open beyond it.</param>
+/// <summary>The files that the logs on a disk keep open. If there are too many, files not used recently are closed until their next use.</summary>
+/// <param name="most">The limit of open files. It is exceeded if all of them are in use.</param>
 public sealed class OpenFiles(int most)
 {
     private readonly Lock _lock = new();
@@ -13,7 +13,7 @@ public sealed class OpenFiles(int most)
     {
         lock (_lock)
         {
-            // Files that were used since they were last looked at get a second chance, so every file may come up twice.
+            // A file that was used since the last check gets a second chance, so each file may be checked twice.
             for (var left = 2 * _files.Count; left > 0; left--)
             {
                 var file = _files.Dequeue();

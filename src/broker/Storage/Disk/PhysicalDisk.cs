@@ -36,7 +36,7 @@ public sealed class PhysicalDisk : IDisk
         }
         catch (DirectoryNotFoundException)
         {
-            // The file is as gone as its folder.
+            // The folder is gone, so the file is gone too.
         }
     }
 
@@ -82,12 +82,13 @@ public sealed class PhysicalDisk : IDisk
         }
     }
 
-    // On Linux, .NET locks a file with flock and Java with fcntl, and neither lock stops the other. Java's own kind of fcntl lock is the process's, and
-    // ends when the process closes any descriptor of the file; this one is the open file's. Windows and macOS have one kind of lock for both.
+    // On Linux, .NET locks a file with flock and Java with fcntl, and neither lock blocks the other. Java's kind of fcntl lock belongs to the
+    // process, and is released when the process closes any descriptor of the file. The kind used here belongs to the open file. Windows and macOS
+    // have one kind of lock for both runtimes.
     private static bool TryLockForJava(SafeFileHandle file)
     {
         if (!OperatingSystem.IsLinux() || LibC.Lock(file, LibC.LockOpenFile, new LibC.FileLock { Type = LibC.WriteLock }) == 0) return true;
-        // Some systems have no such lock. .NET passes over a missing flock in the same way.
+        // Ignore other errors, because some systems have no such lock. .NET ignores a missing flock in the same way.
         return Marshal.GetLastPInvokeError() != HeldByAnother;
     }
 
@@ -99,7 +100,7 @@ public sealed class PhysicalDisk : IDisk
         throw new IOException($"Cannot open the folder '{path}' to sync it (errno {error}).", error);
     }
 
-    /// <exception cref="LogIOException">Every file descriptor is in use, which says nothing about the disk.</exception>
+    /// <exception cref="LogIOException">All file descriptors are in use. This is no disk failure.</exception>
     private T WithDescriptor<T>(Func<T> open)
     {
         while (true)
@@ -112,7 +113,9 @@ public sealed class PhysicalDisk : IDisk
             {
                 if (!OpenFiles.TryCloseOne())
                 {
-                    throw new LogIOException($"No file descriptor is left of {FileDescriptors.Limit}: raise the limit (ulimit -n), or lower the number of connections.", error);
+                    throw new LogIOException(
+                        $"No file descriptor is left of {FileDescriptors.Limit}: raise the limit (ulimit -n), or lower the number of connections.",
+                        error);
                 }
             }
         }
@@ -142,7 +145,7 @@ public sealed class PhysicalDisk : IDisk
 
         public void Evict(long position, long length)
         {
-            // It is advice: what a file system makes of it changes nothing that is in the file.
+            // Ignore the result: the call is only advice, and never changes the file's content.
             if (OperatingSystem.IsLinux()) _ = LibC.Advise(handle, (nint)position, (nint)length, LibC.DontNeed);
         }
 
@@ -170,14 +173,14 @@ internal static partial class LibC
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     public static partial int Advise(SafeFileHandle descriptor, nint offset, nint length, int advice);
 
-    /// <summary>With zeros before the priority, Linux takes it for the calling thread alone.</summary>
+    /// <summary>If the first two arguments are 0, Linux applies the priority to the calling thread only.</summary>
     [LibraryImport("libc", EntryPoint = "setpriority")]
     public static partial int SetPriority(int which, int who, int niceness);
 
     [LibraryImport("libc", EntryPoint = "close")]
     public static partial int Close(int descriptor);
 
-    /// <summary>A stretch of a file; all of it when the rest is 0. As 64-bit Linux has it.</summary>
+    /// <summary>The <c>struct flock</c> of 64-bit Linux: a range of a file. If start and length are 0, it covers the whole file.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct FileLock
     {
