@@ -4,14 +4,17 @@ using Milena.Model;
 
 namespace Milena.Replication;
 
-/// <summary>What became of one append.</summary>
-/// <param name="BaseOffset">The offset of the batch's first record; of the earlier batch where this one is a duplicate; -1 with an error.</param>
+/// <summary>The result of one append.</summary>
+/// <param name="BaseOffset">The offset of the batch's first record; for a duplicate, that of the original batch; -1 with an error.</param>
 /// <param name="LogStartOffset">The first offset the partition still holds, -1 with an error.</param>
 /// <param name="LogAppendTimeMs">-1 unless the topic stamps the broker's time.</param>
-/// <param name="Message">A sentence for the client; null without an error, and with one that says all by itself.</param>
+/// <param name="Message">A sentence for the client; null without an error, or if the error code says enough.</param>
 public readonly record struct AppendOutcome(ErrorCode Error, long BaseOffset, long LogStartOffset, long LogAppendTimeMs, string? Message = null)
 {
-    /// <summary>The batch was appended and then given up. In spite of the error it may be committed, under this leader or the next.</summary>
+    /// <summary>
+    /// The batch was appended, but the leader stopped waiting for its commit. Despite the error it may still be committed, under
+    /// this leader or the next.
+    /// </summary>
     public bool IsPerhapsWritten { get; private init; }
 
     public static AppendOutcome GivenUp(ErrorCode reason) => Failed(reason) with { IsPerhapsWritten = true };
@@ -19,7 +22,7 @@ public readonly record struct AppendOutcome(ErrorCode Error, long BaseOffset, lo
     public static AppendOutcome Failed(ErrorCode error, string? message = null) => new(error, -1, -1, -1, message);
 }
 
-/// <summary>The answer to one append: rented by the asker, completed once by the replica, back in the pool when awaited.</summary>
+/// <summary>The answer to one append. The sender rents it, the replica completes it once, and awaiting it returns it to the pool.</summary>
 /// <remarks>A pooled source costs 33 bytes a round trip where an Ask costs 1.4 KB (measured on two cores, loopback).</remarks>
 public sealed class AppendCompletion : IValueTaskSource<AppendOutcome>
 {
@@ -33,7 +36,7 @@ public sealed class AppendCompletion : IValueTaskSource<AppendOutcome>
     {
     }
 
-    /// <param name="batch">Disposed as soon as the replica needs the batch's bytes no longer, which with acks=all is long before it answers.</param>
+    /// <param name="batch">Disposed as soon as the replica no longer needs the batch's bytes. With acks=all, that is long before the answer.</param>
     public static AppendCompletion Rent(IDisposable? batch = null)
     {
         var rented = Pool.TryDequeue(out var completion) ? completion : new AppendCompletion();
@@ -41,10 +44,10 @@ public sealed class AppendCompletion : IValueTaskSource<AppendOutcome>
         return rented;
     }
 
-    /// <summary>May be awaited once; after that the completion belongs to somebody else.</summary>
+    /// <summary>May be awaited only once; after that the completion is reused for another append.</summary>
     public ValueTask<AppendOutcome> Task => new(this, _core.Version);
 
-    /// <summary>The batch is in the log, or is not to be: its bytes may be used for something else.</summary>
+    /// <summary>Releases the batch's bytes for reuse, once the batch is appended or refused.</summary>
     public void LetGoOfBatch()
     {
         _batch?.Dispose();

@@ -2,10 +2,12 @@ using Milena.Model;
 
 namespace Milena.Replication;
 
-/// <summary>Carries what replicas have to say to the controller: that of many in one request, one request at a time, again until it is answered.</summary>
-/// <param name="maxBatch">How many replicas one request speaks of.</param>
-/// <param name="longestPause">Between two attempts: the first pause is 100 ms, each doubles up to this.</param>
-/// <remarks>Safe for several threads. A request whose fate is unknown is sent again, so deciding on it twice must do no harm.</remarks>
+/// <summary>
+/// Sends the replicas' items to the controller: many items per request, one request at a time, repeated until the controller answers.
+/// </summary>
+/// <param name="maxBatch">The maximum number of replicas in one request.</param>
+/// <param name="longestPause">The longest pause between two attempts. The first pause is 100 ms, and each further one doubles.</param>
+/// <remarks>Thread-safe. A request with an unknown outcome is sent again, so it must be harmless if the controller handles it twice.</remarks>
 internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBatch, TimeSpan longestPause, TimeProvider time) : IDisposable
     where T : class
 {
@@ -19,14 +21,14 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
 
     public void Dispose() => _stopped.Cancel();
 
-    /// <summary>Asks once.</summary>
-    /// <returns>False when something of the request is still open, as all of it is where it was refused as a whole.</returns>
+    /// <summary>Sends one request.</summary>
+    /// <returns>False if any item is still unanswered, for example because the whole request was refused.</returns>
     protected abstract Task<bool> AskAsync(IReadOnlyDictionary<ReplicaId, T> batch, long brokerEpoch, TimeSpan timeout);
 
-    /// <summary>For the log: so many wait on.</summary>
+    /// <summary>Logs that <paramref name="count"/> items still wait for the controller.</summary>
     protected abstract void Unanswered(int count, string reason);
 
-    /// <returns>What it takes the place of.</returns>
+    /// <returns>The replica's earlier item that this item replaces, if any.</returns>
     protected T? Put(ReplicaId id, T item)
     {
         T? before;
@@ -62,7 +64,7 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
         }
     }
 
-    /// <summary>It is answered; what has taken its place meanwhile is not.</summary>
+    /// <summary>Removes an answered item. A newer item that has replaced it meanwhile stays.</summary>
     protected void Close(ReplicaId id, T item)
     {
         lock (_gate)
@@ -86,7 +88,7 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
             }
             catch (Exception e)
             {
-                // Whatever it was (no controller, no answer in time, a lost connection), all of it is as open as before.
+                // After any failure (no controller, a timeout, a lost connection) all items stay unanswered and are sent again.
                 Unanswered(batch.Count, e.Message);
             }
 

@@ -1,13 +1,16 @@
 namespace Milena.Replication;
 
-/// <summary>Whether this broker hears from the metadata quorum. One that does not may have been replaced as a leader, and be the last to know.</summary>
+/// <summary>
+/// Tracks whether this broker is in contact with the metadata quorum. Without contact, it may have been replaced as a partition's
+/// leader without knowing it.
+/// </summary>
 /// <remarks>
-/// It then takes no records, and answers those that wait: their clients go and ask who leads, instead of waiting for a broker that can commit
-/// nothing until their patience is over. What is committed it serves on. Safe for several threads.
+/// A broker without contact takes no new records and fails the waiting appends. Clients then look for the leader, instead of waiting until their
+/// timeout for a broker that cannot commit. Committed records are still served. Thread-safe.
 /// </remarks>
 public sealed class ControllerContact(TimeProvider time)
 {
-    /// <summary>Most elections take less, and are nobody's business.</summary>
+    /// <summary>Most quorum elections take less than this, and should not affect clients.</summary>
     private static readonly TimeSpan LostAfter = TimeSpan.FromSeconds(1);
 
     private const long InTouch = long.MinValue, Never = long.MinValue;
@@ -17,8 +20,10 @@ public sealed class ControllerContact(TimeProvider time)
     private long _heardSince = Never;
     private long _heardAt = Never;
 
-    /// <summary>To be told again and again, several times a second.</summary>
-    /// <param name="hearsLeader">Whether this node hears from the quorum's leader itself, or is it: others may know a leader that does not reach it.</param>
+    /// <summary>Reports the current state of the contact. Call it several times a second.</summary>
+    /// <param name="hearsLeader">
+    /// Whether this node is the quorum's leader or gets messages directly from it. A leader that only other nodes report does not count.
+    /// </param>
     public void Saw(bool hearsLeader)
     {
         var now = time.GetTimestamp();
@@ -34,7 +39,7 @@ public sealed class ControllerContact(TimeProvider time)
         var stoodStill = toldBefore != Never && time.GetElapsedTime(toldBefore, now) > LostAfter;
         if (stoodStill || Volatile.Read(ref _heardSince) == Never)
         {
-            // A process that has just started leads nothing that it has not heard of.
+            // The first contact counts as recent at once: a process that has just started has no outdated leadership.
             var isFirst = Volatile.Read(ref _heardAt) == Never;
             Volatile.Write(ref _heardSince, isFirst ? now - (long)(LostAfter.TotalSeconds * time.TimestampFrequency) : now);
         }
@@ -42,10 +47,13 @@ public sealed class ControllerContact(TimeProvider time)
         Volatile.Write(ref _heardAt, now);
     }
 
-    /// <summary>Whether it has heard from the quorum's leader for a second, and last within the last one: nobody leads in its place for longer than that without its knowledge.</summary>
+    /// <summary>
+    /// Whether contact with the quorum's leader has lasted at least a second, and the last contact is at most a second old. If so, no other broker
+    /// has led this broker's partitions for longer than that without its knowledge.
+    /// </summary>
     /// <remarks>
-    /// False also when the process stood still, and for a second after that and after a time without word, but for the first: what it says first is what it knew before, and it takes a moment
-    /// until all replicas have taken up what is heard.
+    /// Also false while the process stalls, and for a second after a stall or a loss of contact (but not after the start). The first reports after a
+    /// gap show the old state, and the replicas need a moment to apply new metadata.
     /// </remarks>
     public bool IsRecent
     {

@@ -3,17 +3,18 @@ using Akka.Event;
 
 namespace Milena.Replication;
 
-/// <summary>A message whose sender waits for an answer by other means than a message.</summary>
+/// <summary>A message whose sender waits for the answer outside Akka, for example on a task.</summary>
 public interface IAwaited
 {
-    /// <summary>Its actor had ended before it came, or ended with it in its mailbox: nobody will handle it. Called once, and only then.</summary>
+    /// <summary>Called once if the message will never be handled, because its actor stopped before it arrived or with it in the mailbox.</summary>
     void Undelivered();
 }
 
-/// <summary>Answers what was told to actors that have ended.</summary>
+/// <summary>Answers messages that were sent to stopped actors.</summary>
 /// <remarks>
-/// Who asks looks up an actor first, which may end before the message comes: a coordinator when its broker leads no longer, a replica when its topic is deleted. Akka
-/// drops the message then. A client's connection, which answers in order, would wait for ever, and the node could not even stop.
+/// A sender first looks up an actor, which may stop before the message arrives: a coordinator when its broker no longer leads, a replica
+/// when its topic is deleted. Akka then drops the message. The client's connection, which answers in order, would wait for ever, and the
+/// node could not even stop.
 /// </remarks>
 public sealed class DeadLetterAnswers : ReceiveActor
 {

@@ -1,12 +1,14 @@
 namespace Milena.Replication;
 
-/// <summary>Who is told when a partition has something new. Called on the thread of the replica's actor, with a lock held: it must be quick.</summary>
+/// <summary>Is notified when a partition has something new. Called on the replica actor's thread with a lock held, so it must be quick.</summary>
 public interface IFetchWaiter
 {
     void Wake();
 }
 
-/// <summary>Those who wait for more records in one partition. Whoever moves the partition's readable end wakes them; nobody polls.</summary>
+/// <summary>
+/// The requests that wait for more records in one partition. They do not poll: the code that moves the partition's readable end wakes them.
+/// </summary>
 public sealed class FetchWaiters
 {
     private readonly Lock _gate = new();
@@ -31,7 +33,7 @@ public sealed class FetchWaiters
         }
     }
 
-    /// <summary>Wakes all; each looks for itself whether it now has enough. Costs one volatile read when nobody waits.</summary>
+    /// <summary>Wakes all waiters; each checks for itself whether it now has enough. Costs one volatile read if there are none.</summary>
     public void Wake()
     {
         if (!_any)
@@ -49,7 +51,7 @@ public sealed class FetchWaiters
     }
 }
 
-/// <summary>One waiting fetch, registered with each of its partitions. Wakes may come before anybody waits; none is lost.</summary>
+/// <summary>One waiting fetch, registered with each of its partitions. A wake that comes before the wait is not lost.</summary>
 public sealed class FetchWait : IFetchWaiter
 {
     private TaskCompletionSource _woken = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -59,7 +61,7 @@ public sealed class FetchWait : IFetchWaiter
     /// <summary>Completes at the next wake after the last <see cref="Rearm"/>.</summary>
     public Task Woken => Volatile.Read(ref _woken).Task;
 
-    /// <summary>Call before looking at the partitions again, so that what changes while looking wakes the next wait.</summary>
+    /// <summary>Call it before checking the partitions again, so that a change during the check ends the next wait.</summary>
     public void Rearm()
     {
         if (_woken.Task.IsCompleted)

@@ -10,7 +10,7 @@ internal sealed class PendingAppends
     public int Count => _waiting.Count;
 
     /// <param name="committedAt">The high watermark at which the append counts as committed: its last offset + 1.</param>
-    /// <param name="deadlineMs">When its sender gives up.</param>
+    /// <param name="deadlineMs">When the sender's timeout expires.</param>
     public void Add(long committedAt, in AppendOutcome outcome, AppendCompletion reply, long deadlineMs) =>
         _waiting.Enqueue((committedAt, outcome, reply, deadlineMs));
 
@@ -23,7 +23,7 @@ internal sealed class PendingAppends
         }
     }
 
-    /// <summary>The records are in the log, below <paramref name="end"/>, and nobody can say whether they will stay.</summary>
+    /// <summary>Fails the appends below <paramref name="end"/>. Their records are in the log, but may or may not be committed later.</summary>
     public void FailUpTo(long end, ErrorCode error)
     {
         while (_waiting.TryPeek(out var next) && next.CommittedAt <= end)
@@ -33,8 +33,8 @@ internal sealed class PendingAppends
         }
     }
 
-    /// <summary>Answers those whose senders have given up: they may still be committed.</summary>
-    /// <returns>The earliest deadline of those that are left; null when none is.</returns>
+    /// <summary>Fails the appends whose timeout has expired. They may still be committed.</summary>
+    /// <returns>The earliest deadline of the remaining appends; null if none remain.</returns>
     public long? Expire(long nowMs)
     {
         long? earliest = null;
@@ -54,7 +54,7 @@ internal sealed class PendingAppends
         return earliest;
     }
 
-    /// <summary>The replica no longer leads or its disk failed: nobody can say whether these will survive.</summary>
+    /// <summary>Fails all appends, because the replica no longer leads or its disk failed. Their records may or may not survive.</summary>
     public void FailAll(ErrorCode error)
     {
         while (_waiting.TryDequeue(out var next))

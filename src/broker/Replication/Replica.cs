@@ -7,8 +7,8 @@ using Milena.Tier;
 namespace Milena.Replication;
 
 /// <summary>
-/// A partition replica as the rest of the broker sees it. Its actor alone writes the log and what is here; readers take what they need
-/// without a lock and without entering the mailbox.
+/// A partition replica as the rest of the broker sees it. Only its actor writes the log and this state; readers need no lock and
+/// do not use the mailbox.
 /// </summary>
 public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log, IActorRef actor)
 {
@@ -39,7 +39,7 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     /// <summary>Followers' fetches, which wait for the log's end to move.</summary>
     public FetchWaiters AppendWaiters { get; } = new();
 
-    /// <summary>Completes when the actor is gone: what it was told last may then stay unanswered.</summary>
+    /// <summary>Completes when the actor has stopped. The last messages sent to it may then stay unanswered.</summary>
     public Task Ended => _ended.Task;
 
     public Leadership Leadership
@@ -48,7 +48,10 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         internal set => Volatile.Write(ref _leadership, value);
     }
 
-    /// <summary>This follower copies nothing until its disk has room again. Consumers that have read all its records would wait here in vain.</summary>
+    /// <summary>
+    /// True while this follower copies nothing because its disk is short of space. Consumers that have read all its records must not wait here,
+    /// because no more will come.
+    /// </summary>
     public bool WaitsForRoom
     {
         get => Volatile.Read(ref _waitsForRoom);
@@ -62,38 +65,50 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         }
     }
 
-    /// <summary>This broker is to lead and holds no records, perhaps because its disk was replaced: the tiered storage is to say where the partition goes on.</summary>
+    /// <summary>
+    /// True while this broker should lead but has no records, perhaps because its disk was replaced. It waits to learn from tiered storage at which
+    /// offset the partition continues.
+    /// </summary>
     internal bool WaitsForStore
     {
         get => Volatile.Read(ref _waitsForStore);
         set => Volatile.Write(ref _waitsForStore, value);
     }
 
-    /// <summary>Consumers may read below it. Exclusive; never moves back while this broker leads. A follower's is its leader's, as far as it holds the records.</summary>
+    /// <summary>
+    /// Consumers may read below it. Exclusive; never moves back while this broker leads. On a follower it is the leader's high watermark, limited to
+    /// the follower's log end offset.
+    /// </summary>
     public long HighWatermark => Log.HighWatermark;
 
     /// <summary>Consumers of committed data may read below it: the high watermark, or the first record of the earliest open transaction.</summary>
     public long LastStableOffset => Log.LastStableOffset(HighWatermark);
 
-    /// <summary>What the leader has copied to the tiered storage; null where this broker does not lead, or has not heard of the store yet.</summary>
+    /// <summary>What the leader has copied to tiered storage; null if this broker does not lead, or has not listed the store yet.</summary>
     public TieredPartition? Tier
     {
-        get => Volatile.Read(ref _tier) is { } tier && Leadership is { IsLeader: true } leadership && tier.LeaderEpoch == leadership.Epoch ? tier : null;
+        get => Volatile.Read(ref _tier) is { } tier && Leadership is { IsLeader: true } leadership && tier.LeaderEpoch == leadership.Epoch
+            ? tier
+            : null;
         internal set => Volatile.Write(ref _tier, value);
     }
 
     /// <summary>The first offset that consumers may read, here or in the tiered storage; -1 where that is not known yet.</summary>
     public long StartOffset => Log.Settings.RemoteStorageEnable ? Tier?.StartOffset(Log.LogStartOffset) ?? -1 : Log.LogStartOffset;
 
-    /// <summary>Below it, retention may delete what the local log holds. Followers of a partition with tiered storage delete what their leader has deleted.</summary>
-    internal long ExpendableTo => Log.Settings.RemoteStorageEnable ? Math.Min(HighWatermark, Tier is { IsDoubtful: false } tier ? tier.CopiedTo : 0) : HighWatermark;
+    /// <summary>
+    /// Retention may delete local records below this offset. With tiered storage, followers delete only what their leader has deleted.
+    /// </summary>
+    internal long ExpendableTo => Log.Settings.RemoteStorageEnable
+        ? Math.Min(HighWatermark, Tier is { IsDoubtful: false } tier ? tier.CopiedTo : 0)
+        : HighWatermark;
 
     /// <summary>Publishes what the leader knows of each follower; empty while this broker does not lead.</summary>
     internal void LedWith(KeyValuePair<int, FollowerProgress>[] followers) => Volatile.Write(ref _followers, followers);
 
     internal void End() => _ended.TrySetResult();
 
-    /// <summary>Up to where a follower is known to hold the log, -1 where nothing is known or this is not the leader.</summary>
+    /// <summary>A follower's log end offset; -1 if it is unknown or this replica is not the leader.</summary>
     public long FollowerEnd(int brokerId)
     {
         foreach (var (id, progress) in Volatile.Read(ref _followers))
@@ -107,13 +122,15 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         return FollowerProgress.Unknown;
     }
 
-    /// <summary>How far the slowest of the followers is that have fetched since that time; the largest value where there is none.</summary>
+    /// <summary>The lowest log end offset of the followers that have fetched since the given time; <c>long.MaxValue</c> if there are none.</summary>
     internal long SlowestFollowerEnd(long sinceMs) => Volatile.Read(ref _followers)
         .Where(follower => follower.Value.LogEndOffset >= 0 && follower.Value.LastFetchMs >= sinceMs)
         .Select(follower => follower.Value.LogEndOffset).DefaultIfEmpty(long.MaxValue).Min();
 
-    /// <summary>The first offset that any of the partition's replicas still holds, as far as this leader knows; -1 while one of them has not said.</summary>
-    /// <param name="counts">Whether a broker's replica counts: a broker that is away tells nothing.</param>
+    /// <summary>
+    /// The lowest log start offset of the partition's replicas, as far as this leader knows; -1 while a replica has not reported it.
+    /// </summary>
+    /// <param name="counts">Whether a broker's replica counts. A broker that is down reports nothing, and should be left out.</param>
     public long LowWatermark(Func<int, bool> counts)
     {
         var lowest = Log.LogStartOffset;
@@ -128,15 +145,20 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         return lowest;
     }
 
-    /// <summary>Completes when everything below an offset is committed; with false when this broker leads no longer in that epoch.</summary>
-    public Task<bool> WhenCommittedAsync(long offset, int leaderEpoch) => WhenAsync(() => HighWatermark >= offset, leaderEpoch, CancellationToken.None);
+    /// <summary>
+    /// Completes with true when everything below an offset is committed, or with false when this broker no longer leads in that epoch.
+    /// </summary>
+    public Task<bool> WhenCommittedAsync(long offset, int leaderEpoch) =>
+        WhenAsync(() => HighWatermark >= offset, leaderEpoch, CancellationToken.None);
 
-    /// <summary>Completes when nothing below an offset is left anywhere; with false when this broker leads no longer in that epoch.</summary>
+    /// <summary>
+    /// Completes with true when the replicas have deleted everything below an offset, or with false when this broker no longer leads in that epoch.
+    /// </summary>
     /// <param name="counts"><inheritdoc cref="LowWatermark" path="/param[@name='counts']"/></param>
     public Task<bool> WhenDeletedAsync(long offset, int leaderEpoch, Func<int, bool> counts, CancellationToken cancelled) =>
         WhenAsync(() => LowWatermark(counts) >= offset, leaderEpoch, cancelled);
 
-    /// <param name="holds">Looked at whenever <see cref="Waiters"/> are woken.</param>
+    /// <param name="holds">The condition, checked whenever <see cref="Waiters"/> are woken.</param>
     private async Task<bool> WhenAsync(Func<bool> holds, int leaderEpoch, CancellationToken cancelled)
     {
         var wait = new FetchWait();
@@ -165,7 +187,9 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         }
     }
 
-    /// <summary>As <see cref="CheckLeader"/>, for a request that any replica may serve: a follower does, whose leader is known (KIP-392).</summary>
+    /// <summary>
+    /// Like <see cref="CheckLeader"/>, for a request that any replica may serve. A follower may serve it if its leader is known (KIP-392).
+    /// </summary>
     public ErrorCode CheckReplica(int currentLeaderEpoch) =>
         CheckLeader(currentLeaderEpoch) is var error and not ErrorCode.NotLeaderOrFollower ? error
         : Leadership.Leader == PartitionRegistration.NoLeader ? ErrorCode.NotLeaderOrFollower
@@ -189,7 +213,7 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     }
 }
 
-/// <summary>The role that a replica has taken up, and the partition's leader.</summary>
+/// <summary>A replica's current role, and the partition's leader.</summary>
 public sealed record Leadership(int Leader, int Epoch, bool IsLeader, bool IsOffline)
 {
     public static Leadership None { get; } = new(PartitionRegistration.NoLeader, -1, false, false);

@@ -8,37 +8,43 @@ namespace Milena.Replication;
 
 public sealed partial class ReplicaActor
 {
-    /// <summary>Append what the leader answered to a fetch.</summary>
+    /// <summary>Append the batches of the leader's fetch response.</summary>
     /// <param name="At">Where the fetch began.</param>
-    /// <param name="Batches">As they lie in the leader's log, perhaps none. Must stay untouched until the reply.</param>
-    /// <param name="HighWatermark">The leader's.</param>
-    /// <param name="LogStartOffset">The leader's.</param>
-    /// <param name="Reply">Not completed when the actor ends first.</param>
+    /// <param name="Batches">The bytes as they are in the leader's log; may be empty. They must not change until the reply.</param>
+    /// <param name="HighWatermark">The leader's high watermark.</param>
+    /// <param name="LogStartOffset">The leader's log start offset.</param>
+    /// <param name="Reply">Not completed if the actor stops first.</param>
     public sealed record AppendFetched(
-        FetchPosition At, ReadOnlyMemory<byte> Batches, long HighWatermark, long LogStartOffset, TaskCompletionSource<FollowResult> Reply) : INoSerializationVerificationNeeded;
+        FetchPosition At, ReadOnlyMemory<byte> Batches, long HighWatermark, long LogStartOffset,
+        TaskCompletionSource<FollowResult> Reply) : INoSerializationVerificationNeeded;
 
-    /// <summary>The leader's <see cref="Log.PurgedOffset"/> is another one than this log has copied under so far.</summary>
+    /// <summary>Adopt the leader's <see cref="Log.PurgedOffset"/>, which differs from the one under which this log has copied so far.</summary>
     internal sealed record AdoptPurged(FetchPosition At, long PurgedOffset, long LeaderLogStartOffset, TaskCompletionSource<FollowResult> Reply)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>The leader's log parts from this one: drop what it does not have (KIP-279, KIP-595).</summary>
+    /// <summary>This log diverges from the leader's: drop the records that the leader does not have (KIP-279, KIP-595).</summary>
     /// <param name="Epoch">The largest epoch that the leader has and that is not above this log's last one.</param>
     /// <param name="EndOffset">Where that epoch ends in the leader's log.</param>
-    public sealed record Truncate(FetchPosition At, int Epoch, long EndOffset, TaskCompletionSource<FollowResult> Reply) : INoSerializationVerificationNeeded;
+    public sealed record Truncate(FetchPosition At, int Epoch, long EndOffset, TaskCompletionSource<FollowResult> Reply)
+        : INoSerializationVerificationNeeded;
 
-    /// <summary>The leader does not hold the offset that was asked for, or holds records before it that this empty log lacks; its log starts at <paramref name="LeaderLogStartOffset"/>.</summary>
-    public sealed record StartOver(FetchPosition At, long LeaderLogStartOffset, TaskCompletionSource<FollowResult> Reply) : INoSerializationVerificationNeeded;
+    /// <summary>
+    /// Start the log again at <paramref name="LeaderLogStartOffset"/>. The leader does not hold the fetched offset, or holds earlier records
+    /// that this empty log lacks.
+    /// </summary>
+    public sealed record StartOver(FetchPosition At, long LeaderLogStartOffset, TaskCompletionSource<FollowResult> Reply)
+        : INoSerializationVerificationNeeded;
 
-    /// <summary>There is room again where the log lies.</summary>
+    /// <summary>The log's disk has enough free space again: continue copying.</summary>
     internal sealed record CopyAgain : INoSerializationVerificationNeeded
     {
         public static CopyAgain Instance { get; } = new();
     }
 
-    /// <summary>The leader epoch in which it last stopped to copy for want of room.</summary>
+    /// <summary>The leader epoch in which this follower last stopped copying for lack of disk space.</summary>
     private int _stoppedInEpoch = -1;
 
-    /// <summary>A reassignment brings this replica here, and it is not in sync yet.</summary>
+    /// <summary>True while a reassignment is adding this replica and it is not in sync yet.</summary>
     private bool _isAdded;
     private bool _isCopyDurable;
 
@@ -51,7 +57,7 @@ public sealed partial class ReplicaActor
         _isCopyDurable &= _isAdded && current.Epoch == registration.LeaderEpoch;
         if (!current.IsLeader && current.Epoch == registration.LeaderEpoch)
         {
-            // Only the in-sync replicas or the settings changed, which are the leader's affair.
+            // Only the ISR or the settings changed, which does not affect following.
             return;
         }
 
@@ -71,7 +77,8 @@ public sealed partial class ReplicaActor
         var log = _replica.Log;
         if (!fetched.Batches.IsEmpty)
         {
-            // Where leaders take no records either, only markers come: a transaction that cannot end holds up all consumers of committed records.
+            // Copy transaction markers even if the disk is short of space, because an open transaction blocks all READ_COMMITTED consumers. If the
+            // leader is short of space too, it sends only markers.
             var isMarker = RecordBatchHeader.TryRead(fetched.Batches.Span, out var first) == ErrorCode.None && first.IsControl;
             if (!isMarker && _host.DiskSpace.ShortageFor(log, fetched.Batches.Length) is { StopsFollowers: true }
                 && !TopicNames.IsInternal(_replica.TopicPartition.Topic))
@@ -96,8 +103,9 @@ public sealed partial class ReplicaActor
         }
         else if (_replica.WaitsForRoom && fetched.HighWatermark <= log.LogEndOffset)
         {
-            // It lacks nothing now, as after its leader has deleted all that it could not copy. Waiting on, it would leave the in-sync replicas each time that it is taken back.
-            // An answer is empty also where a throttle holds the records back.
+            // Stop waiting for disk space when this follower lacks nothing, for example after its leader has deleted all that it could not
+            // copy. Otherwise it would leave the ISR each time it is added again. The high watermark is checked because a throttle also
+            // causes empty responses.
             OnCopyAgain();
         }
 
@@ -113,8 +121,8 @@ public sealed partial class ReplicaActor
     });
 
     /// <summary>
-    /// The next fetch may bring this replica into sync and end the reassignment, which deletes the old replicas. Their records are durable,
-    /// so the copy has to be before it asks again. The other partitions of the fetcher do not wait for that.
+    /// Flushes a replica that a reassignment adds, before its next fetch. That fetch may bring it into the ISR and end the reassignment, which
+    /// deletes the old, durable replicas. The fetcher's other partitions do not wait for the flush.
     /// </summary>
     private void FlushBeforeJoining()
     {
@@ -136,8 +144,9 @@ public sealed partial class ReplicaActor
     }
 
     /// <summary>
-    /// Copies nothing more until there is room. To the controller it is a replica that has fallen behind, and can lead where no better one is left. A partition that
-    /// gets no records stays in sync. It does not even ask: where too few replicas are in sync, the high watermark stands still, and one that asks at it would come back into sync.
+    /// Stops copying until the disk has space. The controller treats this replica as one that has fallen behind, so it can still lead if no better
+    /// replica is left. A partition that gets no records stays in sync. The follower stops fetching altogether: with too few in-sync replicas the
+    /// high watermark does not move, and a fetch at that offset would bring it back into the ISR.
     /// </summary>
     private void WaitForRoom()
     {
@@ -147,16 +156,19 @@ public sealed partial class ReplicaActor
         LeaveInSync();
     }
 
-    /// <summary>Producers wait for all in-sync replicas: the others go on without this one.</summary>
+    /// <summary>Asks the controller to remove this replica from the ISR, because producers wait for all in-sync replicas.</summary>
     private void LeaveInSync() => _ = _host.Assignments.SubmitAsync(_replica.Id, DirectoryIds.NoRoom);
 
     /// <summary>
-    /// What its leader has deleted meanwhile may make the room: followers of tiered topics delete nothing else. It does not say what it holds (no epoch), so it does not come back into
-    /// sync by asking; the records of the answer are dropped, and it waits on. In a later epoch it follows already, to be told where its log parts from the new leader's.
+    /// Fetches only to learn the leader's log start offset, while this follower waits for disk space. Deleting what the leader has deleted may
+    /// free that space, and followers of tiered topics delete nothing else. The fetch has no last epoch, so it does not bring the follower back
+    /// into the ISR; the fetched records are dropped. In a later leader epoch the follower is already fetching, to learn where its log diverges
+    /// from the new leader's.
     /// </summary>
     private void AskForStart()
     {
-        if (_replica.Leadership is { IsLeader: false, IsOffline: false, Leader: not PartitionRegistration.NoLeader } leadership && leadership.Epoch == _stoppedInEpoch)
+        if (_replica.Leadership is { IsLeader: false, IsOffline: false, Leader: not PartitionRegistration.NoLeader } leadership
+            && leadership.Epoch == _stoppedInEpoch)
         {
             _host.Fetchers.Follow(_replica, leadership.Leader, Position with { LastEpoch = -1 }, isInSync: false);
         }
@@ -164,7 +176,8 @@ public sealed partial class ReplicaActor
 
     private void OnCopyAgain()
     {
-        if (_replica.WaitsForRoom && _replica.Leadership is { IsLeader: false, IsOffline: false, Leader: not PartitionRegistration.NoLeader } leadership)
+        if (_replica.WaitsForRoom
+            && _replica.Leadership is { IsLeader: false, IsOffline: false, Leader: not PartitionRegistration.NoLeader } leadership)
         {
             _host.Fetchers.Follow(_replica, leadership.Leader, Position, isInSync: false);
         }
@@ -175,7 +188,7 @@ public sealed partial class ReplicaActor
     private Task OnTruncateAsync(Truncate truncate) => BroughtAsync(truncate.At, truncate.Reply, async () =>
     {
         var log = _replica.Log;
-        // Where this log has not the leader's epoch, what it has of later ones goes first, and the next fetch asks for an earlier one.
+        // If this log does not have the leader's epoch, drop its later epochs first. The next fetch then asks with an earlier epoch.
         var own = log.EndOffsetForEpoch(truncate.Epoch);
         var offset = own == EpochEnd.Unknown ? truncate.EndOffset
             : own.Epoch == truncate.Epoch ? Math.Min(own.EndOffset, truncate.EndOffset)
@@ -187,7 +200,8 @@ public sealed partial class ReplicaActor
     private Task OnStartOverAsync(StartOver start) => BroughtAsync(start.At, start.Reply, async () =>
     {
         if (start.LeaderLogStartOffset > _replica.Log.LogEndOffset
-            || (BeginsTooLate(_replica, start.LeaderLogStartOffset) && _host.Metadata.RegistrationOf(_replica.Id)?.Isr.Contains(_replica.Id.BrokerId) == false))
+            || (BeginsTooLate(_replica, start.LeaderLogStartOffset)
+                && _host.Metadata.RegistrationOf(_replica.Id)?.Isr.Contains(_replica.Id.BrokerId) == false))
         {
             _logger.Warning("{0}: the leader of epoch {1} starts at {2}, outside this log, which ends at {3} and starts over there",
                 _replica.TopicPartition, start.At.LeaderEpoch, start.LeaderLogStartOffset, _replica.Log.LogEndOffset);
@@ -210,19 +224,21 @@ public sealed partial class ReplicaActor
         }
 
         await _host.Logs.AdoptPurgedOffsetAsync(log, adopt.PurgedOffset);
-        // The records of the answer are dropped, and a fetch session asks for them again only when the partition is named.
+        // The response's records were dropped. Name the partition in the next fetch, because only then does the fetch session send them again.
         _host.Fetchers.TellStart(_replica);
         return default;
     });
 
     /// <summary>
-    /// Whether a log that holds nothing, and does not know why, would go on behind records that its leader holds. One that knows its last epoch had them, and has deleted them before its
-    /// leader did: it goes on, and its end must not move back, because its leader may count it as in sync by now.
+    /// Whether an empty log without leader epochs starts above the leader's log start offset, and so would miss records. An empty log that knows its
+    /// last epoch is different: it had those records and deleted them before its leader did. It continues, and its end must not move back, because
+    /// the leader may already count it as in sync.
     /// </summary>
     internal static bool BeginsTooLate(Replica replica, long leaderLogStartOffset) =>
-        replica.Log is var log && log.LogStartOffset == log.LogEndOffset && leaderLogStartOffset < log.LogStartOffset && log.LeaderEpochs.Latest is null;
+        replica.Log is var log && log.LogStartOffset == log.LogEndOffset && leaderLogStartOffset < log.LogStartOffset
+        && log.LeaderEpochs.Latest is null;
 
-    /// <summary>Does what a fetcher asks for, unless the replica has another role or another place by now.</summary>
+    /// <summary>Runs a fetcher's command, unless the replica's role or fetch position has changed since the fetch.</summary>
     private async Task BroughtAsync(FetchPosition at, TaskCompletionSource<FollowResult> reply, Func<Task<FollowResult>> action)
     {
         if (Refuse(at, reply))
@@ -285,7 +301,9 @@ public sealed partial class ReplicaActor
         GiveUpDisk();
     }
 
-    /// <summary>A leader whose log starts within a batch sends the whole batch; an empty log that is to start there starts with it.</summary>
+    /// <summary>
+    /// If the leader's log starts inside a batch, the leader sends the whole batch. An empty log then starts at that batch's base offset.
+    /// </summary>
     private void BeginWithin(ReadOnlySpan<byte> batches)
     {
         var log = _replica.Log;
@@ -305,24 +323,26 @@ public sealed partial class ReplicaActor
         var (end, highWatermark) = (log.LogEndOffset, log.HighWatermark);
         if (offset == end)
         {
-            // Only epochs go, which wrote nothing.
+            // No records are removed, only leader epochs that have none.
             log.TruncateTo(offset);
             return;
         }
 
-        // Records below the cut may have been removed for newer ones above it, which the leader has lost. Only the leader has them now.
+        // Copy the whole log again if the truncation goes below the cleaned offset. Compaction may have removed older records here because of newer
+        // records that the leader has lost, and only the leader still has the older ones.
         var copiesAnew = log.LogStartOffset < offset && offset < log.CleanedOffset;
         await _host.Logs.TruncateAsync(log, copiesAnew ? one => one.TruncateFullyAndStartAt(one.LogStartOffset) : one => one.TruncateTo(offset));
         if (log.LogEndOffset < end)
         {
             ScheduleFileDeletion();
-            _logger.Info("{0}: cut at {1}, where the log of the leader of epoch {2} parts from it", _replica.TopicPartition, log.LogEndOffset, leaderEpoch);
+            _logger.Info("{0}: cut at {1}, where the log of the leader of epoch {2} parts from it",
+                _replica.TopicPartition, log.LogEndOffset, leaderEpoch);
         }
 
         if (log.LogEndOffset < highWatermark)
         {
-            // Only after an unclean election, or where too many of the in-sync replicas lost what they had not flushed. The controller has
-            // decided which replica leads, and a replica that kept what the leader lost could never be in sync again.
+            // This happens only after an unclean election, or if too many in-sync replicas lost unflushed records. Follow the leader anyway: the
+            // controller has chosen it, and a replica that kept the lost records could never be in sync again.
             _logger.Error("{0}: the leader of epoch {1} has lost committed records: this log went back to {2}, below the high watermark {3}",
                 _replica.TopicPartition, leaderEpoch, log.LogEndOffset, highWatermark);
         }
@@ -333,7 +353,7 @@ public sealed partial class ReplicaActor
         if (highWatermark > _replica.HighWatermark)
         {
             _replica.Log.OnHighWatermark(highWatermark);
-            // Consumers may wait here as they do at the leader.
+            // Consumers that fetch from this follower may be waiting for records.
             _replica.Waiters.Wake();
         }
     }

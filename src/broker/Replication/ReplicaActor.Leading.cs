@@ -7,14 +7,16 @@ namespace Milena.Replication;
 
 public sealed partial class ReplicaActor
 {
-    /// <summary>A follower's fetch, found not to part from this log, said that it holds everything below an offset.</summary>
+    /// <summary>A follower's fetch shows that it holds everything below an offset. Its log was checked and does not diverge from this log.</summary>
     /// <param name="BrokerEpoch">The follower's incarnation.</param>
-    /// <param name="LeaderEpoch">The epoch in which the fetch was looked at; it says nothing about a later one.</param>
+    /// <param name="LeaderEpoch">The leader epoch in which the fetch was checked; the message is invalid in a later epoch.</param>
     /// <param name="LogStartOffset">The first offset that the follower still holds.</param>
-    /// <param name="LeaderEndOffset">Where the leader's log ended then: appends may have come before this message.</param>
-    public sealed record FollowerFetched(int Follower, long BrokerEpoch, int LeaderEpoch, long FetchOffset, long LogStartOffset, long LeaderEndOffset) : INoSerializationVerificationNeeded;
+    /// <param name="LeaderEndOffset">The leader's log end offset at the time of the fetch. More appends may have come before this message.</param>
+    public sealed record FollowerFetched(
+        int Follower, long BrokerEpoch, int LeaderEpoch, long FetchOffset, long LogStartOffset, long LeaderEndOffset)
+        : INoSerializationVerificationNeeded;
 
-    /// <summary>Look whether a follower has fallen behind for too long.</summary>
+    /// <summary>Check whether a follower has lagged for too long.</summary>
     public sealed record CheckIsr : INoSerializationVerificationNeeded
     {
         public static CheckIsr Instance { get; } = new();
@@ -23,22 +25,27 @@ public sealed partial class ReplicaActor
     /// <summary>The controller's answer to a proposal of this leader.</summary>
     public sealed record IsrAnswered(IsrProposal Proposal, IsrAnswer Answer) : INoSerializationVerificationNeeded;
 
-    /// <summary>An append may have waited for as long as its sender does.</summary>
+    /// <summary>Time to check whether a waiting append has reached its timeout.</summary>
     private sealed record PendingDue : INoSerializationVerificationNeeded
     {
         public static PendingDue Instance { get; } = new();
     }
 
-    /// <summary>How late an append is told that its time is up, when one with more time came before it.</summary>
+    /// <summary>How late a timeout may be reported for an append whose deadline is earlier than that of the appends before it.</summary>
     private const long MaxPendingCheckMs = 1000;
 
-    /// <summary>How long after a refused batch the batches may still come that its producer had sent behind it.</summary>
+    /// <summary>How long after a refused batch the producer's following batches may still arrive.</summary>
     private const long SentBehindMs = 5000;
 
-    /// <summary>Where all disks of a cluster are short, leaders would go round without end.</summary>
+    /// <summary>
+    /// The pause between two hand-overs. Without it, leadership would circulate for ever if all disks of a cluster are short of space.
+    /// </summary>
     private const long HandOverAgainMs = 60_000;
 
-    /// <summary>A lead that comes back sooner was handed on by leaders without room. Later, the controller has given it back to the preferred replica, which may hand over again.</summary>
+    /// <summary>
+    /// If leadership returns sooner than this, other leaders without disk space handed it on. If it returns later, the controller has restored the
+    /// preferred replica, which may then hand over again.
+    /// </summary>
     private const long RoundMs = 30_000;
 
     private bool _watchesPending;
@@ -55,7 +62,8 @@ public sealed partial class ReplicaActor
 
         var log = _replica.Log;
         _leader = new PartitionLeader(
-            _replica.Id.BrokerId, registration, minInSyncReplicas, log.LogEndOffset, _replica.HighWatermark, _host.NowMs, (long)_host.Settings.MaxLag.TotalMilliseconds, _host.FollowerBrokers,
+            _replica.Id.BrokerId, registration, minInSyncReplicas, log.LogEndOffset, _replica.HighWatermark, _host.NowMs,
+            (long)_host.Settings.MaxLag.TotalMilliseconds, _host.FollowerBrokers,
             _host.Directory.InterruptedLead(_replica.Id));
         if (_leader.Proposal is { } inherited)
         {
@@ -100,7 +108,7 @@ public sealed partial class ReplicaActor
         _leader.Fetched(fetched.Follower, fetched.BrokerEpoch, fetched.FetchOffset, _host.NowMs, fetched.LeaderEndOffset);
         if (_leader.StartsAt(fetched.Follower, fetched.LogStartOffset))
         {
-            // DeleteRecords waits until all replicas start behind what it deletes.
+            // DeleteRecords waits until the log start offsets of all replicas have passed the deleted records.
             _replica.Waiters.Wake();
         }
 
@@ -132,7 +140,8 @@ public sealed partial class ReplicaActor
         if (_leader!.Propose(_host.NowMs) is { } proposal)
         {
             _logger.Info("{0} in epoch {1}: asks for the in-sync replicas {2} instead of {3}",
-                _replica.TopicPartition, proposal.LeaderEpoch, string.Join(", ", proposal.Isr.Select(member => member.BrokerId)), string.Join(", ", _leader.Isr));
+                _replica.TopicPartition, proposal.LeaderEpoch,
+                string.Join(", ", proposal.Isr.Select(member => member.BrokerId)), string.Join(", ", _leader.Isr));
             _host.Proposals.Submit(_replica.Id, proposal, Self);
         }
     }
@@ -144,12 +153,13 @@ public sealed partial class ReplicaActor
             return;
         }
 
-        // The controller decided by a setting that is in the metadata by now, though this actor may not have been told of it.
+        // The controller decided with a min.insync.replicas that is in the metadata by now, but may not have reached this actor yet.
         _leader.AskForAtLeast(_host.MinInSyncReplicasOf(_replica.TopicPartition.Topic));
         _leader.Answered(answered.Proposal, answered.Answer, _host.NowMs);
         if (answered.Answer.Error != ErrorCode.None)
         {
-            _logger.Info("{0} in epoch {1}: the controller answers {2} to its proposal", _replica.TopicPartition, _leader.LeaderEpoch, answered.Answer.Error);
+            _logger.Info("{0} in epoch {1}: the controller answers {2} to its proposal",
+                _replica.TopicPartition, _leader.LeaderEpoch, answered.Answer.Error);
         }
 
         MoveHighWatermark();
@@ -173,12 +183,16 @@ public sealed partial class ReplicaActor
     }
 
     /// <summary>
-    /// Has the next in-sync replica lead, whose disk may have room. Where none has, the partition soon comes back, and then stays here for <see cref="HandOverAgainMs"/>.
+    /// Asks the controller to let the next in-sync replica lead, because its disk may have space. If no replica has space, leadership soon returns,
+    /// and then stays here for <see cref="HandOverAgainMs"/>.
     /// </summary>
     private void HandOver()
     {
-        // One that has just died would take the lead with it, and one that still lacks records would lose them: no more come, so those that copy have all in a moment.
-        if (_leader!.HeldByIsr >= _replica.Log.LogEndOffset && _leader.Isr.Length > 1 && _leader.Isr.All(id => id == _replica.Id.BrokerId || !_host.Followers.IsSilent(id)) && _host.NowMs - _handedOverMs >= HandOverAgainMs)
+        // Hand over only if no in-sync follower is silent or lacks records: a dead follower would leave the partition without a leader, and a lagging
+        // follower would lose records. No new records are taken, so the followers catch up quickly.
+        if (_leader!.HeldByIsr >= _replica.Log.LogEndOffset && _leader.Isr.Length > 1
+            && _leader.Isr.All(id => id == _replica.Id.BrokerId || !_host.Followers.IsSilent(id))
+            && _host.NowMs - _handedOverMs >= HandOverAgainMs)
         {
             _handedOverMs = _host.NowMs;
             _ = _host.Assignments.SubmitAsync(_replica.Id, DirectoryIds.NoRoom);
@@ -188,14 +202,15 @@ public sealed partial class ReplicaActor
     private void MayLackFromNowOn() => _lacksNothingFromMs = _host.NowMs + SentBehindMs;
 
     /// <summary>
-    /// Whether a batch may be out of order only because the batch before it came before this broker led, and was refused. Then this batch is refused in
-    /// the same way, and librdkafka sends both again in their order. Told that a batch is missing, librdkafka would take a new producer epoch and send
-    /// everything again that it has no answer for, and the log could no longer recognise what it holds already.
+    /// Whether a batch may be out of order only because the previous batch was refused, for example before this broker became leader. The batch then
+    /// gets NOT_LEADER_OR_FOLLOWER, and librdkafka sends both again in order. On OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka would take a new producer
+    /// epoch and resend all unanswered batches, and the log could no longer recognise duplicates.
     /// </summary>
     private bool MayHaveLeftOneOut(ErrorCode error) => error == ErrorCode.OutOfOrderSequenceNumber && _host.NowMs < _lacksNothingFromMs;
 
     /// <summary>
-    /// The same for a producer of which the log holds nothing yet. The log takes any first sequence of such a producer, so the second batch would be stored before the first.
+    /// Like <see cref="MayHaveLeftOneOut"/>, for a producer that the log does not know yet. The log accepts any first sequence from such a producer,
+    /// so the second batch would be stored before the first.
     /// </summary>
     private bool MayFollowOneThatWasLeftOut(ReadOnlySpan<byte> batch) =>
         _host.NowMs < _lacksNothingFromMs
@@ -218,7 +233,8 @@ public sealed partial class ReplicaActor
         if (_pending.Expire(now) is { } earliest)
         {
             _watchesPending = true;
-            Timers!.StartSingleTimer(PendingDue.Instance, PendingDue.Instance, TimeSpan.FromMilliseconds(Math.Min(earliest - now, MaxPendingCheckMs)));
+            Timers!.StartSingleTimer(
+                PendingDue.Instance, PendingDue.Instance, TimeSpan.FromMilliseconds(Math.Min(earliest - now, MaxPendingCheckMs)));
         }
     }
 }

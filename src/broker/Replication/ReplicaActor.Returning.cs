@@ -7,20 +7,22 @@ using Milena.Storage;
 namespace Milena.Replication;
 
 /// <content>
-/// A leader whose disk was replaced, of a topic with tiered storage. Its records go on behind those that the store has: with offsets that were given out before, consumers would miss
-/// the new ones, and their copies would take the place of the old ones.
+/// A leader of a tiered topic whose disk was replaced. Its log must continue after the last record in the store. If it reused earlier offsets,
+/// consumers would miss the new records, and the new objects would replace the old ones.
 /// </content>
 public sealed partial class ReplicaActor
 {
-    /// <summary>The tiered storage has answered a leader that holds nothing.</summary>
-    /// <param name="End">Behind the last record there; 0 where it has none.</param>
+    /// <summary>Tiered storage has answered a leader that has no records.</summary>
+    /// <param name="End">The offset after the last record in the store; 0 if it has none.</param>
     internal sealed record StoreEnds(long End) : INoSerializationVerificationNeeded;
 
-    /// <summary>The role that this replica takes up when the store has answered.</summary>
+    /// <summary>The role that this replica takes when the store has answered.</summary>
     private Assign? _heldBack;
     private bool _hasAskedStore;
 
-    /// <remarks>Where other replicas are in sync with this one, the partition is empty. A first leader has nothing to lose.</remarks>
+    /// <remarks>
+    /// If other replicas are in sync with this empty replica, the partition really is empty. In leader epoch 0 there were no records to lose.
+    /// </remarks>
     private bool HasPerhapsLostRecords(PartitionRegistration registration) =>
         !_hasAskedStore && _host.Tiers is not null && registration is { LeaderEpoch: > 0, Isr.Length: 1 }
         && _replica.Log is { LogEndOffset: 0, Settings.RemoteStorageEnable: true, LeaderEpochs.Latest: null };
@@ -29,7 +31,7 @@ public sealed partial class ReplicaActor
     {
         _heldBack = assign;
         _replica.WaitsForStore = true;
-        // This has the store asked.
+        // The role change makes TierUpkeep query the store.
         WaitToLead(assign.Registration);
     }
 
@@ -43,7 +45,8 @@ public sealed partial class ReplicaActor
         _hasAskedStore = true;
         if (answer.End > 0)
         {
-            _logger.Warning("{0}: there are no records on this disk. It goes on at {1}, behind those in the tiered storage", _replica.TopicPartition, answer.End);
+            _logger.Warning("{0}: there are no records on this disk. It goes on at {1}, behind those in the tiered storage",
+                _replica.TopicPartition, answer.End);
             try
             {
                 _replica.Log.TruncateFullyAndStartAt(answer.End);

@@ -5,14 +5,14 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <content>The start of the log moves: by request, as the leader says, or by retention.</content>
+/// <content>Moves of the log start offset: by a DeleteRecords request, to follow the leader, or by retention.</content>
 public sealed partial class ReplicaActor
 {
     /// <summary>Delete the records below an offset, -1 for all below the high watermark (DeleteRecords).</summary>
     public sealed record MoveLogStart(long Offset, TaskCompletionSource<(ErrorCode Error, long LogStartOffset)> Reply)
         : INoSerializationVerificationNeeded, IAwaited
     {
-        /// <summary>Where the log ended when it was to be flushed for this request; null before that.</summary>
+        /// <summary>The log end offset when the flush for this request was started; null before that.</summary>
         internal long? FlushedEnd { get; init; }
 
         public void Undelivered() => Reply.TrySetResult((ErrorCode.NotLeaderOrFollower, -1));
@@ -24,7 +24,10 @@ public sealed partial class ReplicaActor
         public static ApplyRetention Instance { get; } = new();
     }
 
-    /// <summary>The leader of that epoch starts at the offset, and this log was to be flushed up to the end that it had then.</summary>
+    /// <summary>
+    /// The flush before a move of the log start has ended. The leader of that epoch starts at <c>Offset</c>; the log ended at <c>FlushedEnd</c> when
+    /// the flush was started.
+    /// </summary>
     private sealed record FlushedForStart(long Offset, int LeaderEpoch, long FlushedEnd) : INoSerializationVerificationNeeded;
 
     /// <summary>Delete the files of segments whose <c>file.delete.delay.ms</c> is over.</summary>
@@ -32,13 +35,13 @@ public sealed partial class ReplicaActor
 
     private const long MaxTimerMs = int.MaxValue - 1;
 
-    /// <summary>The request whose fact is being written.</summary>
+    /// <summary>The request whose <see cref="ReplicaFact"/> is being persisted.</summary>
     private MoveLogStart? _movingStart;
     private bool _flushesForStart;
 
     /// <summary>
-    /// A coordinator deletes records when later ones in the same log stand for them. A new start is durable at once, so those have to be
-    /// durable first: a power cut would leave neither.
+    /// Internal topics are flushed before their start moves. A coordinator deletes records when later records in the same log replace them. The new
+    /// start is durable at once, so the later records must be durable first, or a power cut would lose both.
     /// </summary>
     private bool FlushesBeforeStartMoves => TopicNames.IsInternal(_replica.TopicPartition.Topic);
 
@@ -78,7 +81,7 @@ public sealed partial class ReplicaActor
         }
     }
 
-    /// <summary>Sends this actor a message when the flush of its log has ended. The recovery point tells whether it succeeded.</summary>
+    /// <summary>Flushes the log, then sends this actor the message. The recovery point shows whether the flush succeeded.</summary>
     private void AfterFlush(object message) => _host.Logs.FlushAsync(_replica.Log).PipeTo(Self, success: () => message);
 
     private void FollowLogStart(long logStartOffset)
@@ -123,7 +126,8 @@ public sealed partial class ReplicaActor
             return;
         }
 
-        // The leader is told when no crash brings back what was deleted. Until then everything else goes on.
+        // Report the new start to the leader only when it is durable, so that no crash brings the deleted records back. Other messages
+        // are handled meanwhile.
         PersistAsync(new ReplicaFact.LogStartMoved(logStartOffset, IsDone: true), _ => _host.Fetchers.TellStart(_replica));
     }
 
@@ -146,7 +150,7 @@ public sealed partial class ReplicaActor
 
     private void OnDeleteFilesDue() => WithDisk("old segments cannot be deleted", () => _replica.Log.DeleteFilesDue());
 
-    /// <summary>Does nothing while the replica is offline, and takes it offline when the disk refuses.</summary>
+    /// <summary>Runs the action unless the replica is offline. A disk error takes the replica offline.</summary>
     private void WithDisk(string failure, Action action)
     {
         if (_replica.Leadership.IsOffline)
@@ -165,11 +169,11 @@ public sealed partial class ReplicaActor
         }
     }
 
-    /// <summary>Readers may still come for a segment that left the log, so its file goes later.</summary>
+    /// <summary>The files of a removed segment are deleted after a delay, because readers may still need them.</summary>
     private void ScheduleFileDeletion()
     {
         var delayMs = Math.Min(_replica.Log.Settings.FileDeleteDelayMs, MaxTimerMs);
-        // A key of its own for each: a later deletion must not put off an earlier one.
+        // Each timer has its own key, so that a later deletion does not postpone an earlier one.
         Timers!.StartSingleTimer(new object(), new DeleteFilesDue(), TimeSpan.FromMilliseconds(delayMs + 1));
     }
 }

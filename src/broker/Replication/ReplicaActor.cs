@@ -8,25 +8,26 @@ using Milena.Storage;
 namespace Milena.Replication;
 
 /// <summary>
-/// One partition replica. While it leads, it orders the appends and answers each once it is as safe as its acks ask for; while it follows,
-/// it appends what a fetcher brings from its leader.
+/// One partition replica. As leader, it orders the appends and answers each when its acks are satisfied. As follower, it appends what a
+/// fetcher gets from the leader.
 /// </summary>
 /// <remarks>
-/// Sole writer of its log. It appends in its handler: record bytes are never persisted through Akka, only the facts of
-/// <see cref="ReplicaFact"/> are. A disk error takes the replica offline: it answers KAFKA_STORAGE_ERROR until the node restarts, and
-/// the log directory's other replicas follow.
+/// The only writer of its log. It appends directly in its handler: Akka persists only <see cref="ReplicaFact"/> events, never record bytes. A disk
+/// error takes the replica offline, and with it the other replicas of that log directory. They answer KAFKA_STORAGE_ERROR until the node restarts.
 /// </remarks>
 public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
 {
-    /// <summary>Take up the role that the committed metadata says: leader in this epoch, or follower.</summary>
+    /// <summary>Take the role that the committed metadata assigns: leader in this epoch, or follower.</summary>
     public sealed record Assign(PartitionRegistration Registration, LogSettings Settings, int MinInSyncReplicas) : INoSerializationVerificationNeeded;
 
     /// <summary>Append one validated batch; <paramref name="Reply"/> is completed exactly once.</summary>
-    /// <param name="Batch">Base offset and leader epoch are stamped into it. Must stay untouched until the reply lets go of it.</param>
+    /// <param name="Batch">The base offset and leader epoch are written into it. It must not change until the reply releases it.</param>
     /// <param name="Acks">1: when it is in the log; -1: when it is below the high watermark; 0: as 1, and the reply is ignored.</param>
     /// <param name="TimeoutMs">How long an append with acks=-1 may wait to be committed.</param>
-    /// <param name="LeaderEpoch">The only epoch in which it is to be appended: what it rests on may not hold in a later one. Any for clients.</param>
-    /// <param name="Origin">The sender, by which the log knows what to check.</param>
+    /// <param name="LeaderEpoch">
+    /// Append only in this leader epoch, because the state that the batch is based on may not hold in a later one. Any epoch for clients.
+    /// </param>
+    /// <param name="Origin">The kind of sender, which decides what the log checks.</param>
     /// <param name="Entry">As for <see cref="Log.Append"/>.</param>
     public sealed record Append(
         Memory<byte> Batch, short Acks, AppendCompletion Reply, int TimeoutMs = Append.DefaultTimeoutMs, int LeaderEpoch = Append.AnyEpoch,
@@ -39,7 +40,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         public void Undelivered() => Reply.Complete(AppendOutcome.Failed(ErrorCode.NotLeaderOrFollower));
     }
 
-    /// <summary>Answers with the log end offset when every append told before it is in the log.</summary>
+    /// <summary>Answers with the log end offset once all appends sent before it are in the log.</summary>
     public sealed record Barrier(TaskCompletionSource<long> Reply) : INoSerializationVerificationNeeded, IAwaited
     {
         public void Undelivered() => Reply.TrySetException(new InvalidOperationException("The replica has ended."));
@@ -48,17 +49,19 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
     /// <summary>A log directory failed: serve nothing from there.</summary>
     public sealed record GoOffline(string Path) : INoSerializationVerificationNeeded;
 
-    /// <summary>The replica's copy in another directory has caught up, and the controller knows of it: let it take the replica's place.</summary>
+    /// <summary>
+    /// The replica's copy in another directory has caught up, and the controller has accepted the move: replace the log with the copy.
+    /// </summary>
     internal sealed record Move(ReplicaMove Copy) : INoSerializationVerificationNeeded;
 
     /// <summary>The topic is deleted, or the replica assigned elsewhere: give up the log, which the sender then deletes.</summary>
     public sealed record Retire(TaskCompletionSource Reply) : INoSerializationVerificationNeeded, IAwaited
     {
-        /// <summary>A replica that has ended has given up its log.</summary>
+        /// <summary>A stopped replica has already released its log.</summary>
         public void Undelivered() => Reply.TrySetResult();
     }
 
-    /// <summary>Akka's dispatcher of the replicas: their threads are apart from those of everything that coordinates.</summary>
+    /// <summary>The replicas' own Akka dispatcher, so that they do not share threads with the coordinating actors.</summary>
     private const string Dispatcher = "milena.replica-dispatcher";
 
     private readonly ReplicaHost _host;
@@ -73,7 +76,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         PersistenceId = id.ToString();
         var log = OpenLog(host, id);
         _replica = new Replica(id, log.TopicPartition, log, Self);
-        // The journal's durable form is the log's own files, which the log has read: there is nothing left to rebuild from the facts.
+        // Nothing to recover: the journal is stored in the log's own files, which the log has already read.
         Recover<ReplicaFact>(_ => { });
         Command<Append>(OnAppend);
         Command<Barrier>(barrier => barrier.Reply.TrySetResult(_replica.Log.LogEndOffset));
@@ -161,7 +164,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
             Follow(registration);
             if (_replica.WaitsForRoom && registration.Isr.Contains(_replica.Id.BrokerId))
             {
-                // By what it had said before, its leader took it back.
+                // The leader has added this replica to the ISR again, based on an earlier fetch.
                 LeaveInSync();
             }
         }
@@ -175,8 +178,10 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         }
         else if (registration.LeaderEpoch > current.Epoch || !current.IsLeader)
         {
-            // The epoch's start is durable before its first record: a follower truncates by it.
-            Persist(new ReplicaFact.EpochStarted(registration.LeaderEpoch, _replica.Log.LogEndOffset), _ => Lead(registration, assign.MinInSyncReplicas));
+            // Persist the epoch's start offset before its first record, because followers truncate their logs by it.
+            Persist(
+                new ReplicaFact.EpochStarted(registration.LeaderEpoch, _replica.Log.LogEndOffset),
+                _ => Lead(registration, assign.MinInSyncReplicas));
         }
         else
         {
@@ -185,15 +190,15 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
     }
 
     /// <summary>
-    /// Whether the log is empty, and the metadata does not say yet in which directory it lies. Were that disk missing at the next start, the
-    /// replica would pass for a new one and lead without its records. The controller's decision comes as another <see cref="Assign"/>.
+    /// Whether the log is empty and the metadata does not name its directory yet. Such a replica must not lead: if that disk were missing at the next
+    /// start, the replica would look new and lead without its records. The controller's decision arrives as another <see cref="Assign"/>.
     /// </summary>
     private bool IsNewInUnknownDirectory(PartitionRegistration registration) =>
         _replica.Log.LogEndOffset == 0
         && _host.Moves.Find(_replica.TopicPartition) is null
         && registration.DirectoryOf(_replica.Id.BrokerId) != _host.LogDirectories.Of(_replica.Log).Identity.DirectoryId;
 
-    /// <summary>The replica has a role, and so can be ended, but serves nothing. Producers' batches wait for a moment.</summary>
+    /// <summary>Gives the replica a role, so that it can be retired, but serves nothing yet. Producers' batches wait for a moment.</summary>
     private void WaitToLead(PartitionRegistration registration)
     {
         StopLeadingAndFollowing();
@@ -240,19 +245,21 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         }
         catch (Exception)
         {
-            // A bug. Akka starts the actor anew, without this message: its sender would wait for ever.
+            // A bug. Akka restarts the actor and drops this message, so answer now, or the sender would wait for ever.
             append.Reply.Complete(AppendOutcome.Failed(ErrorCode.UnknownServerError));
             throw;
         }
 
         if (result.Error != ErrorCode.None)
         {
-            append.Reply.Complete(MayHaveLeftOneOut(result.Error) ? AppendOutcome.Failed(ErrorCode.NotLeaderOrFollower) : AppendOutcome.Failed(result.Error, result.Message));
+            append.Reply.Complete(MayHaveLeftOneOut(result.Error)
+                ? AppendOutcome.Failed(ErrorCode.NotLeaderOrFollower)
+                : AppendOutcome.Failed(result.Error, result.Message));
             return;
         }
 
         var outcome = new AppendOutcome(ErrorCode.None, result.BaseOffset, result.LogStartOffset, result.LogAppendTimeMs);
-        // A batch that was here already may be committed; behind those that wait it would wait, and fail, with them.
+        // A duplicate batch may already be committed. Answer it at once then: in the queue it would wait, and perhaps fail, with uncommitted batches.
         if (append.Acks == -1 && result.LastOffset >= _replica.HighWatermark)
         {
             append.Reply.LetGoOfBatch();
@@ -280,7 +287,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         _ => ErrorCode.None,
     };
 
-    /// <summary>The replica may have moved away from there meanwhile.</summary>
+    /// <summary>Checks the path, because the replica may have moved out of the failed directory meanwhile.</summary>
     private void OnGoOffline(GoOffline failed)
     {
         if (Path.GetDirectoryName(_replica.Log.Folder) == failed.Path)
@@ -289,12 +296,12 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         }
     }
 
-    /// <summary>Nothing may be written meanwhile, so the mailbox waits; no thread does.</summary>
+    /// <summary>Nothing may be written during the swap, so the mailbox is suspended. No thread blocks.</summary>
     private async Task OnMoveAsync(Move move)
     {
         if (move.Copy.Replica != _replica)
         {
-            // This actor was restarted meanwhile, and began with the log that it found.
+            // This actor was restarted meanwhile, and the move belongs to the old instance. Start the move again.
             _host.Moves.Begin(_replica, move.Copy.Target);
         }
         else if (!_replica.Leadership.IsOffline)
@@ -310,7 +317,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         StopLeadingAndFollowing();
         _replica.Leadership = _replica.Leadership with { IsLeader = false, IsOffline = true };
         _host.Directory.Add(_replica);
-        // The controller lets another replica lead only when it knows that this one lies in the directory that failed.
+        // The controller elects another leader only if it knows that this replica is in the failed directory.
         _host.Moves.TellDirectory(_replica);
         _pending.FailAll(ErrorCode.KafkaStorageError);
         WakeAll();
@@ -337,7 +344,9 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         _host.Fetchers.Unfollow(_replica);
     }
 
-    /// <summary>The role or the log's start has changed: all waiting fetches look again, and followers hear of it with their next answer.</summary>
+    /// <summary>
+    /// Wakes all waiting fetches after the role or the log start offset has changed. Followers learn of the change from their next response.
+    /// </summary>
     private void WakeAll()
     {
         _replica.Waiters.Wake();
@@ -349,8 +358,8 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         _logger.Error(cause, "{0} cannot record {1}", _replica.TopicPartition, @event);
         if (_replica.Log.Failure is null && !_host.LogDirectories.IsOffline(Path.GetDirectoryName(_replica.Log.Folder)!))
         {
-            // Its log was deleted or moved just then, or no file descriptor was left. The controller replaces no replica whose directory
-            // works: where this one is still wanted, another actor begins with the log that there is.
+            // The disk works: the log was just deleted or moved, or no file descriptor was left. The controller does not replace a replica whose
+            // directory works, so stop instead of going offline. If the replica is still needed, a new actor starts with the current log.
             Context.Stop(Self);
             return;
         }

@@ -3,16 +3,21 @@ using System.Collections.Concurrent;
 namespace Milena.Replication;
 
 /// <summary>The replicas that run on this broker, found without asking an actor: produce and fetch requests start here.</summary>
-/// <remarks>They are found by the topic's id: a deleted topic and a new one of the same name may both have replicas here for a moment. Safe for several threads.</remarks>
+/// <remarks>
+/// Replicas are keyed by topic id, because a deleted topic and a new topic with the same name may both have replicas here for a moment. Thread-safe.
+/// </remarks>
 public sealed class ReplicaDirectory
 {
     private readonly ConcurrentDictionary<(Guid TopicId, int Partition), Replica> _replicas = new();
     private readonly ConcurrentDictionary<ReplicaId, InterruptedLead> _interrupted = new();
 
-    /// <summary>A replica took up or gave up leading, or left. Called on its actor's thread: handlers hand on and return.</summary>
+    /// <summary>
+    /// Raised when a replica's role changes or the replica is removed. Runs on the replica actor's thread, so handlers must only
+    /// forward it and return.
+    /// </summary>
     public event Action<Replica>? LeadershipChanged;
 
-    /// <summary>A replica's actor found no log and could make none. Called on its thread.</summary>
+    /// <summary>Raised when a replica's actor can neither open nor create its log. Runs on the actor's thread.</summary>
     internal event Action<ReplicaId>? NotBegun;
 
     public IEnumerable<Replica> All => _replicas.Values;
@@ -69,12 +74,12 @@ public sealed class ReplicaDirectory
 
     internal void AnnounceNotBegun(ReplicaId id) => NotBegun?.Invoke(id);
 
-    /// <summary>The actor of a replica that leads has ended before its time.</summary>
+    /// <summary>Keeps the state of a leader whose actor has stopped unexpectedly, for the next actor.</summary>
     internal void NoteInterrupted(ReplicaId id, InterruptedLead lead) => _interrupted[id] = lead;
 
     internal void ForgetInterrupted(ReplicaId id) => _interrupted.TryRemove(id, out _);
 
-    /// <summary>Null where no actor of the replica has ended while it led.</summary>
+    /// <summary>Null if no actor of the replica has stopped while it was leader.</summary>
     internal InterruptedLead? InterruptedLead(ReplicaId id) => _interrupted.GetValueOrDefault(id);
 
     private static (Guid TopicId, int Partition) KeyOf(Replica replica) => (replica.Id.TopicId, replica.Id.Partition);

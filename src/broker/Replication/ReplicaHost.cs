@@ -9,8 +9,8 @@ using Milena.Tier;
 
 namespace Milena.Replication;
 
-/// <summary>This broker's replicas, as the rooms above see them: builds the parts that all replicas share, and ends them in order.</summary>
-/// <remarks>Each part does its own job and is documented there; what is here only joins them.</remarks>
+/// <summary>The entry point to this broker's replicas: creates the components that all replicas share, and stops them in order.</summary>
+/// <remarks>This class only connects the components; each is documented in its own file.</remarks>
 public sealed class ReplicaHost : IDisposable
 {
     private readonly ConfigResolver _configs;
@@ -22,8 +22,8 @@ public sealed class ReplicaHost : IDisposable
 
     /// <param name="controller">Decides on the in-sync replicas of the partitions that this broker leads.</param>
     /// <param name="connector">Reaches the leaders of the partitions that this broker follows.</param>
-    /// <param name="recordTime">As <see cref="RecordTime"/>; null for <paramref name="time"/>.</param>
-    /// <param name="tierStore">Where closed segments are copied to; null for nowhere.</param>
+    /// <param name="recordTime">See <see cref="RecordTime"/>; null to use <paramref name="time"/>.</param>
+    /// <param name="tierStore">The store to which sealed segments are copied; null without tiered storage.</param>
     public ReplicaHost(
         int brokerId,
         LogDirectories directories,
@@ -59,7 +59,9 @@ public sealed class ReplicaHost : IDisposable
         Moves = new ReplicaMoves(Metadata, Directory, Logs, directories, DiskSpace, Assignments, Settings, time, logger);
         _moveRequests = new MoveRequests(Metadata, Directory, directories, _cordons, Lost, Moves);
         _compaction = new LogCompaction(directories, metadata, configs, CopiedOffset, time, logger);
-        Tiers = tierStore is null ? null : new TierUpkeep(Directory, Contact, tierStore, new TierQuotas(configs, time), Settings.TierInterval, time, RecordTime, logger);
+        Tiers = tierStore is null
+            ? null
+            : new TierUpkeep(Directory, Contact, tierStore, new TierQuotas(configs, time), Settings.TierInterval, time, RecordTime, logger);
         foreach (var (path, error) in directories.Failures)
         {
             ReplicationEvents.DirectoryOffline(logger, path, error);
@@ -70,23 +72,23 @@ public sealed class ReplicaHost : IDisposable
 
     public int BrokerId => Metadata.BrokerId;
 
-    /// <summary>The replicas that run.</summary>
+    /// <summary>The running replicas.</summary>
     public ReplicaDirectory Directory { get; } = new();
 
-    /// <summary>The replicas' logs, also of those that do not run.</summary>
+    /// <summary>The replicas' logs, including those of replicas that are not running.</summary>
     public ReplicaLogs Logs { get; }
 
-    /// <summary>Where the logs lie.</summary>
+    /// <summary>The directories that hold the logs.</summary>
     public LogDirectories LogDirectories { get; }
 
-    /// <summary>Which log directories are short of room.</summary>
+    /// <summary>Which log directories are short of disk space.</summary>
     public DiskSpace DiskSpace { get; }
 
     public ReplicationSettings Settings { get; }
 
     public TimeProvider Time { get; }
 
-    /// <summary>The clock by which records and groups grow old. It is <see cref="Time"/>, but where a test moves it.</summary>
+    /// <summary>The clock by which records and groups expire. It equals <see cref="Time"/>, except in tests that move it.</summary>
     public TimeProvider RecordTime { get; }
 
     public ControllerContact Contact { get; }
@@ -118,13 +120,13 @@ public sealed class ReplicaHost : IDisposable
 
     internal LostReplicas Lost { get; }
 
-    /// <summary>Milliseconds since this object was made, by a clock that nobody sets: lag and timeouts must not follow a wall clock that jumps.</summary>
+    /// <summary>Milliseconds since this object was created, by a monotonic clock: lag and timeouts must not follow jumps of the wall clock.</summary>
     internal long NowMs => (long)Time.GetElapsedTime(_started).TotalMilliseconds;
 
-    /// <summary>A fetch of a follower's registered incarnation has come, whatever it asks for.</summary>
+    /// <summary>Notes that a fetch from a follower's registered incarnation has arrived, for any partition.</summary>
     public void HeardOf(int follower) => Followers.Heard(follower);
 
-    /// <summary>This broker's replica of a partition by the name that its topic has in the committed metadata, null where it has none.</summary>
+    /// <summary>This broker's replica of a partition, found by the topic's name in the committed metadata; null if there is none.</summary>
     public Replica? Find(TopicPartition partition) =>
         Metadata.Current.FindTopic(partition.Topic) is { } topic ? Directory.Find(topic.Id, partition.Partition) : null;
 
@@ -142,7 +144,10 @@ public sealed class ReplicaHost : IDisposable
     /// <inheritdoc cref="MoveRequests.Begin"/>
     public ErrorCode MoveReplica(TopicPartition partition, string path) => _moveRequests.Begin(partition, path);
 
-    /// <summary>Opens every log of every directory. The committed metadata must be the cluster's by then: partitions that it does not place here are set aside.</summary>
+    /// <summary>
+    /// Opens every log of every directory. The committed metadata must be up to date by then, because partitions that it does not assign to
+    /// this broker are set aside.
+    /// </summary>
     /// <param name="threads"><inheritdoc cref="LoadedLogs.Load" path="/param[@name='threads']"/></param>
     public void LoadLogs(int threads)
     {
@@ -155,24 +160,27 @@ public sealed class ReplicaHost : IDisposable
             }
         }
 
-        // Before clients come: what they write is not to fill the disk.
+        // Measure before clients connect, so that their writes cannot fill the disk.
         DiskSpace.Measure();
         _compaction.Start();
         Tiers?.Start();
     }
 
-    /// <summary>Settings have changed, or are known for the first time: takes over those that hold for the broker as a whole.</summary>
+    /// <summary>Applies the broker-wide settings. Called for the first metadata image and whenever settings change.</summary>
     /// <remarks>The settings of a topic reach its logs through their replicas (<see cref="ReplicaActor.Assign"/>).</remarks>
     internal void FollowSettings(MetadataImage image)
     {
         LeaderThrottle.Follow(image, _configs);
         FollowerThrottle.Follow(image, _configs);
-        Moves.Quota.BytesPerSecond = long.Parse(_configs.BrokerValue(image, "replica.alter.log.dirs.io.max.bytes.per.second")!, CultureInfo.InvariantCulture);
+        Moves.Quota.BytesPerSecond =
+            long.Parse(_configs.BrokerValue(image, "replica.alter.log.dirs.io.max.bytes.per.second")!, CultureInfo.InvariantCulture);
         Tiers?.Quotas.Follow(image);
         Fetchers.ThrottleChanged();
     }
 
-    /// <summary>Ends what goes on between this broker and others; its replicas stay as they are.</summary>
+    /// <summary>
+    /// Stops the communication with other brokers and the controller, and the moves between directories. The replicas stay as they are.
+    /// </summary>
     public void StopTalking()
     {
         Fetchers.Dispose();
@@ -188,7 +196,9 @@ public sealed class ReplicaHost : IDisposable
         Logs.Close(brokerEpoch);
     }
 
-    /// <summary>Ends the threads of this broker's replicas, once what is under way on the disk is done. The logs stay open, and nothing more is written.</summary>
+    /// <summary>
+    /// Stops the replicas' threads after their running disk operations have finished. The logs stay open, and nothing more is written.
+    /// </summary>
     public void Dispose()
     {
         StopTalking();
@@ -198,7 +208,10 @@ public sealed class ReplicaHost : IDisposable
         Logs.Dispose();
     }
 
-    /// <summary>A follower that copies a compacted log for longer than <c>delete.retention.ms</c> would else begin anew again and again.</summary>
+    /// <summary>
+    /// The cleaner keeps tombstones from this offset on. Otherwise a follower that needs longer than <c>delete.retention.ms</c> to copy a compacted
+    /// log would have to start again, for ever.
+    /// </summary>
     private long CopiedOffset(Log log) =>
         Find(log.TopicPartition)?.SlowestFollowerEnd(sinceMs: NowMs - (long)Settings.MaxLag.TotalMilliseconds) ?? long.MaxValue;
 
@@ -209,7 +222,7 @@ public sealed class ReplicaHost : IDisposable
         Moves.DirectoryFailed(path);
     }
 
-    /// <summary>Tells the replicas whose logs lie in that directory.</summary>
+    /// <summary>Sends a message to the replicas whose logs are in that directory.</summary>
     private void TellAll(string path, object message)
     {
         foreach (var replica in Directory.All.Where(replica => Path.GetDirectoryName(replica.Log.Folder) == path))

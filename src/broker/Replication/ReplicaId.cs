@@ -5,7 +5,9 @@ namespace Milena.Replication;
 /// <summary>One replica of one partition: the name of its actor, its shard entity, and its persistence id.</summary>
 public readonly record struct ReplicaId(Guid TopicId, int Partition, int BrokerId)
 {
-    /// <summary>Replicas of one broker form one shard: a shard per replica took minutes to start 5,000 of them, this takes half a second.</summary>
+    /// <summary>
+    /// All replicas of a broker form one shard. Starting 5,000 replicas takes half a second this way, and minutes with a shard per replica.
+    /// </summary>
     public string ShardId => BrokerId.ToString(CultureInfo.InvariantCulture);
 
     /// <summary><c>topicId/partition@brokerId</c>, the topic id as 32 hex digits.</summary>

@@ -5,7 +5,7 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>What the committed metadata says of this broker and its replicas, at the moment of each question.</summary>
+/// <summary>What the committed metadata says about this broker and its replicas. Each call reads the current image.</summary>
 /// <remarks>Safe for several threads.</remarks>
 public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigResolver configs)
 {
@@ -26,11 +26,13 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
 
     /// <summary>The replica's partition by its topic's name, null where the partition does not exist.</summary>
     public TopicPartition? PartitionOf(ReplicaId id) =>
-        store.Current.FindTopic(id.TopicId) is { } topic && topic.Find(id.Partition) is not null ? new TopicPartition(topic.Name, id.Partition) : null;
+        store.Current.FindTopic(id.TopicId) is { } topic && topic.Find(id.Partition) is not null
+            ? new TopicPartition(topic.Name, id.Partition)
+            : null;
 
-    /// <summary>What a topic's settings, in all their layers, ask of its logs.</summary>
+    /// <summary>The log settings of a topic, resolved from topic settings, broker settings and defaults.</summary>
     public LogSettings SettingsOf(string topic) => _settings.Of(topic);
 
-    /// <param name="image">The one that also says which replicas are in sync: leaders compare the two.</param>
+    /// <param name="image">The same image from which the ISR is taken, because leaders compare the two.</param>
     public int MinInSyncReplicasOf(MetadataImage image, string topic) => _settings.MinInSyncReplicas(image, topic);
 }

@@ -3,13 +3,15 @@ using Milena.Model;
 
 namespace Milena.Replication;
 
-/// <summary>What the room writes to the program's log outside its actors.</summary>
+/// <summary>The log messages that replication writes outside its actors.</summary>
 internal static partial class ReplicationEvents
 {
-    [LoggerMessage(1, LogLevel.Error, "{Path}: the log directory failed and is offline; its partitions answer KAFKA_STORAGE_ERROR until this node is restarted, and are led by other replicas where there are any in sync")]
+    [LoggerMessage(1, LogLevel.Error, "{Path}: the log directory failed and is offline; "
+        + "its partitions answer KAFKA_STORAGE_ERROR until this node is restarted, and are led by other replicas where there are any in sync")]
     public static partial void DirectoryOffline(ILogger logger, string path, Exception error);
 
-    [LoggerMessage(2, LogLevel.Warning, "{Partition}: the metadata does not place it here; its records were set aside in {Folder}, which nothing deletes")]
+    [LoggerMessage(2, LogLevel.Warning,
+        "{Partition}: the metadata does not place it here; its records were set aside in {Folder}, which nothing deletes")]
     public static partial void StraySetAside(ILogger logger, TopicPartition partition, string folder);
 
     [LoggerMessage(3, LogLevel.Warning, "{Folder} was set aside as a stray by an earlier start; delete it when its records are not wanted")]
@@ -22,7 +24,8 @@ internal static partial class ReplicationEvents
     public static partial void LeaderLost(ILogger logger, int leader, string reason);
 
     [LoggerMessage(6, LogLevel.Debug, "{Partition}: the fetch from leader {Leader} in epoch {Epoch} at offset {Offset} failed: {Error} {Reason}")]
-    public static partial void FetchFailed(ILogger logger, TopicPartition partition, int leader, int epoch, long offset, ErrorCode error, string? reason);
+    public static partial void FetchFailed(
+        ILogger logger, TopicPartition partition, int leader, int epoch, long offset, ErrorCode error, string? reason);
 
     [LoggerMessage(7, LogLevel.Warning, "Changes of the in-sync replicas of {Count} partitions wait for the controller: {Reason}")]
     public static partial void IsrProposalsUnanswered(ILogger logger, int count, string reason);
@@ -30,11 +33,14 @@ internal static partial class ReplicationEvents
     [LoggerMessage(8, LogLevel.Warning, "The controller is still to be told in which log directories {Count} replicas lie: {Reason}")]
     public static partial void AssignmentsUnanswered(ILogger logger, int count, string reason);
 
-    [LoggerMessage(9, LogLevel.Error, "The records of {Count} partitions that this node should hold are in none of its log directories: {Partitions}. They are not served from here. "
-        + "Start the node again with the directory that holds them; or, if it is gone, accept the loss: kafka-leader-election --election-type unclean --topic NAME --partition NUMBER")]
+    [LoggerMessage(9, LogLevel.Error, "The records of {Count} partitions that this node should hold are in none of its log directories: "
+        + "{Partitions}. They are not served from here. "
+        + "Start the node again with the directory that holds them; or, if it is gone, accept the loss: "
+        + "kafka-leader-election --election-type unclean --topic NAME --partition NUMBER")]
     public static partial void ReplicasLost(ILogger logger, int count, string partitions);
 
-    [LoggerMessage(20, LogLevel.Error, "The records of {Count} partitions lie in a log directory that cannot be used: {Partitions}. They are not served from here. "
+    [LoggerMessage(20, LogLevel.Error,
+        "The records of {Count} partitions lie in a log directory that cannot be used: {Partitions}. They are not served from here. "
         + "Mend {Directories}, or make room there if its disk is full, and start the node again")]
     public static partial void ReplicasOffline(ILogger logger, int count, string partitions, string directories);
 
@@ -47,23 +53,28 @@ internal static partial class ReplicationEvents
     [LoggerMessage(12, LogLevel.Error, "{Partition}: does not move to {Target}: {Reason}")]
     public static partial void MoveFailed(ILogger logger, TopicPartition partition, string target, string reason);
 
-    [LoggerMessage(13, LogLevel.Warning, "{Partition}: was found in two log directories with different records. The log that is not in use is kept in {Folder}, which nothing deletes")]
+    [LoggerMessage(13, LogLevel.Warning, "{Partition}: was found in two log directories with different records. "
+        + "The log that is not in use is kept in {Folder}, which nothing deletes")]
     public static partial void DuplicateSetAside(ILogger logger, TopicPartition partition, string folder);
 
-    [LoggerMessage(14, LogLevel.Warning, "The tiered storage cannot be used for {What}. Segments stay in the local logs until they are copied; tried again, at growing distances")]
+    [LoggerMessage(14, LogLevel.Warning,
+        "The tiered storage cannot be used for {What}. Segments stay in the local logs until they are copied; tried again, at growing distances")]
     public static partial void TierFails(ILogger logger, string what, Exception error);
 
     [LoggerMessage(15, LogLevel.Information, "The tiered storage works again")]
     public static partial void TierWorks(ILogger logger);
 
-    [LoggerMessage(16, LogLevel.Error, "{Path}: its disk has {Free} MiB free, and {Setting} keeps {Reserve} MiB. Clients can read what lies there and write nothing more until {Enough} MiB are free: "
+    [LoggerMessage(16, LogLevel.Error, "{Path}: its disk has {Free} MiB free, and {Setting} keeps {Reserve} MiB. "
+        + "Clients can read what lies there and write nothing more until {Enough} MiB are free: "
         + "lower the retention of large topics, or enlarge the disk")]
     public static partial void DiskIsShort(ILogger logger, string path, long free, long reserve, string setting, long enough);
 
     [LoggerMessage(17, LogLevel.Information, "{Path}: its disk has {Free} MiB free, which is enough for {Setting}. Clients can write again")]
     public static partial void DiskHasRoom(ILogger logger, string path, long free, string setting);
 
-    [LoggerMessage(18, LogLevel.Warning, "{Directories}: the log directory began empty, without meta.properties, and {Count} partitions had their records in one that this node no longer has: {Partitions}. "
-        + "If the disk is only not mounted, stop the node, mount it, and start the node again. Otherwise the records are copied from other replicas, where there are any")]
+    [LoggerMessage(18, LogLevel.Warning, "{Directories}: the log directory began empty, without meta.properties, and {Count} partitions "
+        + "had their records in one that this node no longer has: {Partitions}. "
+        + "If the disk is only not mounted, stop the node, mount it, and start the node again. "
+        + "Otherwise the records are copied from other replicas, where there are any")]
     public static partial void DirectoryEmptied(ILogger logger, string directories, int count, string partitions);
 }

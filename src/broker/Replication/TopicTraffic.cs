@@ -25,7 +25,7 @@ public sealed class TopicTraffic
     public Count BytesFromLeaders { get; } = new();
 }
 
-/// <summary>The traffic of all topics, and in sum, which a deleted topic does not lessen.</summary>
+/// <summary>The traffic per topic and in total. Deleting a topic does not reduce the total.</summary>
 public sealed class BrokerTraffic
 {
     private readonly ConcurrentDictionary<string, TopicTraffic> _topics = new(StringComparer.Ordinal);
@@ -34,8 +34,8 @@ public sealed class BrokerTraffic
 
     public IEnumerable<KeyValuePair<string, TopicTraffic>> Topics => _topics;
 
-    /// <param name="bytes">Of the batch as it came.</param>
-    /// <param name="topic">Null for one that is not known here.</param>
+    /// <param name="bytes">The size of the batch as it was received.</param>
+    /// <param name="topic">Null for an unknown topic.</param>
     public void Produced(string? topic, bool isDone, int records, int bytes)
     {
         Count(All);

@@ -5,11 +5,11 @@ using Milena.Protocol;
 
 namespace Milena.Replication;
 
-/// <summary>What the controller is still to be told of a replica.</summary>
-/// <param name="Told">Ends with the controller's answer; cancelled when something else is told instead.</param>
+/// <summary>A replica's directory assignment that the controller has not confirmed yet.</summary>
+/// <param name="Told">Completes with the controller's answer; cancelled if another assignment replaces this one.</param>
 internal sealed record OpenAssignment(Guid Directory, TaskCompletionSource<ErrorCode> Told);
 
-/// <summary>Tells the controller in which log directory each replica of this broker lies (AssignReplicasToDirs, KIP-858).</summary>
+/// <summary>Reports to the controller which log directory holds each replica of this broker (AssignReplicasToDirs, KIP-858).</summary>
 internal sealed class DirectoryAssignments(
     int brokerId, Func<long?> brokerEpoch, IPartitionController controller, TimeProvider time, ILogger logger)
     : ControllerBatches<OpenAssignment>(brokerEpoch, MaxBatch, LongestPause, time)
@@ -18,8 +18,8 @@ internal sealed class DirectoryAssignments(
 
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
-    /// <summary>Replaces what was to be told of the replica before.</summary>
-    /// <returns>The controller's answer, when this broker has applied the decision; cancelled when it is not told any more.</returns>
+    /// <summary>Reports a replica's directory, replacing any pending report for the replica.</summary>
+    /// <returns>The controller's answer, once this broker has applied the decision; cancelled if the report is replaced or withdrawn.</returns>
     public Task<ErrorCode> SubmitAsync(ReplicaId id, Guid directory)
     {
         if (Find(id) is { } open && open.Directory == directory)
@@ -32,10 +32,13 @@ internal sealed class DirectoryAssignments(
         return assignment.Told.Task;
     }
 
-    /// <summary>The metadata says that it lies there: whoever wanted to tell the same has done so.</summary>
+    /// <summary>
+    /// Ends the pending report, because the metadata shows the replica in this directory. A report of the same directory succeeds;
+    /// any other is cancelled.
+    /// </summary>
     public void Settle(ReplicaId id, Guid directory)
     {
-        // One that asks to be relieved lies where it lay.
+        // Keep a NoRoom report: it does not change the replica's directory, so the metadata cannot confirm it.
         if (Find(id)?.Directory == DirectoryIds.NoRoom || Remove(id) is not { } open)
         {
             return;
@@ -52,8 +55,8 @@ internal sealed class DirectoryAssignments(
     }
 
     /// <summary>
-    /// Another one leads, or the same one anew: what the replica wanted to be relieved of has ended. Asked again, the controller would take a leader that has handed over for a follower without
-    /// room.
+    /// Withdraws a pending <see cref="DirectoryIds.NoRoom"/> report when a new leader epoch begins. If it were sent again, the controller would
+    /// mistake a leader that has handed over for a follower without disk space.
     /// </summary>
     public void ForgetRelief(ReplicaId id)
     {
@@ -63,7 +66,7 @@ internal sealed class DirectoryAssignments(
         }
     }
 
-    /// <summary>The replica is gone.</summary>
+    /// <summary>Cancels the pending report of a replica, for example because the replica is removed.</summary>
     public void Withdraw(ReplicaId id) => Remove(id)?.Told.TrySetCanceled();
 
     protected override void Unanswered(int count, string reason) => ReplicationEvents.AssignmentsUnanswered(logger, count, reason);
@@ -95,12 +98,13 @@ internal sealed class DirectoryAssignments(
         }
 
         var taken = 0;
-        foreach (var (topic, partition) in response.Directories.SelectMany(one => one.Topics).SelectMany(topic => topic.Partitions.Select(partition => (topic, partition))))
+        foreach (var (topic, partition) in response.Directories.SelectMany(one => one.Topics)
+            .SelectMany(topic => topic.Partitions.Select(partition => (topic, partition))))
         {
             var id = new ReplicaId(topic.TopicId, partition.PartitionIndex, brokerId);
             if (batch.TryGetValue(id, out var asked))
             {
-                // What is refused is no longer there, or no longer here, and the metadata will tell so.
+                // A refusal is final: the replica was deleted or reassigned, and the metadata will show that.
                 Close(id, asked);
                 asked.Told.TrySetResult(partition.ErrorCode);
                 taken++;

@@ -6,7 +6,10 @@ using Milena.Settings;
 namespace Milena.Replication;
 
 /// <summary>Which log directories of this broker take no new replica (<c>cordoned.log.dirs</c>, KIP-1066).</summary>
-/// <remarks>Read from the metadata each time, so that nothing can lag behind it. A broker that has no other directory makes its replicas there all the same.</remarks>
+/// <remarks>
+/// Read from the metadata on each call, so that it is never out of date. If a broker has no other directory, it still creates
+/// replicas in a cordoned one.
+/// </remarks>
 public sealed class DirectoryCordons(LogDirectories directories, ConfigResolver configs)
 {
     /// <summary>The paths of the cordoned directories.</summary>

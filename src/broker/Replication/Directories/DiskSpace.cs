@@ -5,40 +5,45 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>A log directory on whose disk less is free than <see cref="DiskReserve.Setting"/> keeps. Its leaders take no records of clients.</summary>
-/// <param name="EnoughBytes">From so much free space on, records are taken again.</param>
-/// <param name="StopsFollowers">Half of the reserve is used, too: followers copy nothing more.</param>
+/// <summary>
+/// A log directory whose disk has less free space than <see cref="DiskReserve.Setting"/> reserves. Its leaders take no records from clients.
+/// </summary>
+/// <param name="EnoughBytes">The free space at which records are taken again.</param>
+/// <param name="StopsFollowers">Half of the reserve is used too, so followers stop copying.</param>
 public sealed record DiskShortage(string Directory, long FreeBytes, long EnoughBytes, bool StopsFollowers)
 {
     /// <summary>A sentence for clients and operators, without a full stop.</summary>
     public override string ToString() =>
-        $"The disk of {Directory} has {FreeBytes >> 20} MiB free, and records are taken again when {EnoughBytes >> 20} MiB are free ({DiskReserve.Setting})";
+        $"The disk of {Directory} has {FreeBytes >> 20} MiB free, "
+        + $"and records are taken again when {EnoughBytes >> 20} MiB are free ({DiskReserve.Setting})";
 }
 
-/// <summary>Knows which log directories are short of disk space.</summary>
+/// <summary>Tracks which log directories are short of disk space.</summary>
 /// <remarks>
-/// Leaders stop at the whole reserve and followers at half of it: when the disks of a cluster fill evenly, all leaders have stopped before a replica has to leave the in-sync
-/// replicas. The rest is for what only the broker writes: offsets, transactions, metadata, and the copies that compaction makes.
-/// The disks are measured by the clock, and whenever a part of the room that was left has been written since. So most appends cost no call
-/// to the system, and no producer is fast enough to pass a limit unnoticed.
+/// Leaders stop when less than the reserve is free, and followers at half of it. So if the disks of a cluster fill evenly, all leaders stop before a
+/// replica has to leave the ISR. The rest is for the broker's own writes: offsets, transactions, metadata, and the copies that compaction makes.
+/// Disks are measured on a timer, and whenever a fraction of the remaining space has been written. So most appends need no system call, and no
+/// producer can pass a limit unnoticed.
 /// </remarks>
-/// <param name="mayCopyAgain">Told the path of a directory in which followers may go on.</param>
-/// <param name="setting">The value of <see cref="DiskReserve.Setting"/> now.</param>
+/// <param name="mayCopyAgain">Called with the path of a directory in which followers may continue copying.</param>
+/// <param name="setting">Returns the current value of <see cref="DiskReserve.Setting"/>.</param>
 public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Action<string> mayCopyAgain, ILogger logger)
 {
-    /// <summary>Indexes take room too, and other nodes or programs may write to the same disk.</summary>
+    /// <summary>
+    /// Measure again after a quarter of the remaining space is written, because indexes, other nodes and other programs also use the disk.
+    /// </summary>
     private const int LooksPerRoom = 4;
 
     private readonly Lock _measuring = new();
     private volatile FrozenDictionary<string, DiskShortage> _shortages = FrozenDictionary<string, DiskShortage>.Empty;
 
-    /// <summary>One count for all directories, because several of them may lie on one disk.</summary>
+    /// <summary>One counter for all directories, because several may share a disk.</summary>
     private long _bytesUntilLook = long.MaxValue;
 
     public IReadOnlyList<DiskShortage> Shortages => _shortages.Values;
 
     /// <summary>Counts bytes that are about to be written to a log.</summary>
-    /// <returns>The shortage that its directory has, or would have with them; null where there is room.</returns>
+    /// <returns>The shortage that the log's directory has, or would have with these bytes; null if there is enough space.</returns>
     public DiskShortage? ShortageFor(Log log, int bytes)
     {
         if (Interlocked.Add(ref _bytesUntilLook, -bytes) < 0)
@@ -49,10 +54,10 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
         return _shortages.Count == 0 ? null : _shortages.GetValueOrDefault(Path.GetDirectoryName(log.Folder)!);
     }
 
-    /// <summary>Null where there is room.</summary>
+    /// <summary>Null if there is enough space.</summary>
     public DiskShortage? ShortageOf(LogDirectory directory) => _shortages.GetValueOrDefault(directory.FullPath);
 
-    /// <summary>Asks how much is free in each directory that works. Blocks for the disk.</summary>
+    /// <summary>Measures the free space of each working directory. Blocks on the disk.</summary>
     public void Measure() => Measure(writtenPath: null, comingBytes: 0);
 
     private void Measure(string? writtenPath, int comingBytes)
@@ -80,7 +85,7 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
                 }
                 catch (LogIOException)
                 {
-                    // The directory is offline by now, which is told where it is taken offline.
+                    // The error has taken the directory offline, and is logged there.
                 }
             }
 
@@ -94,7 +99,7 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
         }
     }
 
-    /// <summary>What has begun ends only with a quarter of the reserve more, so that it does not begin again at once.</summary>
+    /// <summary>A shortage ends only when an additional quarter of the reserve is free, so that it does not begin again at once.</summary>
     private DiskShortage? Judge(string path, long reserve, long free, DiskShortage? before)
     {
         var spare = reserve / 4;
@@ -109,7 +114,8 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
             return null;
         }
 
-        var shortage = new DiskShortage(path, free, enough, StopsFollowers: free < (before is { StopsFollowers: true } ? reserve / 2 + spare : reserve / 2));
+        var shortage = new DiskShortage(
+            path, free, enough, StopsFollowers: free < (before is { StopsFollowers: true } ? reserve / 2 + spare : reserve / 2));
         if (before is null)
         {
             ReplicationEvents.DiskIsShort(logger, path, free >> 20, reserve >> 20, DiskReserve.Setting, enough >> 20);

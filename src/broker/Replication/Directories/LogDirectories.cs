@@ -5,7 +5,7 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>This node's log directories: where a replica's log lies or is to be made, and which disks have failed.</summary>
+/// <summary>This node's log directories: which one holds a replica's log or gets a new log, and which have failed.</summary>
 /// <remarks>Safe for several threads.</remarks>
 public sealed class LogDirectories : IDiskErrorSink, IDisposable
 {
@@ -16,21 +16,26 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     private readonly DiskThreads _asideThreads = new("milena.aside", most: 4);
     private ImmutableArray<LogDirectory> _all = [];
 
-    /// <summary>Told once for each directory that fails, with the path; on the thread that met the error, so it must not block.</summary>
+    /// <summary>
+    /// Raised once for each directory that fails, with its path. Runs on the thread that met the error, so handlers must not block.
+    /// </summary>
     public event Action<string, Exception>? Failed;
 
-    /// <summary>Those that could be opened at the start, also when they have failed since.</summary>
+    /// <summary>The directories that could be opened at the start, including those that have failed since.</summary>
     public ImmutableArray<LogDirectory> All => _all;
 
-    /// <summary>The paths of those that failed, also at the start, and what each failed with.</summary>
+    /// <summary>The path and error of each failed directory, including those that failed at the start.</summary>
     public IEnumerable<KeyValuePair<string, Exception>> Failures => _failed;
 
-    /// <summary>The paths of all that the broker is configured with, also of those that failed at the start.</summary>
+    /// <summary>The paths of all configured directories, including those that failed at the start.</summary>
     public IEnumerable<string> Paths => _all.Select(directory => directory.FullPath).Union(_failed.Keys);
 
-    public IReadOnlyList<Guid> OnlineIds => [.. _all.Where(directory => !IsOffline(directory.FullPath)).Select(directory => directory.Identity.DirectoryId)];
+    public IReadOnlyList<Guid> OnlineIds =>
+        [.. _all.Where(directory => !IsOffline(directory.FullPath)).Select(directory => directory.Identity.DirectoryId)];
 
-    /// <summary>Those that failed since they were opened; without those that failed at the start, whose ids nobody could read.</summary>
+    /// <summary>
+    /// The directories that failed after they were opened. Those that failed at the start are left out, because their ids are unknown.
+    /// </summary>
     public IReadOnlyList<LogDirectory> Offline => [.. _all.Where(directory => IsOffline(directory.FullPath))];
 
     public bool IsOffline(string path) => _failed.ContainsKey(Path.GetFullPath(path));
@@ -47,32 +52,36 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
         }
     }
 
-    /// <summary>The directory with that path, exactly as it is configured, also a failed one; null where there is none.</summary>
+    /// <summary>The directory with exactly this configured path, even if it has failed; null if there is none.</summary>
     public LogDirectory? Find(string path) => _all.FirstOrDefault(directory => directory.FullPath == path);
 
-    /// <summary>The directory that the partition is on its way into; null where it is to stay.</summary>
+    /// <summary>The directory into which the partition is moving; null if it is not moving.</summary>
     public LogDirectory? Receiving(TopicPartition partition) => _all.FirstOrDefault(directory => directory.Futures.ContainsKey(partition));
 
-    /// <summary>When the partition comes to this broker, it is to be made in that directory.</summary>
+    /// <summary>Sets the directory in which the partition is created when it is assigned to this broker.</summary>
     public void Prefer(TopicPartition partition, LogDirectory directory) => _preferred[partition] = directory.Identity.DirectoryId;
 
-    /// <summary>The log of a topic's partition; null where there is none, and where the one of that name is another topic's.</summary>
-    public Log? Find(TopicPartition partition, Guid topicId) => Holding(partition)?.Logs.GetValueOrDefault(partition) is { } log && log.TopicId == topicId ? log : null;
+    /// <summary>The log of a topic's partition; null if there is none, or if the log with that name belongs to another topic id.</summary>
+    public Log? Find(TopicPartition partition, Guid topicId) =>
+        Holding(partition)?.Logs.GetValueOrDefault(partition) is { } log && log.TopicId == topicId ? log : null;
 
-    /// <summary>Which directory has a log under that name, of whichever topic; null where none does.</summary>
+    /// <summary>The directory that has a log with this name, regardless of its topic id; null if there is none.</summary>
     public LogDirectory? Holding(TopicPartition partition) => _all.FirstOrDefault(directory => directory.Logs.ContainsKey(partition));
 
-    /// <summary>The directory that a log lies in.</summary>
+    /// <summary>The directory that holds a log.</summary>
     public LogDirectory Of(Log log) => _all.First(directory => directory.FullPath == Path.GetDirectoryName(log.Folder));
 
-    /// <summary>The log of a topic's partition, made where it is to be when it is in no directory; if that is not known, or offline, in the one with the fewest.</summary>
+    /// <summary>
+    /// Returns the log of a topic's partition, and creates it if no directory has it. A new log goes to the wanted directory; if that is unknown or
+    /// offline, to the directory with the fewest logs.
+    /// </summary>
     /// <remarks>
-    /// A log that belongs to another topic of the same name is set aside. No replica writes it: when a running node deletes a topic, its log goes before another one gets the
-    /// name, so this log was there before the node knew its topics.
+    /// A log that belongs to another topic with the same name is set aside. No replica writes it: a running node deletes a topic's log before another
+    /// topic gets the name, so this log was there before the node knew its topics.
     /// </remarks>
     /// <param name="wanted">The id of a directory, which may be unknown here.</param>
-    /// <param name="cordoned">The paths of directories in which nothing is made as long as another one works, whatever is wanted.</param>
-    /// <exception cref="LogIOException">The disk refused, or none is left.</exception>
+    /// <param name="cordoned">The paths of directories that get no new log while another directory works, even if they are wanted.</param>
+    /// <exception cref="LogIOException">The disk failed, or no working directory is left.</exception>
     public Log Open(TopicPartition partition, Guid topicId, LogSettings settings, Guid wanted, IReadOnlySet<string> cordoned)
     {
         lock (_choosing)
@@ -99,22 +108,27 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
         }
     }
 
-    /// <summary>Does something that waits for the disks, and that somebody waits for, on a thread that may.</summary>
+    /// <summary>Runs blocking disk work that a caller is waiting for, on a disk thread.</summary>
     public Task RunAsync(Action action) => _threads.RunAsync(action);
 
-    /// <summary>As <see cref="RunAsync"/>, for what has more time: large files that are deleted, or written out, hold up nothing else.</summary>
+    /// <summary>
+    /// Like <see cref="RunAsync"/>, for less urgent work such as deleting or evicting large files. It has separate threads, so that
+    /// it delays nothing else.
+    /// </summary>
     public Task RunAsideAsync(Action action) => _asideThreads.RunAsync(action);
 
     /// <summary>
-    /// Has each partition lie in one directory, as a crash just when it had moved leaves it in two; so does a failed directory that is well again,
-    /// for what moved out of it when it could not be written. The longer log stays.
+    /// Resolves partitions that are in more than one directory. That happens after a crash at the end of a move, or when a failed directory returns
+    /// with a partition that had moved out while the directory could not be written. The log with the latest leader epoch stays; if the epochs are
+    /// equal, the longer log.
     /// </summary>
-    /// <param name="assigned">Where the metadata says that a partition lies: it stays there if both are as long.</param>
-    /// <param name="setAside">Told of each folder that was kept aside, because it has records that the other has not.</param>
-    /// <exception cref="LogIOException">A disk refused.</exception>
+    /// <param name="assigned">The partition's directory according to the metadata, which decides if both logs are equally long.</param>
+    /// <param name="setAside">Called for each folder that is set aside because it has records that the remaining log lacks.</param>
+    /// <exception cref="LogIOException">A disk failed.</exception>
     public void SettleDuplicates(Func<TopicPartition, Guid> assigned, Action<TopicPartition, string> setAside)
     {
-        var duplicates = _all.Where(directory => !IsOffline(directory.FullPath)).SelectMany(directory => directory.Logs.Select(log => (directory, log.Key)))
+        var duplicates = _all.Where(directory => !IsOffline(directory.FullPath))
+            .SelectMany(directory => directory.Logs.Select(log => (directory, log.Key)))
             .GroupBy(one => one.Key, one => one.directory).Where(group => group.Count() > 1);
         foreach (var partition in duplicates.ToList())
         {
@@ -129,7 +143,9 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
         }
     }
 
-    /// <summary>A directory whose disk refuses just now goes offline by that, and the next one is tried: nothing lies in it yet.</summary>
+    /// <summary>
+    /// If creating the log takes the chosen directory offline, the next directory is tried: the partition has no records there yet.
+    /// </summary>
     private Log Create(TopicPartition partition, LogSettings settings, Guid wanted, IReadOnlySet<string> cordoned)
     {
         while (true)
@@ -157,15 +173,15 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
             return;
         }
 
-        // What it knew besides its records may not have been written down beside those that stay.
+        // Take over the log start offset and high watermark, because the directory of the remaining log may not have checkpointed them.
         kept.AdvanceLogStartOffset(Math.Min(left.LogStartOffset, kept.LogEndOffset));
         kept.OnHighWatermark(Math.Max(kept.HighWatermark, Math.Min(left.HighWatermark, kept.LogEndOffset)));
-        // Before the other is gone: else the next crash would bring deleted records back.
+        // Checkpoint the start before deleting the other log. Otherwise a crash could bring deleted records back.
         Of(kept).KeepLogStart(kept);
         directory.DeleteLog(partition);
     }
 
-    /// <summary>Lets the logs go without another write, as a crash would.</summary>
+    /// <summary>Closes the logs without writing anything, as a crash would.</summary>
     public void Dispose()
     {
         foreach (var directory in _all)

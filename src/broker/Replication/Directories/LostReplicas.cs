@@ -5,11 +5,13 @@ using Milena.Model;
 namespace Milena.Replication;
 
 /// <summary>
-/// The replicas whose records should be on this broker and are not: their log directory has failed, or was emptied and no other replica has all that was in it.
+/// The replicas whose records should be on this broker but are missing: their log directory has failed, or it was emptied and no other
+/// replica has all its records.
 /// </summary>
 /// <remarks>
-/// None of them begins anew by itself, since an empty log that leads is taken for the whole partition. It begins when the directory is back at the next start, or when an operator
-/// accepts the loss by an unclean election: the controller places the replica that is to lead in a directory that works, and the others copy from it.
+/// Such a replica does not start empty on its own, because an empty leader would be taken for the whole partition. It starts when the directory is
+/// back at the next start, or when an operator accepts the loss with an unclean election. The controller then assigns the new leader to a working
+/// directory, and the other replicas copy from it.
 /// </remarks>
 internal sealed class LostReplicas(int brokerId, LogDirectories directories, MetadataStore metadata, ILogger logger)
 {
@@ -17,10 +19,13 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
 
     private readonly HashSet<ReplicaId> _lost = [];
 
-    /// <summary>By the metadata of now: once another replica leads that an operator has chosen, this one begins anew and copies from it.</summary>
-    public bool Contains(ReplicaId id) => _lost.Contains(id) && metadata.Current.FindTopic(id.TopicId)?.Find(id.Partition) is { } registration && IsLost(registration);
+    /// <summary>
+    /// Checked against the current metadata: once an operator has made another replica leader, this replica starts empty and copies from it.
+    /// </summary>
+    public bool Contains(ReplicaId id) =>
+        _lost.Contains(id) && metadata.Current.FindTopic(id.TopicId)?.Find(id.Partition) is { } registration && IsLost(registration);
 
-    /// <summary>Looks for them once the logs are loaded, and says so in the program's log.</summary>
+    /// <summary>Finds and logs the lost replicas. Call it after the logs are loaded.</summary>
     public IReadOnlyCollection<ReplicaId> Find()
     {
         var (names, copied) = (new List<TopicPartition>(), new List<TopicPartition>());
@@ -55,7 +60,7 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
         if (names.Count > 0)
         {
             var partitions = Named(names);
-            // To accept a loss is no advice where the records may be there, and only the disk is not.
+            // Do not advise accepting the loss if a directory has failed: the records may still be on that disk.
             if (directories.Failures.Any())
             {
                 ReplicationEvents.ReplicasOffline(logger, names.Count, partitions, string.Join(", ", directories.Failures.Select(one => one.Key)));
@@ -69,7 +74,8 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
         return _lost;
     }
 
-    private static string Named(List<TopicPartition> partitions) => string.Join(", ", partitions.Take(MostNamed)) + (partitions.Count > MostNamed ? ", ..." : "");
+    private static string Named(List<TopicPartition> partitions) =>
+        string.Join(", ", partitions.Take(MostNamed)) + (partitions.Count > MostNamed ? ", ..." : "");
 
     private bool IsLost(PartitionRegistration registration)
     {
@@ -78,7 +84,8 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
             return false;
         }
 
-        // What lies in a failed directory is not known. Where all directories work, an empty disk has taken the place of one: what others hold is copied from them.
+        // A failed directory may hold the replica. If all directories work, an empty disk has replaced the replica's disk: the replica is then lost
+        // only if no other broker holds its records.
         return directories.Failures.Any()
             || (registration.DirectoryOf(brokerId) != DirectoryIds.Unassigned && registration.Holders is [var last] && last == brokerId);
     }

@@ -7,10 +7,11 @@ namespace Milena.Replication;
 internal sealed class MoveRequests(
     ReplicaMetadata metadata, ReplicaDirectory replicas, LogDirectories directories, DirectoryCordons cordons, LostReplicas lost, ReplicaMoves moves)
 {
-    /// <summary>Begins a move: the records are copied while the replica goes on, then the copy takes its place.</summary>
+    /// <summary>Starts a move: the records are copied while the replica keeps working, then the copy replaces it.</summary>
     /// <param name="path">The directory as it is configured.</param>
     /// <returns>
-    /// Whether the move begins, in Kafka's codes. REPLICA_NOT_AVAILABLE also says that the replica is made in that directory when it comes to this broker later.
+    /// The Kafka error code; none if the move starts. REPLICA_NOT_AVAILABLE also means that the replica is created in that directory if it is
+    /// assigned to this broker later.
     /// </returns>
     public ErrorCode Begin(TopicPartition partition, string path)
     {

@@ -1,21 +1,21 @@
 namespace Milena.Replication;
 
-/// <summary>A thread that does what is due for the moves that are given to it, one thing after the other.</summary>
+/// <summary>A thread that runs the steps of the moves assigned to it, one at a time.</summary>
 internal sealed class MoveThread(int number) : IDisposable
 {
     private readonly WorkThread _thread = new($"milena.move-{number}");
     private int _moves;
 
-    /// <summary>How many moves are its own and have not ended.</summary>
+    /// <summary>The number of unfinished moves assigned to this thread.</summary>
     public int Moves => Volatile.Read(ref _moves);
 
     public void Begins() => Interlocked.Increment(ref _moves);
 
     public void Ended() => Interlocked.Decrement(ref _moves);
 
-    /// <returns>False when the node ends: nothing more is done.</returns>
+    /// <returns>False if the node is stopping: the action is not run.</returns>
     public bool Enqueue(Action action) => _thread.Enqueue(action);
 
-    /// <summary>Waits until what is due is done.</summary>
+    /// <summary>Waits until the queued actions have run.</summary>
     public void Dispose() => _thread.Dispose();
 }

@@ -2,8 +2,8 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>A replica on its way from the log directory that it lies in to another one of its broker.</summary>
-/// <param name="thread">Does everything about the move that touches the disk, so that no two things happen to it at once.</param>
+/// <summary>The move of a replica from its log directory to another directory of the same broker.</summary>
+/// <param name="thread">Runs all disk operations of the move, so that they never overlap.</param>
 internal sealed class ReplicaMove(Replica replica, LogDirectory target, MoveThread thread)
 {
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -16,7 +16,9 @@ internal sealed class ReplicaMove(Replica replica, LogDirectory target, MoveThre
 
     public MoveThread Thread => thread;
 
-    /// <summary>The controller is told that the replica lies in the new directory: first there, then here.</summary>
+    /// <summary>
+    /// True once the new directory is being reported to the controller. The controller records the move first; the logs are swapped afterwards.
+    /// </summary>
     public bool IsPromised
     {
         get => _isPromised;
@@ -25,7 +27,7 @@ internal sealed class ReplicaMove(Replica replica, LogDirectory target, MoveThre
 
     public bool IsCancelled => _isCancelled;
 
-    /// <summary>Completes when the replica has moved, or when nothing is left of the attempt.</summary>
+    /// <summary>Completes when the replica has moved, or when an abandoned move is cleaned up.</summary>
     public Task Ended => _ended.Task;
 
     public void Cancel() => _isCancelled = true;

@@ -6,17 +6,18 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Moves replicas between this broker's log directories (KIP-113), on threads of its own and a piece of each in turn.</summary>
+/// <summary>Moves replicas between this broker's log directories (KIP-113), on its own threads, copying a piece of each replica in turn.</summary>
 /// <remarks>
-/// A copy grows beside the replica in the new directory, which goes on as ever. When it has caught up, the controller is told where the replica
-/// will lie; when it has said yes, the replica's actor stands still while the rest is copied and the copy takes the replica's place. A crash
-/// leaves one of the two, whole, and the copy is gone on with; or both, which are equal then. A limit holds up the copies, and not the end of a move.
+/// The replica keeps working while a copy grows in the new directory. When the copy has caught up, the new directory is reported to the
+/// controller. When the controller has accepted it, the replica's actor pauses while the rest is copied and the copy replaces the log. A crash
+/// leaves one complete log, and an unfinished copy is continued; or it leaves both, which are then equal. The quota slows the copying, but not
+/// the last step of a move.
 /// </remarks>
 internal sealed class ReplicaMoves : IDisposable
 {
     private const int PieceBytes = 1 << 20;
 
-    /// <summary>The limit may be raised, or taken away, meanwhile.</summary>
+    /// <summary>Pauses are short, because the quota may be raised or removed meanwhile.</summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
 
     private readonly ReplicaMetadata _metadata;
@@ -43,18 +44,21 @@ internal sealed class ReplicaMoves : IDisposable
         TimeProvider time,
         ILogger logger)
     {
-        (_metadata, _replicas, _logs, _directories, _space, _assignments, _time, _logger) = (metadata, replicas, logs, directories, space, assignments, time, logger);
+        (_metadata, _replicas, _logs, _directories, _space, _assignments, _time, _logger) =
+            (metadata, replicas, logs, directories, space, assignments, time, logger);
         Quota = new ReplicationQuota(time, settings.MoveQuotaWindows, settings.MoveQuotaWindow);
         var threads = settings.MoveThreads ?? directories.Paths.Count();
         _threads = [.. Enumerable.Range(0, Math.Max(1, threads)).Select(number => new MoveThread(number))];
     }
 
-    /// <summary>Of what is copied (<c>replica.alter.log.dirs.io.max.bytes.per.second</c>).</summary>
+    /// <summary>Limits the bytes copied (<c>replica.alter.log.dirs.io.max.bytes.per.second</c>).</summary>
     public ReplicationQuota Quota { get; }
 
     public ReplicaMove? Find(TopicPartition partition) => _moves.GetValueOrDefault(partition);
 
-    /// <summary>Moves a replica there, instead of to where it may be on its way to; where it lies already, it stays.</summary>
+    /// <summary>
+    /// Starts moving a replica to the target, and cancels its move to any other directory. A replica that is already in the target stays there.
+    /// </summary>
     public void Begin(Replica replica, LogDirectory target)
     {
         lock (_beginning)
@@ -75,7 +79,7 @@ internal sealed class ReplicaMoves : IDisposable
                 return;
             }
 
-            // What is left of a move that is called off goes first: on the same thread.
+            // Use the thread of the cancelled move, so that its cleanup runs first.
             var move = new ReplicaMove(replica, target, before?.Thread ?? _threads.MinBy(thread => thread.Moves)!);
             move.Thread.Begins();
             _moves[replica.TopicPartition] = move;
@@ -84,7 +88,7 @@ internal sealed class ReplicaMoves : IDisposable
         }
     }
 
-    /// <summary>Goes on with what an earlier process began, if it began anything.</summary>
+    /// <summary>Continues a move that an earlier process started, if there is one.</summary>
     public void Resume(Replica replica)
     {
         var move = Find(replica.TopicPartition);
@@ -94,7 +98,7 @@ internal sealed class ReplicaMoves : IDisposable
         }
     }
 
-    /// <returns>Completes when nothing is left of it.</returns>
+    /// <returns>Completes when the move is cleaned up.</returns>
     public Task CancelAsync(TopicPartition partition)
     {
         if (Find(partition) is not { } move)
@@ -106,7 +110,7 @@ internal sealed class ReplicaMoves : IDisposable
         return move.Thread.Enqueue(() => Drop(move)) ? move.Ended : Task.CompletedTask;
     }
 
-    /// <summary>What moves into a directory that has failed stays where it is.</summary>
+    /// <summary>Cancels the moves into a failed directory. Their replicas stay where they are.</summary>
     public void DirectoryFailed(string path)
     {
         foreach (var move in _moves.Values.Where(move => move.Target.FullPath == path))
@@ -115,7 +119,10 @@ internal sealed class ReplicaMoves : IDisposable
         }
     }
 
-    /// <summary>Has the controller know in which directory the replica lies, if it does not know. From the moment when it is asked about a move, that is the new one.</summary>
+    /// <summary>
+    /// Reports the replica's directory to the controller, unless the metadata already shows it. Once a move is promised, that
+    /// is the target directory.
+    /// </summary>
     public void TellDirectory(Replica replica)
     {
         if (_metadata.RegistrationOf(replica.Id) is not { } registration || !registration.Replicas.Contains(_metadata.BrokerId))
@@ -135,14 +142,14 @@ internal sealed class ReplicaMoves : IDisposable
         }
     }
 
-    /// <summary>Puts the copy in the replica's place, while the replica's actor does nothing else.</summary>
+    /// <summary>Replaces the replica's log with the copy. The replica's actor must do nothing else meanwhile.</summary>
     public Task SwapAsync(ReplicaMove move)
     {
         var task = new Task(() => Swap(move), TaskCreationOptions.RunContinuationsAsynchronously);
         return move.Thread.Enqueue(task.RunSynchronously) ? task : Task.CompletedTask;
     }
 
-    /// <summary>Begins nothing more; what is under way on the disk is finished.</summary>
+    /// <summary>Starts no more steps; running disk operations finish.</summary>
     public void Stop() => _stopping = true;
 
     public void Dispose()
@@ -158,8 +165,8 @@ internal sealed class ReplicaMoves : IDisposable
 
     private void Step(ReplicaMove move) => Guarded(move, () =>
     {
-        // A move into a directory that is short of room waits there until it has some.
-        // One that is promised ends at once: the metadata says already that the replica lies there.
+        // A move waits for the quota, and for free space in the target directory. A promised move does not wait, because the metadata already
+        // shows the replica there.
         if (!move.IsPromised && (_space.ShortageOf(move.Target) is null ? Quota.Pause : LongestPause) is var pause && pause > TimeSpan.Zero)
         {
             _ = StepLaterAsync(move, pause < LongestPause ? pause : LongestPause);
@@ -171,7 +178,7 @@ internal sealed class ReplicaMoves : IDisposable
         var copying = new LogCopy(replica.Log, copy);
         var isMore = copying.Step(PieceBytes);
         Quota.Record(copying.Copied);
-        // Counted like an append: a move fills a disk faster than any producer.
+        // Count the copied bytes like an append, because a move fills a disk faster than any producer.
         _ = _space.ShortageFor(copy, (int)copying.Copied);
         if (isMore)
         {
@@ -220,16 +227,18 @@ internal sealed class ReplicaMoves : IDisposable
             }
             catch (OperationCanceledException)
             {
-                // The controller was told another directory instead: the replica has failed or has left this broker, or its actor had looked before this move was promised.
+                // Another report replaced this one: the replica has failed or left this broker, or its actor reported the old directory just before
+                // this move was promised.
                 continue;
             }
         }
-        while (!move.IsCancelled && !replica.Leadership.IsOffline && ReferenceEquals(_replicas.Find(replica.Id.TopicId, replica.Id.Partition), replica));
+        while (!move.IsCancelled && !replica.Leadership.IsOffline
+            && ReferenceEquals(_replicas.Find(replica.Id.TopicId, replica.Id.Partition), replica));
 
         GiveUp(move, reason: null);
     }
 
-    /// <param name="reason">Null where the move has not failed, but is no longer wanted.</param>
+    /// <param name="reason">Null if the move has not failed but is no longer wanted.</param>
     private void GiveUp(ReplicaMove move, string? reason)
     {
         if (reason is not null)
@@ -253,19 +262,19 @@ internal sealed class ReplicaMoves : IDisposable
         var log = move.Target.PromoteFuture(replica.Log, _metadata.SettingsOf(partition.Topic));
         log.OnHighWatermark(replica.HighWatermark);
         replica.Log = log;
-        // Where the log starts is to be known in the new directory before the old one forgets it.
+        // Checkpoint the log start offset in the new directory before the old directory drops it.
         _logs.WriteCheckpoints(move.Target);
         _moves.TryRemove(KeyValuePair.Create(partition, move));
         move.End();
         ReplicationEvents.Moved(_logger, partition, source.FullPath, move.Target.FullPath, log.LogEndOffset);
-        // Where the new directory fails just now, the old log stays: it is whole, and the records are not lost.
+        // If the new directory has just failed, keep the old log: it is complete, so no records are lost.
         if (!_directories.IsOffline(move.Target.FullPath) && source.MarkDeleted(partition) is { } folder)
         {
             move.Thread.Enqueue(() => Delete(source, folder));
         }
     });
 
-    /// <summary>After the actor goes on: a large log's files take their time.</summary>
+    /// <summary>Runs after the actor has continued, because deleting a large log is slow.</summary>
     private void Delete(LogDirectory directory, string folder)
     {
         try
@@ -278,7 +287,7 @@ internal sealed class ReplicaMoves : IDisposable
         }
     }
 
-    /// <summary>A disk that fails ends the move, and so does a damaged batch. The replica stays where it is.</summary>
+    /// <summary>Runs a step of a move. A disk error or a damaged batch ends the move, and the replica stays where it is.</summary>
     private void Guarded(ReplicaMove move, Action action)
     {
         if (_stopping || move.IsCancelled)
@@ -308,7 +317,7 @@ internal sealed class ReplicaMoves : IDisposable
 
         try
         {
-            // Beside a replica whose own disk failed the copy is kept, and gone on with when the disk is well again.
+            // If the replica's own disk has failed, keep the copy. The move continues when that disk works again.
             if (!_directories.IsOffline(FolderOf(move.Replica)))
             {
                 move.Target.DeleteFuture(partition);
@@ -319,7 +328,7 @@ internal sealed class ReplicaMoves : IDisposable
             ReplicationEvents.MoveFailed(_logger, partition, move.Target.FullPath, e.Message);
         }
 
-        // Only now: a move that is resumed looks for a copy, and must not find the one that is being deleted.
+        // Remove the move only after the deletion, so that Resume does not find the copy that is being deleted.
         _moves.TryRemove(KeyValuePair.Create(partition, move));
         move.End();
         TellDirectory(move.Replica);

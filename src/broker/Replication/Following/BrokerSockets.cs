@@ -3,11 +3,11 @@ using System.Net.Sockets;
 
 namespace Milena.Replication;
 
-/// <summary>Connects sockets to other brokers so that they fail when the link is cut.</summary>
+/// <summary>Connects sockets to other brokers, with options that make them fail quickly when the link is cut.</summary>
 /// <remarks>
-/// TCP doubles its pause with each lost packet: a connection that outlives a cut stays silent afterwards for up to as long as the cut has lasted,
-/// and a new one works at once. The other machine's kernel answers all that is waited for here, so a broker that is only slow or paused keeps its
-/// connections.
+/// TCP doubles its retransmission pause with each lost packet. A connection that survives an outage can therefore stay silent for as long again,
+/// while a new connection works at once. The other machine's kernel sends all acknowledgements that these timeouts wait for, so a broker that is only
+/// slow or paused keeps its connections.
 /// </remarks>
 internal static class BrokerSockets
 {
@@ -25,7 +25,7 @@ internal static class BrokerSockets
     /// <exception cref="SocketException">The name is unknown, or its machine refuses the connection or does not answer.</exception>
     public static async Task ConnectAsync(Socket socket, string host, int port, CancellationToken cancellation)
     {
-        // A slow name server is no cut link.
+        // Resolve the name outside the connect timeout, because a slow name server does not mean that the link is cut.
         var addresses = await Dns.GetHostAddressesAsync(host, cancellation).ConfigureAwait(false);
         using var limit = new CancellationTokenSource(ConnectTimeout);
         try
@@ -37,7 +37,7 @@ internal static class BrokerSockets
             throw new SocketException((int)SocketError.TimedOut);
         }
 
-        // Not earlier: .NET cannot try a second address with a socket that has such options.
+        // Set the options only after connecting: .NET cannot try a second address with a socket that has them.
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, ProbeAfterSeconds);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, ProbeIntervalSeconds);

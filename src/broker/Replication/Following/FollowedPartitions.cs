@@ -1,7 +1,11 @@
 namespace Milena.Replication;
 
-/// <summary>What a fetcher fetches: all its partitions, those of them that the leader has to be told of, those that pause, and those that a throttle holds back.</summary>
-/// <remarks>Safe for several threads: replicas enter and leave while the fetcher works. What one round costs depends on what changed, not on how many there are.</remarks>
+/// <summary>
+/// The partitions of one fetcher, and which of them have changed since the last request, are paused, or are held back by a throttle.
+/// </summary>
+/// <remarks>
+/// Thread-safe: replicas are added and removed while the fetcher works. The cost of a round depends on what changed, not on the number of partitions.
+/// </remarks>
 internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle throttle)
 {
     private readonly Lock _gate = new();
@@ -11,7 +15,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     private readonly HashSet<FollowedKey> _paused = [];
     private readonly HashSet<FollowedKey> _behind = [];
 
-    // Those of the ones behind that are not fetched now. None of them pauses.
+    // Lagging partitions that the throttle keeps out of the fetch. None of them is also in _paused.
     private readonly HashSet<FollowedKey> _heldBack = [];
     private TaskCompletionSource _added = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -48,7 +52,9 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         }
     }
 
-    /// <summary>The leader is to be told where to go on; nothing happens where the partition is in other hands by now.</summary>
+    /// <summary>
+    /// Sends the partition's new position with the next request. Does nothing if the partition was removed or added again meanwhile.
+    /// </summary>
     public void GoOn(FollowedPartition followed)
     {
         lock (_gate)
@@ -60,7 +66,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         }
     }
 
-    /// <summary>The next request names it, though it goes on where it was.</summary>
+    /// <summary>Names the partition in the next request, although its position is unchanged.</summary>
     public void Name(Replica replica)
     {
         var key = FollowedKey.Of(replica);
@@ -74,7 +80,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         }
     }
 
-    /// <summary>The leader has committed so much.</summary>
+    /// <summary>Notes the leader's high watermark, which decides whether the partition is behind.</summary>
     public void Told(FollowedPartition followed, long highWatermark)
     {
         var isBehind = followed.Position.Offset < highWatermark;
@@ -93,7 +99,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         }
     }
 
-    /// <summary>Whatever the throttle holds back may be fetched again, unless the next round finds otherwise.</summary>
+    /// <summary>Releases all partitions that the throttle holds back. The next round may hold them back again.</summary>
     public void Release()
     {
         lock (_gate)
@@ -103,7 +109,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         }
     }
 
-    /// <summary>It is left out until it is due.</summary>
+    /// <summary>Leaves the partition out of the fetches until its pause ends.</summary>
     public void Pause(FollowedPartition followed)
     {
         lock (_gate)
@@ -116,8 +122,8 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         }
     }
 
-    /// <summary>What the next request has to say.</summary>
-    /// <param name="all">Whether it has to name everything.</param>
+    /// <summary>Collects the content of the next request.</summary>
+    /// <param name="all">Whether the request must name all partitions.</param>
     public FetcherRound Next(bool all)
     {
         lock (_gate)
@@ -131,7 +137,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
             var untilNext = untilDue < untilAllowed ? untilDue : untilAllowed;
             if (_all.Count == _paused.Count + _heldBack.Count)
             {
-                // Nothing is asked, so nothing is told.
+                // No request is sent, so the changes are kept for a later one.
                 return new FetcherRound([], [], IsIdle: true, _added.Task, untilNext);
             }
 
@@ -143,7 +149,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         }
     }
 
-    /// <returns>How long until the next one that pauses is due; the largest value where none pauses.</returns>
+    /// <returns>The time until the next paused partition is due; <c>TimeSpan.MaxValue</c> if none is paused.</returns>
     private TimeSpan Resume()
     {
         var untilNext = TimeSpan.MaxValue;
@@ -169,8 +175,8 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         return untilNext;
     }
 
-    /// <summary>Lets all go that is held back, or holds all back that has to wait.</summary>
-    /// <returns>How long until it may go; the largest value where nothing is held back.</returns>
+    /// <summary>Holds back all throttled partitions that are behind while the quota is exceeded, and releases them otherwise.</summary>
+    /// <returns>The time until they may be fetched again; <c>TimeSpan.MaxValue</c> if none is held back.</returns>
     private TimeSpan Throttle()
     {
         if (_behind.Count + _heldBack.Count == 0)
@@ -197,7 +203,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
 
     private void LetGo()
     {
-        // The leader serves them in the order in which it is told of them, and may not get through before the limit is reached again.
+        // Least recently served first: the leader serves partitions in the order of the request, and may reach the quota before the last one.
         foreach (var key in _heldBack.OrderBy(key => _all[key].ServedAt))
         {
             _behind.Add(key);
@@ -230,10 +236,12 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
 }
 
 /// <summary>One round of a fetcher.</summary>
-/// <param name="Changed">What the leader has to be told of.</param>
-/// <param name="Gone">What it has to forget.</param>
-/// <param name="IsIdle">There is nothing to fetch: all that there is pauses or is held back.</param>
-/// <param name="Added">Completes when there is something new to tell the leader that must not wait: a partition has come, or is to be named, or the throttle is another one.</param>
-/// <param name="UntilNext">How long until one that is left out is due; the largest value where none is.</param>
+/// <param name="Changed">The partitions that the request must name.</param>
+/// <param name="Gone">The partitions that the leader must remove from the session.</param>
+/// <param name="IsIdle">There is nothing to fetch: all partitions are paused or held back.</param>
+/// <param name="Added">
+/// Completes when the leader must learn something at once: a partition was added or must be named, or the throttle has changed.
+/// </param>
+/// <param name="UntilNext">The time until a paused or held-back partition is due; <c>TimeSpan.MaxValue</c> if there is none.</param>
 internal readonly record struct FetcherRound(
     IReadOnlyList<FollowedPartition> Changed, IReadOnlyList<FollowedKey> Gone, bool IsIdle, Task Added, TimeSpan UntilNext);

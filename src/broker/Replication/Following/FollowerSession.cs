@@ -3,14 +3,14 @@ using Milena.Protocol;
 
 namespace Milena.Replication;
 
-/// <summary>A partition among those that one fetcher follows.</summary>
+/// <summary>Identifies a partition within a fetcher.</summary>
 internal readonly record struct FollowedKey(Guid TopicId, int Partition)
 {
     public static FollowedKey Of(Replica replica) => new(replica.Id.TopicId, replica.Id.Partition);
 }
 
-/// <summary>One partition in a fetcher's hands.</summary>
-/// <param name="isInSync">As the metadata says.</param>
+/// <summary>The state of one partition in a fetcher.</summary>
+/// <param name="isInSync">Whether the metadata lists the replica in the ISR.</param>
 internal sealed class FollowedPartition(Replica replica, FetchPosition position, bool isInSync)
 {
     public Replica Replica { get; } = replica;
@@ -19,10 +19,12 @@ internal sealed class FollowedPartition(Replica replica, FetchPosition position,
 
     public FetchPosition Position { get; set; } = position;
 
-    /// <summary>Not to be fetched before; a timestamp of the fetcher's clock.</summary>
+    /// <summary>The partition is not fetched before this timestamp of the fetcher's clock.</summary>
     public long DueAt { get; set; }
 
-    /// <summary>It lacks something that its leader had committed when it last answered; before that, it is not in sync.</summary>
+    /// <summary>
+    /// Whether the replica lacks records that were committed at the leader's last response. Before the first response: whether it is out of sync.
+    /// </summary>
     public bool IsBehind { get; set; } = !isInSync;
 
     /// <summary>When it last got records; a timestamp of the fetcher's clock.</summary>
@@ -32,7 +34,7 @@ internal sealed class FollowedPartition(Replica replica, FetchPosition position,
     public int Failures { get; set; }
 }
 
-/// <summary>What the leader was told last of a partition.</summary>
+/// <summary>The position of a partition that was last sent to the leader.</summary>
 internal readonly record struct Told(FollowedPartition Followed, FetchPosition Position);
 
 /// <summary>The follower's half of a fetch session: a request names only what has changed since the last one (KIP-227).</summary>
@@ -43,11 +45,11 @@ internal sealed class FollowerSession(int brokerId, ReplicationSettings settings
     private int _id;
     private int _epoch;
 
-    /// <summary>The leader knows of no session: the next request has to name everything.</summary>
+    /// <summary>The leader has no session for this follower: the next request must name all partitions.</summary>
     public bool IsNew => _epoch == 0;
 
-    /// <param name="changed">All partitions whose position is not what the leader was told last; all there are where the session is new.</param>
-    /// <param name="gone">Those that are not to be fetched any more, whether the leader was told of them or not.</param>
+    /// <param name="changed">The partitions whose position differs from the one last sent; all partitions in a new session.</param>
+    /// <param name="gone">The partitions that are no longer fetched, whether or not the leader knows them.</param>
     public FetchRequest Build(IReadOnlyList<FollowedPartition> changed, IReadOnlyList<FollowedKey> gone, long brokerEpoch, TimeSpan maxWait)
     {
         var request = new FetchRequest
@@ -92,7 +94,7 @@ internal sealed class FollowerSession(int brokerId, ReplicationSettings settings
         return request;
     }
 
-    /// <returns>What the answer says of the session; with an error the next request begins a new one.</returns>
+    /// <returns>The session's error code. After an error, the next request starts a new session.</returns>
     public ErrorCode Take(FetchResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
@@ -101,12 +103,12 @@ internal sealed class FollowerSession(int brokerId, ReplicationSettings settings
             return response.ErrorCode;
         }
 
-        // A leader that has no place for a session answers with none, and is sent everything each time.
+        // A leader whose session cache is full answers with session id 0. Every request then names all partitions.
         (_id, _epoch) = response.SessionId == 0 ? (0, 0) : (response.SessionId, _epoch == int.MaxValue ? 1 : _epoch + 1);
         return ErrorCode.None;
     }
 
-    /// <summary>What the leader answers for; null for what it was not asked.</summary>
+    /// <summary>The position that a response for this partition belongs to; null if the partition was not requested.</summary>
     public Told? Find(FollowedKey key) => _told.TryGetValue(key, out var told) ? told : null;
 
     private FetchRequest.FetchPartition Tell(FollowedPartition followed)

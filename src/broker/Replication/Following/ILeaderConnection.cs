@@ -3,7 +3,9 @@ using Milena.Protocol;
 
 namespace Milena.Replication;
 
-/// <summary>Opens connections to leaders. One of these for a whole node, so that whoever cuts it off from another cuts all at once.</summary>
+/// <summary>
+/// Opens connections to leaders. A node has one connector, so that cutting it off from another node affects all its connections at once.
+/// </summary>
 public interface ILeaderConnector
 {
     /// <exception cref="IOException">The leader cannot be reached.</exception>
@@ -15,16 +17,19 @@ public interface ILeaderConnector
 public interface ILeaderConnection : IAsyncDisposable
 {
     /// <summary>The highest version that both sides know.</summary>
-    /// <exception cref="InvalidDataException">They have none in common.</exception>
+    /// <exception cref="InvalidDataException">They have no version in common.</exception>
     short VersionOf(ApiKey key);
 
-    /// <summary>Asks and waits for the answer, whose record bytes are valid until the next request.</summary>
+    /// <summary>Sends a request and waits for the response, whose record bytes are valid until the next request.</summary>
     /// <exception cref="IOException">The connection is lost; it cannot be used again.</exception>
     /// <exception cref="TimeoutException">No answer came in time; it cannot be used again.</exception>
     /// <exception cref="InvalidDataException">The answer cannot be read; it cannot be used again.</exception>
     Task<TResponse> AskAsync<TResponse>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
         where TResponse : IResponseMessage;
 
-    /// <summary>The leader is to wait for no more records before it answers the fetch that is under way; nothing happens where none is. Safe beside it, and waits for nothing.</summary>
+    /// <summary>
+    /// Makes the leader answer the running fetch without waiting for more records. Does nothing if no fetch is running. May be called concurrently
+    /// with the fetch, and does not block.
+    /// </summary>
     void Hurry();
 }

@@ -5,18 +5,17 @@ using Milena.Protocol;
 
 namespace Milena.Replication;
 
-/// <summary>Keeps this broker's replicas of everything that one leader leads up to date: a loop over one connection of its own.</summary>
+/// <summary>Copies all partitions that this broker follows from one leader, in a loop over its own connection.</summary>
 /// <remarks>
-/// It decides nothing: it carries what the leader answers to the replicas' actors, each of which refuses what was asked for in an earlier
-/// leader epoch. The next fetch goes out when all partitions of the last one are appended. A partition that fails is left out for a while
-/// and holds up none of the others.
+/// The fetcher decides nothing. It passes the leader's responses to the replicas' actors, which refuse responses for an earlier leader epoch. The
+/// next fetch is sent when all partitions of the last one are appended. A partition that fails is paused and does not delay the others.
 /// </remarks>
 internal sealed class ReplicaFetcher
 {
-    /// <summary>The first pause after an error that the next metadata may end; it doubles up to <c>replica.fetch.backoff.ms</c>.</summary>
+    /// <summary>The first pause after an error that new metadata may resolve. It doubles up to <c>replica.fetch.backoff.ms</c>.</summary>
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>From this version a fetch says which incarnation of the follower sends it.</summary>
+    /// <summary>The first Fetch version that carries the follower's broker epoch.</summary>
     private const short FirstVersion = 15;
 
     private readonly FetcherContext _context;
@@ -49,7 +48,7 @@ internal sealed class ReplicaFetcher
         _connection?.Hurry();
     }
 
-    /// <summary>What the throttle holds back is looked at anew: it holds back something else now.</summary>
+    /// <summary>The throttle's settings have changed: checks again which partitions are held back.</summary>
     public void ThrottleChanged()
     {
         _partitions.Release();
@@ -72,7 +71,7 @@ internal sealed class ReplicaFetcher
             }
             catch (Exception e)
             {
-                // Whatever has failed the round, the next one begins with a new connection.
+                // After any failure, the next round starts with a new connection.
                 await AfterFailureAsync(e).ConfigureAwait(false);
             }
         }
@@ -91,13 +90,13 @@ internal sealed class ReplicaFetcher
 
         var connection = _connection ?? await ConnectAsync().ConfigureAwait(false);
         var epoch = _context.Broker(_context.BrokerId)?.Epoch ?? throw new IOException("This broker is not registered yet.");
-        // A partition that comes back from its pause must not wait for a fetch that nothing else ends.
+        // Limit the wait, so that a partition whose pause ends does not have to wait for a long poll.
         var maxWait = round.UntilNext < _context.Settings.MaxWait ? round.UntilNext : _context.Settings.MaxWait;
         var request = _session!.Build(round.Changed, round.Gone, epoch, maxWait);
         var answer = connection.AskAsync<FetchResponse>(ApiKey.Fetch, request, _context.Settings.SocketTimeout, _stopped.Token);
         if (round.Added.IsCompleted)
         {
-            // It came while this request was being made, and is not in it.
+            // Something was added while this request was being built, and is missing from it.
             connection.Hurry();
         }
 
@@ -120,14 +119,14 @@ internal sealed class ReplicaFetcher
     {
         try
         {
-            // A leader that this broker follows in nothing keeps no connection; so does one whose partitions all pause.
+            // Nothing can be fetched now. Wait for a change, or until a paused or held-back partition is due.
             await (atMost == TimeSpan.MaxValue
                 ? changed.WaitAsync(_stopped.Token)
                 : changed.WaitAsync(atMost, _context.Time, _stopped.Token)).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
-            // Then one is due.
+            // A paused or held-back partition is due.
             return;
         }
     }
@@ -139,7 +138,8 @@ internal sealed class ReplicaFetcher
         _connection = await _context.Connector.ConnectAsync(Leader, endPoint, _context.Settings.SocketTimeout, _stopped.Token).ConfigureAwait(false);
         if (_connection.VersionOf(ApiKey.Fetch) < FirstVersion)
         {
-            throw new InvalidDataException($"The leader serves Fetch up to version {_connection.VersionOf(ApiKey.Fetch)}, and followers speak {FirstVersion} or later.");
+            throw new InvalidDataException(
+                $"The leader serves Fetch up to version {_connection.VersionOf(ApiKey.Fetch)}, and followers speak {FirstVersion} or later.");
         }
 
         _session = new FollowerSession(_context.BrokerId, _context.Settings);
@@ -225,12 +225,13 @@ internal sealed class ReplicaFetcher
     /// <summary>Hands the answer to the replica's actor, the only one that writes its log.</summary>
     private static Task<FollowResult> Bring(Told told, FetchResponse.PartitionData data)
     {
-        // Completed on the actor's thread, which then sends the next fetch itself: to wake another thread for that costs more than the fetch.
+        // Continuations run synchronously, so the actor's thread sends the next fetch itself. Waking another thread would cost more than the fetch.
         var reply = new TaskCompletionSource<FollowResult>();
         var purged = Math.Max(0, data.SnapshotId.EndOffset);
         object message = data.DivergingEpoch.Epoch >= 0
             ? new ReplicaActor.Truncate(told.Position, data.DivergingEpoch.Epoch, data.DivergingEpoch.EndOffset, reply)
-            : ReplicaActor.BeginsTooLate(told.Followed.Replica, data.LogStartOffset) ? new ReplicaActor.StartOver(told.Position, data.LogStartOffset, reply)
+            : ReplicaActor.BeginsTooLate(told.Followed.Replica, data.LogStartOffset)
+                ? new ReplicaActor.StartOver(told.Position, data.LogStartOffset, reply)
             : told.Followed.Replica.Log.MustAdoptPurgedOffset(purged)
                 ? new ReplicaActor.AdoptPurged(told.Position, purged, data.LogStartOffset, reply)
             : new ReplicaActor.AppendFetched(told.Position, data.Records.Memory, data.HighWatermark, data.LogStartOffset, reply);
@@ -238,7 +239,7 @@ internal sealed class ReplicaFetcher
         return reply.Task;
     }
 
-    /// <summary>The leader does not hold the offset: where its log starts decides whether this one has to start over.</summary>
+    /// <summary>After OFFSET_OUT_OF_RANGE, asks the leader for its log start offset, which decides whether this log must start again.</summary>
     private async Task FindStartAsync(Told told, ILeaderConnection connection)
     {
         const long earliest = -2;
@@ -256,7 +257,8 @@ internal sealed class ReplicaFetcher
                 },
             ],
         };
-        var response = await connection.AskAsync<ListOffsetsResponse>(ApiKey.ListOffsets, request, _context.Settings.SocketTimeout, _stopped.Token).ConfigureAwait(false);
+        var response = await connection.AskAsync<ListOffsetsResponse>(ApiKey.ListOffsets, request, _context.Settings.SocketTimeout, _stopped.Token)
+            .ConfigureAwait(false);
         if (response.Topics is not [{ Partitions: [var answer] }])
         {
             throw new InvalidDataException("The leader answers for other partitions than were asked for.");
@@ -277,7 +279,7 @@ internal sealed class ReplicaFetcher
     {
         if (!step.IsCompleted)
         {
-            // An actor that ends leaves what is still in its mailbox unanswered.
+            // An actor that stops does not answer the messages left in its mailbox.
             await Task.WhenAny(step, followed.Replica.Ended).ConfigureAwait(false);
             if (!step.IsCompleted)
             {
@@ -292,7 +294,7 @@ internal sealed class ReplicaFetcher
             return;
         }
 
-        // Its actor puts a replica that follows somebody else now into other hands; this position is then looked at by nobody.
+        // If the replica follows another leader by now, its actor has moved it to another fetcher, and this position is no longer used.
         followed.Failures = 0;
         if (result.Next is { } next && next != followed.Position)
         {
@@ -310,6 +312,7 @@ internal sealed class ReplicaFetcher
             : _context.Settings.BackOff;
         followed.DueAt = _context.Time.GetTimestamp() + (long)(pause.TotalSeconds * _context.Time.TimestampFrequency);
         _partitions.Pause(followed);
-        ReplicationEvents.FetchFailed(_context.Logger, followed.Replica.TopicPartition, Leader, followed.Position.LeaderEpoch, followed.Position.Offset, error, message);
+        ReplicationEvents.FetchFailed(
+            _context.Logger, followed.Replica.TopicPartition, Leader, followed.Position.LeaderEpoch, followed.Position.Offset, error, message);
     }
 }

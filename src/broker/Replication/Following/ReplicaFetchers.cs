@@ -6,10 +6,11 @@ namespace Milena.Replication;
 /// <summary>What fetchers need of their broker.</summary>
 /// <param name="Broker">The committed registration of a broker.</param>
 internal sealed record FetcherContext(
-    int BrokerId, ReplicationSettings Settings, ILeaderConnector Connector, Func<int, BrokerRegistration?> Broker, ReplicationThrottle Throttle, TimeProvider Time, ILogger Logger);
+    int BrokerId, ReplicationSettings Settings, ILeaderConnector Connector, Func<int, BrokerRegistration?> Broker,
+    ReplicationThrottle Throttle, TimeProvider Time, ILogger Logger);
 
-/// <summary>The fetchers of this broker, one for each leader that it follows, and which replica is in whose hands.</summary>
-/// <remarks>Safe for several threads. Replica actors enter and leave; they never wait for a fetcher.</remarks>
+/// <summary>The fetchers of this broker, one per leader, and which fetcher has which replica.</summary>
+/// <remarks>Thread-safe. Replica actors add and remove themselves, and never wait for a fetcher.</remarks>
 internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
 {
     private readonly Lock _gate = new();
@@ -17,8 +18,8 @@ internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
     private readonly Dictionary<Replica, ReplicaFetcher> _following = [];
     private bool _disposed;
 
-    /// <summary>The replica follows that leader from a position; whatever it followed before, it does no longer.</summary>
-    /// <param name="isInSync">As the metadata says.</param>
+    /// <summary>Makes the replica follow this leader from a position, and stops any earlier following.</summary>
+    /// <param name="isInSync">Whether the metadata lists the replica in the ISR.</param>
     public void Follow(Replica replica, int leader, FetchPosition position, bool isInSync)
     {
         lock (_gate)
@@ -47,7 +48,7 @@ internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
         }
     }
 
-    /// <summary>The leader is to hear with the next fetch where the replica's log starts; nothing happens where it follows nobody.</summary>
+    /// <summary>Reports the replica's log start offset to the leader with the next fetch. Does nothing if the replica is not following.</summary>
     public void TellStart(Replica replica)
     {
         lock (_gate)
@@ -59,7 +60,7 @@ internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
         }
     }
 
-    /// <summary>The throttle of what is fetched has other limits, or is for other replicas.</summary>
+    /// <summary>The follower throttle has a new rate or applies to other replicas.</summary>
     public void ThrottleChanged()
     {
         lock (_gate)

@@ -8,7 +8,7 @@ using Milena.Wire;
 namespace Milena.Replication;
 
 /// <summary>Connections over TCP, in Kafka's protocol.</summary>
-/// <param name="security">How this broker makes itself known to others; null on a listener without TLS and SASL.</param>
+/// <param name="security">How this broker authenticates to other brokers; null on a listener without TLS and SASL.</param>
 public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = null) : ILeaderConnector
 {
     public async Task<ILeaderConnection> ConnectAsync(int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation)
@@ -28,7 +28,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
 
     private sealed class TcpLeaderConnection : ILeaderConnection
     {
-        /// <summary>Before they have told each other what they know, both know this version.</summary>
+        /// <summary>The version that both sides support before they have exchanged their supported versions.</summary>
         private const short ApiVersionsVersion = 3;
 
         private readonly string _clientId;
@@ -41,7 +41,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         private BrokerVersions? _versions;
         private readonly Timer _limit;
 
-        // A frame with its length in front, as it lies on the wire.
+        // The response frame with its length prefix, as on the wire.
         private byte[] _answer = new byte[64 * 1024];
         private readonly Lock _gate = new();
         private int _correlationId;
@@ -52,7 +52,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         public TcpLeaderConnection(string clientId, ClientSecurity? security)
         {
             (_clientId, _security) = (clientId, security);
-            _limit = new Timer(static connection => ((TcpLeaderConnection)connection!).GiveUp(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _limit = new Timer(
+                static connection => ((TcpLeaderConnection)connection!).GiveUp(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
 
         public async Task OpenAsync(BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation)
@@ -60,9 +61,15 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             await WithinAsync(timeout, cancellation, async () =>
             {
                 await BrokerSockets.ConnectAsync(_socket, endPoint.Host, endPoint.Port, cancellation).ConfigureAwait(false);
-                _secured = _security is null ? null : await _security.SecureAsync(new NetworkStream(_socket), endPoint.Host, cancellation).ConfigureAwait(false);
+                _secured = _security is null
+                    ? null
+                    : await _security.SecureAsync(new NetworkStream(_socket), endPoint.Host, cancellation).ConfigureAwait(false);
             }).ConfigureAwait(false);
-            var request = new ApiVersionsRequest { ClientSoftwareName = "milena", ClientSoftwareVersion = typeof(TcpLeaderConnector).Assembly.GetName().Version!.ToString(3) };
+            var request = new ApiVersionsRequest
+            {
+                ClientSoftwareName = "milena",
+                ClientSoftwareVersion = typeof(TcpLeaderConnector).Assembly.GetName().Version!.ToString(3)
+            };
             var served = await AskAsync<ApiVersionsResponse>(ApiKey.ApiVersions, request, timeout, cancellation).ConfigureAwait(false);
             if (served.ErrorCode != ErrorCode.None)
             {
@@ -97,8 +104,9 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         }
 
         /// <remarks>
-        /// Whatever comes behind a fetch ends its wait, and a produce request with acks=0 is the only one that has no answer. This one is empty. A leader of an earlier build takes it,
-        /// and waits on. Where the connection is lost, who waits for the answer hears of it.
+        /// Any later request on this connection ends the fetch that waits at the leader. An empty produce request with acks=0 is used, because it
+        /// is the only request without a response. Leaders of earlier builds accept it and keep waiting. If the connection is lost, the running
+        /// fetch reports the error.
         /// </remarks>
         public void Hurry()
         {
@@ -123,15 +131,16 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         {
             _logInAgainAt = null;
             if (_security is { LogsIn: true }
-                && await _security.LogInAsync((key, request) => AskAsync<IResponseMessage>(key, request, timeout, cancellation), cancellation).ConfigureAwait(false) is { } lifetime)
+                && await _security.LogInAsync((key, request) => AskAsync<IResponseMessage>(key, request, timeout, cancellation), cancellation)
+                    .ConfigureAwait(false) is { } lifetime)
             {
                 _logInAgainAt = Environment.TickCount64 + (long)lifetime.TotalMilliseconds;
             }
         }
 
         /// <summary>
-        /// Ends a step that takes too long, or that its caller gives up, by closing the socket, which is of no use afterwards: a timer that is set
-        /// and stopped costs far less than a token for each read and write.
+        /// Ends a step that times out or is cancelled by closing the socket, which cannot be used afterwards anyway. Setting and stopping one timer
+        /// costs far less than a cancellation token for each read and write.
         /// </summary>
         private async ValueTask WithinAsync(TimeSpan timeout, CancellationToken cancellation, Func<Task> step)
         {
@@ -142,7 +151,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             {
                 await step().ConfigureAwait(false);
             }
-            catch (Exception e) when (e is SocketException or ObjectDisposedException || (e is IOException && (_isLate || cancellation.IsCancellationRequested)))
+            catch (Exception e) when (e is SocketException or ObjectDisposedException
+                || (e is IOException && (_isLate || cancellation.IsCancellationRequested)))
             {
                 throw cancellation.IsCancellationRequested ? new OperationCanceledException(cancellation)
                     : _isLate ? new TimeoutException("The leader did not answer in time.")
@@ -185,14 +195,14 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             }
         }
 
-        /// <returns>The length of the answer, which lies behind its own length.</returns>
+        /// <returns>The length of the response, which follows the length prefix in the buffer.</returns>
         private async Task<int> ReceiveAsync()
         {
             var read = 0;
             var wanted = sizeof(int);
             while (read < wanted)
             {
-                // It grows with what arrives, not with what is announced: who answers at that address may be anybody.
+                // Grow the buffer with the bytes received, not with the announced length, because the peer at that address cannot be trusted.
                 if (read == _answer.Length)
                 {
                     Array.Resize(ref _answer, (int)Math.Min(wanted, 2L * _answer.Length));
@@ -205,7 +215,9 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
                 if (wanted == sizeof(int) && read >= sizeof(int))
                 {
                     var length = BinaryPrimitives.ReadInt32BigEndian(_answer);
-                    wanted = length is >= 0 and <= Frames.MaxBytes ? sizeof(int) + length : throw new InvalidDataException($"The leader announces an answer of {length} bytes.");
+                    wanted = length is >= 0 and <= Frames.MaxBytes
+                        ? sizeof(int) + length
+                        : throw new InvalidDataException($"The leader announces an answer of {length} bytes.");
                 }
             }
 

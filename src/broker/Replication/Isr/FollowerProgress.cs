@@ -25,18 +25,18 @@ internal sealed class FollowerProgress
         set => Volatile.Write(ref _logStartOffset, value);
     }
 
-    /// <summary>When it last held all that the leader had.</summary>
+    /// <summary>When the follower last held everything that the leader had.</summary>
     public long LastCaughtUpMs { get; set; }
 
-    /// <summary>Read on any thread.</summary>
+    /// <summary>When the follower last fetched. Read on any thread.</summary>
     public long LastFetchMs => Volatile.Read(ref _lastFetchMs);
 
-    /// <summary>Of the incarnation that fetched last.</summary>
+    /// <summary>The broker epoch of the incarnation that fetched last.</summary>
     public long BrokerEpoch { get; private set; } = Unknown;
 
     public void Fetched(long brokerEpoch, long fetchOffset, long leaderEndOffset, long nowMs)
     {
-        // It may never ask for the very end while records keep coming: what the leader had when it asked before is enough.
+        // While records keep arriving, a follower may never fetch at the very end. It is enough to reach the leader's end of the previous fetch.
         if (fetchOffset >= leaderEndOffset)
         {
             LastCaughtUpMs = nowMs;
@@ -49,10 +49,15 @@ internal sealed class FollowerProgress
         (LogEndOffset, BrokerEpoch, _leaderEndAtLastFetch, _lastFetchMs) = (fetchOffset, brokerEpoch, leaderEndOffset, nowMs);
     }
 
-    /// <summary>The controller has taken the follower out of sync, perhaps because its disk has no room. Until the follower fetches again, the leader does not wait for it, and does not take it back.</summary>
+    /// <summary>
+    /// The controller has removed the follower from the ISR, perhaps because its disk is short of space. Until the follower fetches again, the leader
+    /// neither waits for it nor adds it back.
+    /// </summary>
     public void Left() => (LastCaughtUpMs, _lastFetchMs, _leaderEndAtLastFetch) = (long.MinValue / 2, long.MinValue / 2, Unknown);
 
-    /// <summary>Whether it copies on, or has all that there is: what it said before it fell silent does not bring it back into sync.</summary>
+    /// <summary>
+    /// Whether the follower still fetches, or has all records. An old fetch of a follower that has gone silent must not bring it back into the ISR.
+    /// </summary>
     public bool GoesOn(long leaderEndOffset, long nowMs, long maxLagMs) => LogEndOffset == leaderEndOffset || nowMs - _lastFetchMs <= maxLagMs;
 
     public bool IsCaughtUp(long leaderEndOffset, long nowMs, long maxLagMs) => LogEndOffset == leaderEndOffset || nowMs - LastCaughtUpMs <= maxLagMs;

@@ -3,18 +3,18 @@ using Milena.Metadata.Image;
 
 namespace Milena.Replication;
 
-/// <summary>Which followers this broker hears nothing of at all, for any partition: those that are gone, or to which the way is cut.</summary>
+/// <summary>Tracks which followers send this broker no fetch for any partition, because they are down or the link to them is cut.</summary>
 /// <remarks>
-/// A follower asks again within <c>replica.fetch.wait.max.ms</c>, whether there is something to fetch or not. One that is slow goes on asking
-/// and has until <c>replica.lag.time.max.ms</c> is over; one that does not ask would hold up everybody who writes for that long, where it is
-/// only this broker that does not reach it, so that the controller sees nothing amiss. Safe for several threads.
+/// A follower fetches at least every <c>replica.fetch.wait.max.ms</c>, even if there are no records. A slow follower keeps fetching, and gets
+/// <c>replica.lag.time.max.ms</c> to catch up. A silent follower would block all producers for that long if only its link to this broker is cut,
+/// because the controller then sees no fault. Thread-safe.
 /// </remarks>
 internal sealed class FollowerWatch(TimeProvider time, TimeSpan silentAfter)
 {
     private readonly ConcurrentDictionary<int, long> _heard = new();
     private long _lastLook = time.GetTimestamp();
 
-    /// <param name="settings">So long that a few lost packets, or a pause of the follower's, are no silence.</param>
+    /// <param name="settings">They set the silence limit, which is long enough to tolerate a few lost packets or a pause of the follower.</param>
     public static FollowerWatch Of(ReplicationSettings settings, TimeProvider time)
     {
         const int missedFetches = 6;
@@ -24,10 +24,13 @@ internal sealed class FollowerWatch(TimeProvider time, TimeSpan silentAfter)
         return new FollowerWatch(time, silentAfter < settings.MaxLag ? silentAfter : settings.MaxLag);
     }
 
-    /// <summary>A fetch of the follower was taken.</summary>
+    /// <summary>Notes that a fetch of the follower was accepted.</summary>
     public void Heard(int brokerId) => _heard[brokerId] = time.GetTimestamp();
 
-    /// <summary>The follower is to fetch from now on: from a new leader of a partition, perhaps the first that it has here.</summary>
+    /// <summary>
+    /// Called when this broker becomes leader of a partition. Gives the follower time to start fetching, because it may not have
+    /// followed this broker before.
+    /// </summary>
     public void Expect(int brokerId)
     {
         if (!_heard.ContainsKey(brokerId) || IsSilent(brokerId))
@@ -38,8 +41,8 @@ internal sealed class FollowerWatch(TimeProvider time, TimeSpan silentAfter)
 
     public bool IsSilent(int brokerId) => _heard.TryGetValue(brokerId, out var heard) && time.GetElapsedTime(heard) > silentAfter;
 
-    /// <summary>Looks who is silent; to be called again and again.</summary>
-    /// <param name="isExpected">Whether a follower is in the cluster at all, as far as is known here.</param>
+    /// <summary>Whether any follower is silent. Call it periodically.</summary>
+    /// <param name="isExpected">Whether a follower is an active member of the cluster, as far as this broker knows.</param>
     public bool AnySilent(Func<int, bool> isExpected)
     {
         var now = time.GetTimestamp();
@@ -47,7 +50,7 @@ internal sealed class FollowerWatch(TimeProvider time, TimeSpan silentAfter)
         _lastLook = now;
         if (wasAway)
         {
-            // It was this process that stood still. What it has not heard meanwhile says nothing of the others.
+            // This process itself was stalled, so the missing fetches say nothing about the followers.
             foreach (var brokerId in _heard.Keys)
             {
                 Heard(brokerId);
@@ -58,7 +61,7 @@ internal sealed class FollowerWatch(TimeProvider time, TimeSpan silentAfter)
     }
 }
 
-/// <summary>What a leader may ask of its followers' brokers.</summary>
+/// <summary>What a leader can look up about its followers' brokers.</summary>
 /// <param name="Registration">The committed registration of a broker, null for one that is not registered.</param>
-/// <param name="IsSilent">Whether nothing at all is heard of it here.</param>
+/// <param name="IsSilent">Whether the broker has stopped sending fetches to this broker.</param>
 public sealed record FollowerBrokers(Func<int, BrokerRegistration?> Registration, Func<int, bool> IsSilent);

@@ -3,7 +3,7 @@ using Milena.Protocol;
 
 namespace Milena.Replication;
 
-/// <summary>Where leaders ask for changes of their in-sync replicas, and brokers tell in which directories their replicas lie.</summary>
+/// <summary>The controller as replicas use it: leaders request ISR changes, and brokers report the directories of their replicas.</summary>
 public interface IPartitionController
 {
     /// <exception cref="TimeoutException">No decision within the timeout; it may still come.</exception>

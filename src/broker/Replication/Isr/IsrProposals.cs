@@ -8,27 +8,29 @@ namespace Milena.Replication;
 /// <summary>A proposal that the controller has not answered, and the replica that made it.</summary>
 internal sealed record OpenProposal(IsrProposal Proposal, IActorRef Leader);
 
-/// <summary>Carries the leaders' proposals to the controller.</summary>
+/// <summary>Sends the leaders' ISR proposals to the controller.</summary>
 /// <remarks>The controller refuses a second decision on the same partition epoch, so that nothing is decided twice.</remarks>
 internal sealed class IsrProposals(
     int brokerId, Func<long?> brokerEpoch, IPartitionController controller, TimeProvider time, ILogger logger)
     : ControllerBatches<OpenProposal>(brokerEpoch, MostInARequest, RetryAfter, time)
 {
-    /// <summary>A message to the controller holds six times as many, with three replicas each.</summary>
+    /// <summary>A message to the controller could hold six times as many proposals of three replicas each.</summary>
     private const int MostInARequest = 10_000;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A controller may be away for hours, and is asked ten times a second.</summary>
+    /// <summary>Limits the warnings: the controller may be unreachable for hours, and is asked ten times a second.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(1);
 
     private readonly TimeProvider _time = time;
     private long? _reported;
 
-    /// <summary>The leader is told the answer as <see cref="ReplicaActor.IsrAnswered"/>. Replaces an earlier proposal of the replica.</summary>
+    /// <summary>
+    /// Submits a proposal, replacing the replica's earlier one. The leader gets the answer as <see cref="ReplicaActor.IsrAnswered"/>.
+    /// </summary>
     public void Submit(ReplicaId id, IsrProposal proposal, IActorRef leader) => Put(id, new OpenProposal(proposal, leader));
 
-    /// <summary>The replica no longer leads, or the metadata has decided.</summary>
+    /// <summary>Drops the proposal, because the replica no longer leads or newer metadata has decided it.</summary>
     public void Withdraw(ReplicaId id) => Remove(id);
 
     protected override void Unanswered(int count, string reason)
@@ -79,7 +81,8 @@ internal sealed class IsrProposals(
             foreach (var partition in topic.Partitions)
             {
                 var id = new ReplicaId(topic.TopicId, partition.PartitionIndex, brokerId);
-                // This answer is from a former controller that does not know yet that it was replaced. It has decided nothing: the next one is asked.
+                // NOT_CONTROLLER comes from a former controller that does not know yet that it was replaced. It has decided nothing, so the proposal
+                // stays open and is sent to the next controller.
                 if (partition.ErrorCode != ErrorCode.NotController && batch.TryGetValue(id, out var asked))
                 {
                     var answer = new IsrAnswer(partition.ErrorCode, partition.LeaderEpoch, partition.PartitionEpoch, [.. partition.Isr]);

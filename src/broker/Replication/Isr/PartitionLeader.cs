@@ -9,12 +9,12 @@ namespace Milena.Replication;
 /// ask the controller for. No I/O.
 /// </summary>
 /// <remarks>
-/// A proposed set counts for the high watermark at once, beside the committed one, because either may be in force: the larger set is the
-/// safe one. Only the committed one counts towards <c>min.insync.replicas</c>.
+/// A proposed ISR counts for the high watermark at once, together with the committed ISR. Either may be in force, so their union is the safe choice.
+/// Only the committed ISR counts for <c>min.insync.replicas</c>.
 /// </remarks>
 public sealed class PartitionLeader
 {
-    /// <summary>A refused proposal is not made again with the next fetch, a millisecond later.</summary>
+    /// <summary>Without this pause, a refused proposal would be repeated with the next fetch, a millisecond later.</summary>
     private const long PauseAfterRefusalMs = 200;
 
     private readonly int _self;
@@ -61,7 +61,9 @@ public sealed class PartitionLeader
     /// <summary>Everything below it is on every in-sync replica. Never moves back.</summary>
     public long HighWatermark { get; private set; }
 
-    /// <summary>What is below it is on every in-sync replica, however few they are: beyond the high watermark only while they are too few.</summary>
+    /// <summary>
+    /// Everything below it is on every in-sync replica. It is above the high watermark only while there are too few in-sync replicas.
+    /// </summary>
     public long HeldByIsr { get; private set; }
 
     public int LeaderEpoch { get; }
@@ -71,32 +73,32 @@ public sealed class PartitionLeader
     /// <summary>The committed in-sync replicas.</summary>
     public ImmutableArray<int> Isr => _isr;
 
-    /// <summary>The one proposal that is under way.</summary>
+    /// <summary>The pending proposal; there is at most one.</summary>
     public IsrProposal? Proposal => _proposal;
 
-    /// <summary>Made anew when the replicas change, and never changed: others may read on while this goes on.</summary>
+    /// <summary>Replaced when the replicas change and never modified, so that other threads can read it.</summary>
     internal KeyValuePair<int, FollowerProgress>[] Followers { get; private set; } = [];
 
     public bool HasFollowers => _followers.Count > 0;
 
-    /// <summary>Whether fewer replicas are in sync than <c>min.insync.replicas</c> asks for, or than there are where it asks for more.</summary>
+    /// <summary>Whether fewer replicas are in sync than <c>min.insync.replicas</c>, or than the number of replicas if that is smaller.</summary>
     public bool IsUnderMinIsr => _isr.Length < EnoughInSync;
 
     private int EnoughInSync => Math.Min(_minInSyncReplicas, _followers.Count + 1);
 
-    /// <summary>What a successor in the same leader epoch has to know.</summary>
+    /// <summary>The state that the replica's next actor needs if it leads in the same epoch.</summary>
     public InterruptedLead Interrupt() => new(LeaderEpoch, PartitionEpoch, _isr, _minInSyncReplicas, _proposal);
 
-    /// <returns>The high watermark that follows.</returns>
+    /// <returns>The resulting high watermark.</returns>
     public long Appended(long logEndOffset)
     {
         _logEndOffset = logEndOffset;
         return Advance();
     }
 
-    /// <summary>A fetch from offset N says "I hold everything below N, as you do".</summary>
-    /// <param name="leaderEndOffset">Where the leader's log ended when it was read for the fetch; null for where it ends now.</param>
-    /// <returns>The high watermark that follows.</returns>
+    /// <summary>A fetch from offset N means that the follower holds the same records as the leader below N.</summary>
+    /// <param name="leaderEndOffset">The leader's log end offset when the fetch was read; null for the current one.</param>
+    /// <returns>The resulting high watermark.</returns>
     public long Fetched(int follower, long brokerEpoch, long fetchOffset, long nowMs, long? leaderEndOffset = null)
     {
         _nowMs = nowMs;
@@ -109,8 +111,8 @@ public sealed class PartitionLeader
         return HighWatermark;
     }
 
-    /// <summary>A follower's log starts there.</summary>
-    /// <returns>Whether that is new.</returns>
+    /// <summary>Notes a follower's log start offset.</summary>
+    /// <returns>Whether it has changed.</returns>
     public bool StartsAt(int follower, long logStartOffset)
     {
         if (!_followers.TryGetValue(follower, out var progress) || progress.LogStartOffset == logStartOffset)
@@ -122,21 +124,21 @@ public sealed class PartitionLeader
         return true;
     }
 
-    /// <summary>Time has passed, or a broker has come or gone.</summary>
-    /// <returns>The high watermark that follows.</returns>
+    /// <summary>Computes the high watermark again after time has passed or a broker has joined or left.</summary>
+    /// <returns>The resulting high watermark.</returns>
     public long Passed(long nowMs)
     {
         _nowMs = nowMs;
         return Advance();
     }
 
-    /// <summary>Takes up a later committed state of the same leader epoch; what is known of the followers stays.</summary>
-    /// <returns>False when it is no later than what is known, so that only the settings were taken up.</returns>
+    /// <summary>Adopts a later committed state of the same leader epoch. The followers' progress is kept.</summary>
+    /// <returns>False if the state is not later than the known one, so that at most the settings were adopted.</returns>
     public bool Adopt(PartitionRegistration registration, int minInSyncReplicas)
     {
         if (registration.PartitionEpoch >= PartitionEpoch)
         {
-            // What was asked for before the in-sync replicas changed may be less than what they were changed by.
+            // Ignore the setting of an older state: it may be lower than the value with which the controller changed the ISR.
             _minInSyncReplicas = minInSyncReplicas;
         }
 
@@ -151,7 +153,7 @@ public sealed class PartitionLeader
                 }
             }
 
-            // Whatever was proposed rested on an earlier state: it is either what was committed here, or will be refused.
+            // Drop the pending proposal. It was based on an earlier state, so it is either what was just committed or will be refused.
             (_isr, PartitionEpoch, _registration, _proposal) = (registration.Isr, registration.PartitionEpoch, registration, null);
             UpdateFollowers(registration);
         }
@@ -161,12 +163,12 @@ public sealed class PartitionLeader
     }
 
     /// <summary>
-    /// The settings ask for so many, as of some metadata later than what is known here. That may speak of another leader, so that fewer than
-    /// before count only when all of it is adopted.
+    /// Raises <c>min.insync.replicas</c> to the value of newer metadata. That metadata may name another leader, so a lower value counts only when the
+    /// whole state is adopted.
     /// </summary>
     public void AskForAtLeast(int minInSyncReplicas) => _minInSyncReplicas = Math.Max(_minInSyncReplicas, minInSyncReplicas);
 
-    /// <summary>The in-sync replicas as they should be, where that differs from the committed ones and no proposal is under way.</summary>
+    /// <summary>Proposes a new ISR; null if it would equal the committed ISR, a proposal is pending, or one was just refused.</summary>
     public IsrProposal? Propose(long nowMs)
     {
         _nowMs = nowMs;
@@ -205,13 +207,13 @@ public sealed class PartitionLeader
             }
         }
 
-        // Without those that are not heard of at all it goes on sooner, where it can go on without them.
+        // Remove silent followers without waiting for the lag limit, but only if enough in-sync replicas remain.
         var heard = isr.FindAll(replica => !_brokers.IsSilent(replica));
         return heard.Count >= EnoughInSync ? heard : isr;
     }
 
     /// <summary>The controller has answered a proposal.</summary>
-    /// <returns>The high watermark that follows.</returns>
+    /// <returns>The resulting high watermark.</returns>
     public long Answered(IsrProposal proposal, IsrAnswer answer, long nowMs)
     {
         _nowMs = nowMs;
@@ -230,22 +232,23 @@ public sealed class PartitionLeader
                 _noProposalBeforeMs = nowMs + PauseAfterRefusalMs;
                 break;
             default:
-                // The partition has changed, or somebody else leads it: the committed metadata will say so, and until then the proposal
-                // stays in force, since nobody here can say that it was not committed.
+                // The partition has changed or has another leader, and the committed metadata will show that. Until then the proposal stays in force,
+                // because it may have been committed.
                 break;
         }
 
         return Advance();
     }
 
-    // A returning follower must hold all that is committed, and have seen the epoch's beginning: before it has, its fetch offset may lie in
-    // a stretch that this leader does not share.
+    // A returning follower must hold all committed records and have reached the start of this leader epoch. Below that start, its fetch offset may
+    // cover records that this leader does not have.
     private bool MayJoin(int replica, FollowerProgress progress) =>
-        progress.LogEndOffset >= HighWatermark && progress.LogEndOffset >= _epochStartOffset && progress.GoesOn(_logEndOffset, _nowMs, _maxLagMs) && IsEligible(replica, progress);
+        progress.LogEndOffset >= HighWatermark && progress.LogEndOffset >= _epochStartOffset
+        && progress.GoesOn(_logEndOffset, _nowMs, _maxLagMs) && IsEligible(replica, progress);
 
     /// <summary>
-    /// What an earlier incarnation held says nothing of the one that is registered now, which may still be starting; nor what lay in a log directory
-    /// that is offline.
+    /// Progress counts only for the broker's registered incarnation, and only if the replica's directory is online. A newer incarnation may still be
+    /// starting, and may not have the records of the earlier one.
     /// </summary>
     private bool IsEligible(int replica, FollowerProgress progress) =>
         _brokers.Registration(replica) is { Fenced: false, InControlledShutdown: false } broker
@@ -253,7 +256,9 @@ public sealed class PartitionLeader
         && broker.IsOnline(_registration.DirectoryOf(replica));
 
     private IsrMember Member(int replica) =>
-        new(replica, _followers.TryGetValue(replica, out var progress) ? progress.BrokerEpoch : _brokers.Registration(replica)?.Epoch ?? FollowerProgress.Unknown);
+        new(replica, _followers.TryGetValue(replica, out var progress)
+            ? progress.BrokerEpoch
+            : _brokers.Registration(replica)?.Epoch ?? FollowerProgress.Unknown);
 
     private void UpdateFollowers(PartitionRegistration registration)
     {
@@ -266,7 +271,7 @@ public sealed class PartitionLeader
         {
             if (replica != _self && !_followers.ContainsKey(replica))
             {
-                // Members of the ISR get the whole lag time to show themselves to a new leader.
+                // ISR members get the full lag time to send their first fetch to a new leader.
                 _followers.Add(replica, new FollowerProgress { LastCaughtUpMs = _isr.Contains(replica) ? _nowMs : long.MinValue / 2 });
             }
         }
@@ -274,8 +279,9 @@ public sealed class PartitionLeader
         Followers = [.. _followers];
     }
 
-    // What every in-sync replica holds is committed, unless they are fewer than the topic asks for: then nothing new is, so that whatever
-    // consumers have seen is on enough replicas to survive (KIP-966). It never moves back: consumers may already have read up to it.
+    // Records that every in-sync replica holds are committed, unless the ISR is smaller than min.insync.replicas. Then nothing new is committed,
+    // so that all records that consumers have seen are on enough replicas (KIP-966). The high watermark never moves back, because consumers may
+    // already have read up to it.
     private long Advance()
     {
         var smallest = _logEndOffset;
@@ -291,10 +297,11 @@ public sealed class PartitionLeader
         return HighWatermark = IsUnderMinIsr ? HighWatermark : Math.Max(HighWatermark, smallest);
     }
 
-    // One that has caught up and may join is waited for: beside a busy leader without other replicas it would for ever be the few records
-    // behind that came while its fetch was on the way.
+    // The high watermark also waits for a follower that has caught up and may join. Otherwise, with a busy leader that is alone in the ISR, the
+    // follower would always lack the few records that arrived during its fetch.
     private bool HoldsBack(int replica, FollowerProgress progress) =>
         _isr.Contains(replica)
         || (_proposal is { } proposal && proposal.Isr.Any(member => member.BrokerId == replica))
-        || (progress.LogEndOffset >= 0 && progress.IsCaughtUp(_logEndOffset, _nowMs, _maxLagMs) && !_brokers.IsSilent(replica) && IsEligible(replica, progress));
+        || (progress.LogEndOffset >= 0 && progress.IsCaughtUp(_logEndOffset, _nowMs, _maxLagMs)
+            && !_brokers.IsSilent(replica) && IsEligible(replica, progress));
 }

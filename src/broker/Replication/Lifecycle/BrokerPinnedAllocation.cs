@@ -6,24 +6,24 @@ using Akka.Cluster.Sharding;
 namespace Milena.Replication;
 
 /// <summary>
-/// A shard lives on the broker whose id it is. Nothing re-homes when a broker is away: leadership moves, replicas do not.
+/// Places each shard on the broker with the shard's id. Shards do not move when a broker is down: leadership moves, replicas do not.
 /// </summary>
-/// <param name="brokerAddress">The Akka address of a broker, null while it is not known or not there.</param>
+/// <param name="brokerAddress">The Akka address of a broker; null while the broker is unknown or down.</param>
 public sealed class BrokerPinnedAllocation(Cluster cluster, Func<int, Address?> brokerAddress) : IShardAllocationStrategy
 {
     public Task<IActorRef> AllocateShard(
         IActorRef requester, string shardId, IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations)
     {
         var region = Home(shardId) is { } home ? currentShardAllocations.Keys.FirstOrDefault(candidate => AddressOf(candidate) == home) : null;
-        // Nobody is no region, which leaves the shard unplaced and its messages buffered: the region asks again until the broker is there. A task
-        // that fails would do so too, but be logged as an error whenever a node asks a moment before its coordinator has heard of it.
+        // Returning Nobody leaves the shard unallocated and its messages buffered; the region asks again until the broker is there. A failed task
+        // would do the same, but would log an error whenever a node asks just before the shard coordinator knows it.
         return Task.FromResult(region ?? ActorRefs.Nobody);
     }
 
     public Task<IImmutableSet<string>> Rebalance(
         IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations, IImmutableSet<string> rebalanceInProgress)
     {
-        // Naming a dead region's shard can stall the coordinator for the hand-off timeout, so only regions that are up are looked at.
+        // Consider only regions that are up: rebalancing a dead region's shard can stall the coordinator for the hand-off timeout.
         var misplaced =
             from allocation in currentShardAllocations
             where IsUp(AddressOf(allocation.Key))

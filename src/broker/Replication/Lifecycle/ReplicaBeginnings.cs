@@ -2,21 +2,21 @@ using Milena.Model;
 
 namespace Milena.Replication;
 
-/// <summary>How far a replica has come that is assigned to this broker and has no role yet.</summary>
+/// <summary>The start-up stage of a replica that is assigned to this broker but has no role yet.</summary>
 internal enum BeginningStage
 {
-    /// <summary>Other replicas begin before it.</summary>
+    /// <summary>The replica waits for other replicas to start first.</summary>
     Waits,
 
-    /// <summary>Its log is being made.</summary>
+    /// <summary>The replica's log is being created.</summary>
     MakesLog,
 
-    /// <summary>Its actor has been told its role.</summary>
+    /// <summary>The replica's actor has been sent its role.</summary>
     IsTold,
 }
 
 /// <summary>A replica that is assigned to this broker and has no role yet.</summary>
-/// <param name="role">What its actor is to be told, or was told last.</param>
+/// <param name="role">The role to send to its actor, or the role last sent.</param>
 internal sealed class Beginning(ReplicaId id, TopicPartition partition, ReplicaActor.Assign role)
 {
     public ReplicaId Id => id;
@@ -27,38 +27,41 @@ internal sealed class Beginning(ReplicaId id, TopicPartition partition, ReplicaA
 
     public BeginningStage Stage { get; set; }
 
-    /// <summary>By now the replica is assigned elsewhere, or its topic is deleted: it ends as soon as it has a role.</summary>
+    /// <summary>The replica was reassigned or its topic deleted meanwhile. It is retired as soon as it has a role.</summary>
     public bool IsWithdrawn { get; set; }
 
     /// <summary>When it left <see cref="BeginningStage.Waits"/>.</summary>
     public long StartedAt { get; set; }
 }
 
-/// <summary>The replicas that have no role yet. They begin a few at a time, because each opens a log and takes up its role on threads that everything else in the node runs on, too.</summary>
+/// <summary>
+/// The replicas that have no role yet. Only a few start at a time, because each opens a log and takes its role on threads that the rest
+/// of the node needs too.
+/// </summary>
 /// <remarks>Not thread-safe: it belongs to one actor.</remarks>
-/// <param name="most">How many may begin at once.</param>
-/// <param name="patience">A replica that takes longer than this no longer keeps others from beginning: its log may never open.</param>
+/// <param name="most">How many replicas may start at once.</param>
+/// <param name="patience">After this time a replica no longer blocks others from starting, because its log may never open.</param>
 internal sealed class ReplicaBeginnings(int most, TimeSpan patience, TimeProvider time)
 {
     private readonly Dictionary<ReplicaId, Beginning> _all = [];
     private readonly Queue<Beginning> _waiting = new();
 
-    /// <summary>Those that keep others waiting.</summary>
+    /// <summary>The replicas that are starting now, and count against the limit.</summary>
     private readonly List<Beginning> _inFront = [];
 
     public IReadOnlyCollection<Beginning> All => _all.Values;
 
     public Beginning? Find(ReplicaId id) => _all.GetValueOrDefault(id);
 
-    /// <summary>Puts a replica behind those that wait; <see cref="Next"/> hands it out.</summary>
+    /// <summary>Adds a replica to the queue; <see cref="Next"/> returns it when its turn comes.</summary>
     public void Add(Beginning beginning)
     {
         _all.Add(beginning.Id, beginning);
         _waiting.Enqueue(beginning);
     }
 
-    /// <summary>The replica has a role, cannot begin, or is not to begin any more.</summary>
-    /// <returns>How far it had come, null where it was not beginning.</returns>
+    /// <summary>Removes a replica that has got a role, cannot start, or is no longer wanted.</summary>
+    /// <returns>Its start-up state; null if it was not starting.</returns>
     public Beginning? End(ReplicaId id)
     {
         if (!_all.Remove(id, out var ended))
@@ -70,7 +73,7 @@ internal sealed class ReplicaBeginnings(int most, TimeSpan patience, TimeProvide
         return ended;
     }
 
-    /// <summary>The replicas whose logs are to be made now.</summary>
+    /// <summary>The replicas whose logs should be created now.</summary>
     public IEnumerable<Beginning> Next()
     {
         _inFront.RemoveAll(one => time.GetElapsedTime(one.StartedAt) > patience);

@@ -7,33 +7,34 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Has the replicas that the committed metadata places on this broker begin, take up their roles, and end.</summary>
+/// <summary>Starts and retires the replicas that the committed metadata assigns to this broker, and sends them their roles.</summary>
 /// <remarks>
-/// Each fact about a replica stands in one place: what the metadata wants it to be in <see cref="ToldTopics"/>, how far it has come until it has a role in
-/// <see cref="ReplicaBeginnings"/>, the role itself in <see cref="ReplicaDirectory"/>. Changes of leaders wait in this mailbox, so nothing in it waits for a disk.
+/// Each fact about a replica is kept in one place: the role that the metadata assigns in <see cref="ToldTopics"/>, its start-up stage in
+/// <see cref="ReplicaBeginnings"/>, its current role in <see cref="ReplicaDirectory"/>. Leader changes pass through this mailbox, so no
+/// handler may wait for a disk.
 /// </remarks>
 public sealed class ReplicaManager : ReceiveActor, IWithTimers
 {
     /// <summary>The committed metadata changed.</summary>
     public sealed record Changed(ImageChange Change) : INoSerializationVerificationNeeded;
 
-    /// <summary>A replica has taken up a role, or has lost the one that it had.</summary>
+    /// <summary>A replica has taken a role, or has lost its role.</summary>
     private sealed record RoleChanged(ReplicaId Id, bool HasRole) : INoSerializationVerificationNeeded;
 
-    /// <summary>There is a log for a replica that begins, or its actor will report why there is none.</summary>
+    /// <summary>The log of a starting replica was created. If that failed, the replica's actor will report the error.</summary>
     private sealed record LogPrepared(ReplicaId Id) : INoSerializationVerificationNeeded;
 
-    /// <summary>A replica's actor found no log and could make none.</summary>
+    /// <summary>A replica's actor could neither open nor create its log.</summary>
     private sealed record NotBegun(ReplicaId Id) : INoSerializationVerificationNeeded;
 
-    /// <summary>The folder of a replica that has ended is gone, or cannot be removed.</summary>
+    /// <summary>The folder of a retired replica was deleted, or the deletion failed.</summary>
     private sealed record Deleted(TopicPartition Partition) : INoSerializationVerificationNeeded;
 
-    /// <summary>Time to see whether waiting replicas may begin.</summary>
+    /// <summary>Time to check whether waiting replicas may start.</summary>
     private sealed record BeginningsDue : INoSerializationVerificationNeeded;
 
-    /// <summary>Time to see whether replicas have no role that should have one.</summary>
-    /// <param name="IsForAll">Whether to look also where no replica is known to have lost its role.</param>
+    /// <summary>Time to check for replicas that should have a role but have none.</summary>
+    /// <param name="IsForAll">Whether to check even if no replica is known to have lost its role.</param>
     private sealed record ReminderDue(bool IsForAll) : INoSerializationVerificationNeeded;
 
     /// <summary>How many replicas begin at once.</summary>
@@ -50,7 +51,10 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     private readonly ToldTopics _told = new();
     private readonly ReplicaBeginnings _beginnings;
 
-    /// <summary>The partitions whose replica here ends or has ended, and whose folder is not deleted yet. A replica of a later topic with the same name waits for the folder.</summary>
+    /// <summary>
+    /// The partitions whose replica is being retired here and whose folder is not deleted yet. A replica of a later topic with the same name waits
+    /// until the folder is gone.
+    /// </summary>
     private readonly HashSet<TopicPartition> _deleting = [];
 
     private readonly ILoggingAdapter _logger = Context.GetLogger();
@@ -126,10 +130,11 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     }
 
     /// <summary>The topics whose settings may have changed: a broker's settings are the defaults of all topics.</summary>
-    private static IEnumerable<Guid> ConfiguredIn(ImageChange change) => change.ChangedConfigs.Any(resource => resource.Type == ConfigResourceType.Broker)
-        ? change.Image.TopicsById.Keys
-        : change.ChangedConfigs.Where(resource => resource.Type == ConfigResourceType.Topic)
-            .Select(resource => change.Image.FindTopic(resource.Name)).OfType<TopicImage>().Select(topic => topic.Id);
+    private static IEnumerable<Guid> ConfiguredIn(ImageChange change) =>
+        change.ChangedConfigs.Any(resource => resource.Type == ConfigResourceType.Broker)
+            ? change.Image.TopicsById.Keys
+            : change.ChangedConfigs.Where(resource => resource.Type == ConfigResourceType.Topic)
+                .Select(resource => change.Image.FindTopic(resource.Name)).OfType<TopicImage>().Select(topic => topic.Id);
 
     private void Follow(MetadataImage image, TopicImage topic)
     {
@@ -149,7 +154,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
     private bool IsPlacedHere(TopicImage topic, int index) => topic.Find(index)?.Replicas.Contains(_host.BrokerId) == true;
 
-    /// <summary>Tells a replica its role, where it runs; else has it begin.</summary>
+    /// <summary>Sends a running replica its role, or starts the replica.</summary>
     private void Assign(ToldTopic told, int index)
     {
         var id = new ReplicaId(told.Topic.Id, index, _host.BrokerId);
@@ -187,7 +192,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         {
             if (_host.Metadata.PartitionOf(beginning.Id) is null)
             {
-                // Its topic is deleted, which this actor is about to hear.
+                // The topic is deleted; this actor will get that change shortly.
                 _beginnings.End(beginning.Id);
                 continue;
             }
@@ -206,7 +211,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     {
         if (_beginnings.Find(id) is { Stage: BeginningStage.MakesLog } beginning)
         {
-            // Also where the replica was withdrawn meanwhile: Akka may have started its actor anew after an error, without a role, and only an actor with a role is known here and can be ended.
+            // Send the role even if the replica was withdrawn meanwhile. Akka may have restarted its actor after an error, without a role, and only
+            // an actor with a role can be found here and retired.
             beginning.Stage = BeginningStage.IsTold;
             TellRole(beginning);
         }
@@ -220,7 +226,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         }
         else
         {
-            // It is told its role again with the next reminder. At once would not do: an actor that ends with each message would do nothing else.
+            // The next reminder sends the role again. Sending it at once would loop without a pause if the actor stops on every message.
             _someHaveNoRole = true;
         }
 
@@ -233,7 +239,9 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         BeginNext();
     }
 
-    /// <summary>The replica has a role, or no actor. Deletes what was made of it where it is not to be here any more.</summary>
+    /// <summary>
+    /// Called when a starting replica has got a role or has failed to start. Deletes the replica if it no longer belongs on this broker.
+    /// </summary>
     private void EndBeginning(ReplicaId id)
     {
         if (_beginnings.End(id) is not { } ended)
@@ -241,7 +249,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
             return;
         }
 
-        // A deleted topic is missing in the metadata before this actor hears of it, and its folder must be deleted before another topic gets the name.
+        // A deleted topic disappears from the metadata before this actor gets the change, and its folder must be deleted before
+        // another topic gets the name.
         if (ended.IsWithdrawn || (_host.Metadata.PartitionOf(id) is null && _deleting.Add(ended.Partition)))
         {
             Delete(id, ended.Partition);
@@ -257,7 +266,9 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>Tells all replicas again that have no role: because their actors have ended before their time or could not begin, or because a message was lost.</summary>
+    /// <summary>
+    /// Sends the role again to all replicas that have none: their actors stopped unexpectedly or could not start, or a message was lost.
+    /// </summary>
     private void Remind()
     {
         foreach (var beginning in _beginnings.All.Where(one => one is { IsWithdrawn: true, Stage: BeginningStage.IsTold }))
@@ -281,7 +292,9 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>No change tells of topics that were deleted after the logs were loaded and before this actor heard of its first image.</summary>
+    /// <summary>
+    /// Retires the logs of topics that were deleted between loading the logs and this actor's first image. No later change reports them.
+    /// </summary>
     private void EndDeletedWhileLoading(MetadataImage image)
     {
         foreach (var log in _host.Logs.All)
@@ -296,7 +309,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
     private void End(TopicImage topic, int index) => End(new ReplicaId(topic.Id, index, _host.BrokerId), new TopicPartition(topic.Name, index));
 
-    /// <summary>The replica is not to be on this broker any more, if it is: ends it, and deletes its records.</summary>
+    /// <summary>Retires a replica that no longer belongs on this broker, and deletes its records. Does nothing if the replica is not here.</summary>
     private void End(ReplicaId id, TopicPartition partition)
     {
         if (_beginnings.Find(id) is { Stage: not BeginningStage.Waits } beginning)
@@ -343,11 +356,12 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         return new Deleted(partition);
     }
 
-    /// <summary>The folder's name is free: a replica that waited for it begins.</summary>
+    /// <summary>The folder's name is free again: starts a replica that was waiting for it.</summary>
     private void OnDeleted(TopicPartition partition)
     {
         _deleting.Remove(partition);
-        if (_host.Metadata.Current.FindTopic(partition.Topic) is { } topic && _told.Find(topic.Id) is { } told && IsPlacedHere(told.Topic, partition.Partition))
+        if (_host.Metadata.Current.FindTopic(partition.Topic) is { } topic && _told.Find(topic.Id) is { } told
+            && IsPlacedHere(told.Topic, partition.Partition))
         {
             Assign(told, partition.Partition);
         }

@@ -10,7 +10,7 @@ public static class ReplicaSharding
     public const string TypeName = "replica";
 
     /// <summary>Starts this node's shard region. Messages to replicas go in an <see cref="Envelope"/>.</summary>
-    /// <param name="brokerAddress">The Akka address of a broker, null while it is not known or not there.</param>
+    /// <param name="brokerAddress">The Akka address of a broker; null while the broker is unknown or down.</param>
     public static Task<IActorRef> StartAsync(ActorSystem system, ReplicaHost host, Func<int, Address?> brokerAddress) =>
         ClusterSharding.Get(system).StartAsync(
             TypeName,

@@ -4,10 +4,10 @@ using Milena.Settings;
 
 namespace Milena.Replication;
 
-/// <summary>The periodic work on this broker's replicas: flushes, checkpoints, retention, and the watch over followers.</summary>
+/// <summary>The periodic work on this broker's replicas: flushes, checkpoints, retention, and checks of followers.</summary>
 /// <remarks>
-/// It has an actor of its own so that changes of the metadata do not wait while thousands of replicas are looked at. It only decides what is due: replicas do their part in
-/// their own mailboxes, and what waits for the disk runs on threads for that.
+/// It is a separate actor, so that metadata changes do not wait while thousands of replicas are checked. It only decides what is due: the replicas do
+/// the work in their own mailboxes, and blocking disk work runs on disk threads.
 /// </remarks>
 internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
 {
@@ -31,7 +31,7 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
     private static readonly TimeSpan SilenceInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan SpaceInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>The system's timers take no more than 49 days.</summary>
+    /// <summary>.NET timers accept at most 49 days.</summary>
     private static readonly TimeSpan LongestTimer = TimeSpan.FromDays(30);
 
     private readonly ReplicaHost _host;
@@ -53,7 +53,7 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
         Receive<RetentionDue>(_ => OnRetentionDue());
         Repeat(new CheckpointDue(), settings.GetMs("replica.high.watermark.checkpoint.interval.ms"));
         Repeat(new FlushDue(), FlushInterval);
-        // Twice within the lag that a follower may have, so that no follower stays in the ISR for much longer than that.
+        // Check twice per replica.lag.time.max.ms, so that no lagging follower stays in the ISR much longer than that.
         Repeat(new IsrCheckDue(), host.Settings.MaxLag / 2);
         Repeat(new SilenceCheckDue(), SilenceInterval);
         Repeat(new SpaceDue(), SpaceInterval);
@@ -70,7 +70,9 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
         base.PostStop();
     }
 
-    /// <summary>An interval that is not positive means once, at the start: Kafka takes any number for these settings and does the same.</summary>
+    /// <summary>
+    /// If the interval is not positive, the message is sent once, at the start. Kafka accepts any number for these settings and does the same.
+    /// </summary>
     private void Repeat(object due, TimeSpan interval)
     {
         if (interval > TimeSpan.Zero)
@@ -83,7 +85,7 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
         }
     }
 
-    /// <returns>Null where it comes once.</returns>
+    /// <returns>Null if the message is sent only once.</returns>
     private ITimer? RepeatByRecordTime(object due, TimeSpan interval)
     {
         if (interval <= TimeSpan.Zero)

@@ -3,10 +3,10 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>What the replicas of a topic are told: the replicas and the leader of each partition, and what the topic's settings ask for.</summary>
+/// <summary>The metadata that a topic's replicas get: the replicas and leader of each partition, and the topic's settings.</summary>
 public sealed record ToldTopic(TopicImage Topic, LogSettings Settings, int MinInSyncReplicas);
 
-/// <summary>What each topic's replicas are to be, by the last metadata that they were told, so that a change is told only to the replicas that it concerns.</summary>
+/// <summary>The metadata last sent to each topic's replicas, so that a change is sent only to the replicas that it affects.</summary>
 /// <remarks>Not thread-safe: it belongs to one actor.</remarks>
 public sealed class ToldTopics
 {
@@ -14,10 +14,10 @@ public sealed class ToldTopics
 
     public IReadOnlyCollection<ToldTopic> All => _topics.Values;
 
-    /// <summary>Null for a topic that was not told, or was forgotten.</summary>
+    /// <summary>Null for a topic that was never added, or was removed.</summary>
     public ToldTopic? Find(Guid topic) => _topics.GetValueOrDefault(topic);
 
-    /// <returns>The partitions for which something has changed: all of them where the settings have.</returns>
+    /// <returns>The partitions that have changed; all of them if the settings have changed.</returns>
     public IReadOnlyList<int> Tell(ToldTopic told)
     {
         var before = _topics.GetValueOrDefault(told.Topic.Id);
@@ -25,7 +25,7 @@ public sealed class ToldTopics
         var all = Enumerable.Range(0, told.Topic.Partitions.Length);
         return before is null || before.MinInSyncReplicas != told.MinInSyncReplicas || before.Settings != told.Settings
             ? [.. all]
-            // Two images share the registrations that are the same in both.
+            // Comparing references is enough, because images share unchanged registrations.
             : [.. all.Where(index => !ReferenceEquals(before.Topic.Find(index), told.Topic.Partitions[index]))];
     }
 

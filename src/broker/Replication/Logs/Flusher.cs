@@ -3,14 +3,14 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Flushes logs on a thread of its own, one after the other: a sync takes as long as the disk likes, and no actor and no pooled thread may wait for it.</summary>
+/// <summary>Flushes logs one at a time on its own thread. A sync can take very long, and must not block an actor or a pool thread.</summary>
 internal sealed class Flusher : IDisposable
 {
     private readonly ConcurrentDictionary<Log, TaskCompletionSource> _queued = new();
     private readonly WorkThread _thread = new("milena.flush");
 
-    /// <summary>A log that is queued already is flushed once, up to the end that it has by then.</summary>
-    /// <returns>Completes when the log is flushed, has failed or is closed; never where the node ends before.</returns>
+    /// <summary>Queues a flush. A log that is already queued is flushed once, up to the end that it has by then.</summary>
+    /// <returns>Completes when the log is flushed, has failed or is closed; never if the node stops first.</returns>
     public Task Enqueue(Log log)
     {
         if (_queued.TryGetValue(log, out var queued))
@@ -40,7 +40,8 @@ internal sealed class Flusher : IDisposable
         }
         catch (Exception e) when (e is LogIOException or ObjectDisposedException)
         {
-            // A log that fails has told the error sink, which takes the directory offline. A log that was closed meanwhile was flushed by that.
+            // A failed log has reported to the error sink, which takes the directory offline. A log that was closed meanwhile
+            // was flushed by the close.
         }
 
         flushed.SetResult();

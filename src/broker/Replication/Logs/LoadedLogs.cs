@@ -4,11 +4,13 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Opens what a broker's log directories hold when it starts, and sorts out what the committed metadata does not place there.</summary>
+/// <summary>
+/// Opens the logs of a broker's directories at the start, and removes from use those that the committed metadata does not assign to it.
+/// </summary>
 internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories directories, ILogger logger)
 {
     /// <summary>Opens every log of every directory, several at a time.</summary>
-    /// <param name="threads">For each directory (<c>num.recovery.threads.per.data.dir</c>).</param>
+    /// <param name="threads">Threads per directory (<c>num.recovery.threads.per.data.dir</c>).</param>
     public void Load(int threads)
     {
         Parallel.ForEach(directories.All, directory =>
@@ -44,7 +46,7 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
         }
     }
 
-    /// <summary>A copy that was on its way to this directory has nothing that its source does not have.</summary>
+    /// <summary>Stray future replicas can be deleted, because a copy has no records that its source lacks.</summary>
     private void DeleteStrayCopies(LogDirectory directory)
     {
         foreach (var (partition, copy) in directory.Futures)
@@ -56,7 +58,7 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
         }
     }
 
-    /// <param name="topicId">Of the topic that the log was made for, null where the log does not say.</param>
+    /// <param name="topicId">The topic id recorded in the log's folder; null if it has none.</param>
     private bool IsPlacedHere(Model.TopicPartition partition, Guid? topicId) =>
         metadata.Current.FindTopic(partition.Topic) is { } topic
         && topic.Find(partition.Partition) is { } registration
@@ -68,7 +70,8 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
         try
         {
             directories.SettleDuplicates(
-                partition => metadata.Current.FindTopic(partition.Topic)?.Find(partition.Partition)?.DirectoryOf(metadata.BrokerId) ?? DirectoryIds.Unassigned,
+                partition => metadata.Current.FindTopic(partition.Topic)?.Find(partition.Partition)?.DirectoryOf(metadata.BrokerId)
+                    ?? DirectoryIds.Unassigned,
                 (partition, folder) => ReplicationEvents.DuplicateSetAside(logger, partition, folder));
         }
         catch (LogIOException)

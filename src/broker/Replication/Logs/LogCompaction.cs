@@ -6,13 +6,13 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Compacts the logs of this broker, as the settings in force say.</summary>
+/// <summary>Compacts the logs of this broker according to the current settings.</summary>
 /// <remarks>Each replica is compacted on its own. A follower only has to know how far its leader has removed tombstones.</remarks>
 public sealed class LogCompaction : IDisposable
 {
     private const int MaxThreads = 64;
 
-    // Each pass reads the log from its start, so a map of a few keys would never come to an end. Kafka demands as much.
+    // Each pass reads the log from its start, so with a map of only a few keys compaction would never finish. Kafka requires the same minimum.
     private const long MinDedupeBytesPerThread = 1 << 20;
     private const double MinLoadFactor = 0.1;
     private const int MinIoBufferBytes = 4 << 10;
@@ -30,7 +30,7 @@ public sealed class LogCompaction : IDisposable
             () => directories.All.Where(directory => !directories.IsOffline(directory.FullPath)), Settings, time, logger, copiedOffset);
     }
 
-    /// <summary>Due when the logs are loaded.</summary>
+    /// <summary>Call it when the logs are loaded.</summary>
     public void Start()
     {
         _cleaner.Start();
@@ -38,17 +38,20 @@ public sealed class LogCompaction : IDisposable
         {
             if (change.ChangedConfigs.Any(resource => resource.Type == ConfigResourceType.Broker))
             {
-                // There may be more threads by now.
+                // log.cleaner.threads may have been raised.
                 _cleaner.Start();
             }
         });
     }
 
-    /// <summary>Due before the logs are closed.</summary>
+    /// <summary>Call it before the logs are closed.</summary>
     public void Dispose() => _cleaner.Dispose();
 
-    /// <param name="valueOf">The text of a broker setting, of its type and within its range.</param>
-    /// <remarks>Those ranges are wide. What no cleaner can work with becomes the nearest value that one can: an exception here would end every node of the cluster.</remarks>
+    /// <param name="valueOf">Returns the text of a broker setting, already checked for type and range.</param>
+    /// <remarks>
+    /// The allowed ranges are wide. A value that the cleaner cannot work with is replaced by the nearest usable one, because an exception here would
+    /// stop every node of the cluster.
+    /// </remarks>
     internal static CleanerSettings SettingsOf(Func<string, string> valueOf)
     {
         long Number(string name) => long.Parse(valueOf(name), CultureInfo.InvariantCulture);
@@ -63,7 +66,7 @@ public sealed class LogCompaction : IDisposable
             IoBufferLoadFactor = loadFactor >= MinLoadFactor ? Math.Min(loadFactor, 1) : MinLoadFactor,
             IoBufferSize = (int)Math.Max(Number("log.cleaner.io.buffer.size"), MinIoBufferBytes),
             IoMaxBytesPerSecond = Fraction("log.cleaner.io.max.bytes.per.second"),
-            // The system's waits take no more.
+            // .NET waits accept at most int.MaxValue milliseconds.
             Backoff = TimeSpan.FromMilliseconds(Math.Min(Number("log.cleaner.backoff.ms"), int.MaxValue)),
         };
     }

@@ -7,18 +7,19 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Turns a topic's settings, in all their layers, into what its logs and its replicas work by.</summary>
+/// <summary>Resolves a topic's settings, with broker settings and defaults, into the settings of its logs and replicas.</summary>
 public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver configs)
 {
     public LogSettings Of(string topic)
     {
         var image = metadata.Current;
-        string Text(string name) => configs.TopicValue(image, topic, name) ?? throw new InvalidOperationException($"The setting {name} has no value.");
+        string Text(string name) =>
+            configs.TopicValue(image, topic, name) ?? throw new InvalidOperationException($"The setting {name} has no value.");
         long Number(string name) => long.Parse(Text(name), CultureInfo.InvariantCulture);
         var codec = CodecOf(Text("compression.type"));
         var policies = PoliciesOf(Text("cleanup.policy"));
         var isTiered = bool.Parse(Text("remote.storage.enable"));
-        // A tiered log is never compacted, whatever the broker's default says, and local segments are deleted also where the records are kept for ever.
+        // A tiered log is never compacted, regardless of the broker's default. Its local segments are deleted even if its records are kept for ever.
         var keepsAll = isTiered && !policies.HasFlag(CleanupPolicies.Delete);
         return new LogSettings
         {

@@ -7,8 +7,8 @@ using Milena.Storage;
 namespace Milena.Replication;
 
 /// <summary>
-/// The journal of the replica actors, local to the node. Its durable form is Kafka's own files: the epochs of a log's
-/// <c>leader-epoch-checkpoint</c> and the start in its directory's <c>log-start-offset-checkpoint</c>. One truth, not two.
+/// The node-local Akka journal of the replica actors. It stores its facts in Kafka's own files, so that they are not kept twice: leader epochs in a
+/// log's <c>leader-epoch-checkpoint</c>, and the log start offset in its directory's <c>log-start-offset-checkpoint</c>.
 /// </summary>
 /// <remarks>
 /// Sequence numbers count the facts that the files hold, so they start again from that count after a restart. Facts are few and small;
@@ -46,13 +46,13 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
         Task.FromResult((long)FactsOf(ReplicaId.Parse(persistenceId)).Count);
 
     /// <remarks>
-    /// A write that fails is rejected, and the call succeeds. Akka counts failed calls in one circuit breaker for the whole journal: the
-    /// replicas of one bad disk would open it for those of all other disks.
+    /// A failed write is reported as rejected, and the call itself succeeds. Akka counts failed calls in one circuit breaker for the whole journal,
+    /// so the replicas of one bad disk would open it for the replicas of all other disks.
     /// </remarks>
     protected override Task<IImmutableList<Exception?>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
         Task.FromResult<IImmutableList<Exception?>>(messages.Select(TryRecord).ToImmutableList());
 
-    /// <summary>Facts leave with what they describe (truncation, retention), never by request.</summary>
+    /// <summary>Not supported: facts are removed only with the records that they describe, by truncation or retention.</summary>
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
         Task.FromException(new NotSupportedException("The facts of a replica are deleted with its log."));
 
@@ -86,8 +86,8 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
         }
     }
 
-    /// <summary>Writes a fact to its file. Blocks for the disk.</summary>
-    /// <exception cref="LogIOException">The disk refused.</exception>
+    /// <summary>Writes a fact to its file. Blocks on the disk.</summary>
+    /// <exception cref="LogIOException">The disk failed.</exception>
     private void Record(ReplicaId id, ReplicaFact fact)
     {
         var log = _host.Logs.Find(id) ?? throw new InvalidOperationException($"There is no log of the replica {id}.");

@@ -6,9 +6,10 @@ public abstract record ReplicaFact
     /// <summary>The first offset that was, or will be, written in a leader epoch (KIP-101).</summary>
     public sealed record EpochStarted(int Epoch, long StartOffset) : ReplicaFact;
 
-    /// <summary>Records below it are deleted, by a user's request or by retention.</summary>
+    /// <summary>The records below the offset are deleted, by a user's request or by retention.</summary>
     /// <param name="IsDone">
-    /// The log starts there already, and that is only to be kept. By the time this is written down, its leader may have had the log cut and begun anew: then it says nothing of the log that there is.
+    /// The log start has already moved, and only has to be made durable. The offset must not be applied again: by the time the fact is written, the
+    /// follower may have truncated its log and started again.
     /// </param>
     public sealed record LogStartMoved(long Offset, bool IsDone = false) : ReplicaFact;
 }

@@ -5,24 +5,34 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>The logs of this broker's replicas: makes, flushes, truncates, checkpoints, deletes and closes them.</summary>
-/// <remarks>Safe for several threads. Methods that return a task wait for the disk on a thread for that; the others say it when they block.</remarks>
-public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directories, DirectoryCordons cordons, DiskSpace space, ILogger logger) : IDisposable
+/// <summary>The logs of this broker's replicas: creates, flushes, truncates, checkpoints, deletes and closes them.</summary>
+/// <remarks>Thread-safe. Methods that return a task wait for the disk on a dedicated thread; other methods that block say so.</remarks>
+public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directories, DirectoryCordons cordons, DiskSpace space, ILogger logger)
+    : IDisposable
 {
     private readonly Flusher _flusher = new();
 
-    /// <summary>A follower takes up no other role until its log is truncated, so that does not queue behind the flushes of other logs.</summary>
+    /// <summary>
+    /// Truncations have their own thread, so that they do not queue behind flushes: a follower cannot change its role until its log is truncated.
+    /// </summary>
     private readonly WorkThread _truncating = new("milena.truncate");
 
-    /// <summary>Every open log of this broker, also of replicas that do not run. Any of them may be closed at any moment, because its replica is deleted or has moved.</summary>
+    /// <summary>
+    /// Every open log of this broker, including those of replicas that are not running. Any log may be closed at any moment, because its replica
+    /// is deleted or has moved.
+    /// </summary>
     public IEnumerable<Log> All => directories.All.SelectMany(directory => directory.Logs.Values);
 
     /// <summary>Null where the replica has no log, or the metadata does not know its topic.</summary>
-    public Log? Find(ReplicaId id) => metadata.Current.FindTopic(id.TopicId) is { } topic ? directories.Find(new TopicPartition(topic.Name, id.Partition), id.TopicId) : null;
+    public Log? Find(ReplicaId id) => metadata.Current.FindTopic(id.TopicId) is { } topic
+        ? directories.Find(new TopicPartition(topic.Name, id.Partition), id.TopicId)
+        : null;
 
-    /// <summary>The log of a replica, made where it is missing. Only the replica's actor writes it. Blocks for the disk where it is made.</summary>
+    /// <summary>
+    /// Returns the log of a replica, and creates it if it is missing, which blocks on the disk. Only the replica's actor may write it.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The committed metadata has no such topic.</exception>
-    /// <exception cref="LogIOException">The disk refused.</exception>
+    /// <exception cref="LogIOException">The disk failed.</exception>
     public Log Open(ReplicaId id)
     {
         var image = metadata.Current;
@@ -31,11 +41,15 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
         return directories.Open(new TopicPartition(topic.Name, id.Partition), id.TopicId, metadata.SettingsOf(topic.Name), wanted, Avoided(image));
     }
 
-    /// <summary>The directories that take a new replica only where no other one is left.</summary>
+    /// <summary>The directories that get a new replica only if no other directory is left.</summary>
     private IReadOnlySet<string> Avoided(MetadataImage image) =>
-        space.Shortages is { Count: > 0 } shortages ? cordons.PathsIn(image).Union(shortages.Select(one => one.Directory)).ToHashSet() : cordons.PathsIn(image);
+        space.Shortages is { Count: > 0 } shortages
+            ? cordons.PathsIn(image).Union(shortages.Select(one => one.Directory)).ToHashSet()
+            : cordons.PathsIn(image);
 
-    /// <summary>Makes the log of a replica whose actor is about to begin, so that the actor finds it there: actors share their threads, and making a log waits for the disk.</summary>
+    /// <summary>
+    /// Creates a replica's log before its actor starts. Creating a log blocks on the disk, which must not happen on the threads that actors share.
+    /// </summary>
     public Task PrepareAsync(ReplicaId id) => directories.RunAsync(() =>
     {
         try
@@ -48,8 +62,8 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
         }
     });
 
-    /// <summary>Closes the log of a replica that has ended, and deletes its folder.</summary>
-    /// <returns>Fails with <see cref="LogIOException"/> when the disk refuses.</returns>
+    /// <summary>Closes the log of a retired replica, and deletes its folder.</summary>
+    /// <returns>Fails with <see cref="LogIOException"/> on a disk error.</returns>
     public Task DeleteAsync(TopicPartition partition, Guid topicId) => directories.RunAsideAsync(() =>
     {
         if (directories.Find(partition, topicId) is { } log)
@@ -58,7 +72,7 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
         }
     });
 
-    /// <summary>Has the log flushed soon, when its topic's settings ask for it.</summary>
+    /// <summary>Queues a flush if the log is due for one.</summary>
     public void FlushIfDue(Log log)
     {
         if (log.FlushDue && log.Failure is null)
@@ -75,11 +89,11 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
     public Task AdoptPurgedOffsetAsync(Log log, long ofLeader) => directories.RunAsync(() => log.AdoptPurgedOffset(ofLeader));
 
     /// <summary>
-    /// Removes records from a log so that no crash brings them back: what the leader sends next may take the same offsets, and the epochs
-    /// that are noted for the old records would vouch for the new ones.
+    /// Truncates a log and makes that durable, so that no crash brings the records back. The leader's next records may take the same offsets, and the
+    /// leader epochs of the old records would then be taken for theirs.
     /// </summary>
-    /// <returns>Fails with <see cref="LogIOException"/> when the disk refuses.</returns>
-    /// <exception cref="InvalidOperationException">The node ends.</exception>
+    /// <returns>Fails with <see cref="LogIOException"/> on a disk error.</returns>
+    /// <exception cref="InvalidOperationException">The node is stopping.</exception>
     public Task TruncateAsync(Log log, Action<Log> truncation)
     {
         var task = new Task(
@@ -90,10 +104,12 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
                 directories.Of(log).LowerCheckpoints(log);
             },
             TaskCreationOptions.RunContinuationsAsynchronously);
-        return _truncating.Enqueue(task.RunSynchronously) ? task : throw new InvalidOperationException("The node ends: no log is truncated any more.");
+        return _truncating.Enqueue(task.RunSynchronously)
+            ? task
+            : throw new InvalidOperationException("The node ends: no log is truncated any more.");
     }
 
-    /// <summary>Writes the checkpoint files from which the next start goes on.</summary>
+    /// <summary>Writes the checkpoint files of all working directories.</summary>
     public Task WriteCheckpointsAsync() => directories.RunAsync(() =>
     {
         foreach (var directory in directories.All.Where(directory => !directories.IsOffline(directory.FullPath)))
@@ -115,8 +131,8 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
         }
     }
 
-    /// <summary>Closes all logs, and marks each directory that works as cleanly closed. No replica's actor may run any more.</summary>
-    /// <param name="brokerEpoch">Of the process that ends, -1 where it is not known; the next process names it when it registers.</param>
+    /// <summary>Closes all logs, and marks each working directory as cleanly closed. All replica actors must have stopped.</summary>
+    /// <param name="brokerEpoch">The broker epoch of this process; -1 if it is unknown. The next process sends it when it registers.</param>
     public void Close(long brokerEpoch)
     {
         foreach (var directory in directories.All)
@@ -133,13 +149,13 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
             }
             catch (LogIOException e)
             {
-                // The directory is closed all the same, without the mark.
+                // The directory is closed anyway, but without the clean-shutdown marker.
                 ReplicationEvents.CheckpointFailed(logger, directory.FullPath, e);
             }
         }
     }
 
-    /// <summary>Finishes the truncations and flushes that are due, and ends their threads. The logs stay open.</summary>
+    /// <summary>Finishes the queued truncations and flushes, and stops their threads. The logs stay open.</summary>
     public void Dispose()
     {
         _truncating.Dispose();

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 
 namespace Milena.Replication;
 
-/// <summary>A thread of its own for what waits for the disk: does what it is given, one thing after the other.</summary>
-/// <remarks>What it is given must not throw.</remarks>
+/// <summary>A dedicated thread for blocking disk work. It runs the queued actions one at a time.</summary>
+/// <remarks>The actions must not throw.</remarks>
 internal sealed class WorkThread : IDisposable
 {
     private readonly BlockingCollection<Action> _due = [];
@@ -15,7 +15,7 @@ internal sealed class WorkThread : IDisposable
         _thread.Start();
     }
 
-    /// <returns>False when the node ends: nothing more is done.</returns>
+    /// <returns>False if the node is stopping: the action is not run.</returns>
     public bool Enqueue(Action action)
     {
         try
@@ -29,7 +29,7 @@ internal sealed class WorkThread : IDisposable
         }
     }
 
-    /// <summary>Waits until what is due is done.</summary>
+    /// <summary>Waits until the queued actions have run.</summary>
     public void Dispose()
     {
         _due.CompleteAdding();

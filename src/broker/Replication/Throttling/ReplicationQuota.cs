@@ -2,10 +2,11 @@ using Milena.Tier;
 
 namespace Milena.Replication;
 
-/// <summary>How many bytes went one way within the last seconds, and whether that is more than allowed.</summary>
+/// <summary>Measures the byte rate in one direction over the last seconds, and compares it with a limit.</summary>
 /// <remarks>
-/// As in Kafka: the bytes of the last windows (<c>replication.quota.window.num</c> of <c>replication.quota.window.size.seconds</c>) over the time since the
-/// earliest of them began. What is over is not taken back: nothing more goes until time has brought the rate down. Safe for several threads.
+/// As in Kafka, the rate is the bytes of the last windows (<c>replication.quota.window.num</c> windows of
+/// <c>replication.quota.window.size.seconds</c>) divided by the time since the earliest began. Bytes above the limit still count: nothing more may be
+/// sent until the rate has fallen to the limit. Thread-safe.
 /// </remarks>
 public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan window) : ITierLimit
 {
@@ -15,7 +16,7 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
     private readonly Lock _gate = new();
     private readonly Queue<(long BeganAt, long Bytes)> _past = new();
 
-    // None before it is first asked or told of anything: what nobody sent before counts for nothing.
+    // The current window. Null until the quota is first used, so that the idle time before that gives no credit.
     private (long BeganAt, long Bytes)? _present;
     private long _bytes;
     private long _bytesPerSecond = Unlimited;
@@ -29,7 +30,10 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
 
     public bool IsExceeded => Pause > TimeSpan.Zero;
 
-    /// <summary>How long nothing may go, if nothing goes meanwhile; zero while the limit is kept. Whole milliseconds, as timers know no less.</summary>
+    /// <summary>
+    /// How long to send nothing until the rate is back at the limit; zero while it is within the limit. Rounded up to whole milliseconds,
+    /// the resolution of timers.
+    /// </summary>
     public TimeSpan Pause
     {
         get
@@ -58,7 +62,7 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
         }
     }
 
-    /// <summary>The rate falls as the time grows since the earliest window began, and whenever that one goes.</summary>
+    /// <summary>The rate falls as the earliest window gets older, and whenever that window expires.</summary>
     private double SecondsUntil(long limit)
     {
         var (now, bytes, seconds) = (time.GetTimestamp(), _bytes, 0.0);
@@ -82,7 +86,8 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
         return seconds;
     }
 
-    /// <returns>The present window.</returns>
+    /// <summary>Starts a new window if the current one has ended, and drops expired windows.</summary>
+    /// <returns>The current window.</returns>
     private (long BeganAt, long Bytes) Turn()
     {
         var present = _present ?? (time.GetTimestamp(), 0);

@@ -7,10 +7,10 @@ using Milena.Settings;
 
 namespace Milena.Replication;
 
-/// <summary>What this broker sends to followers, or fetches as one, of partitions that are to move no faster than a limit (KIP-73).</summary>
+/// <summary>Limits the bytes of throttled partitions that this broker sends as leader or fetches as follower (KIP-73).</summary>
 /// <remarks>
-/// Only what would bring a replica into the in-sync ones waits. What those fetch counts, but is never held up: that would throw them out.
-/// Safe for several threads.
+/// Only replicas that are catching up have to wait. The bytes of in-sync replicas count, but are never delayed, because a delay would remove them
+/// from the ISR. Thread-safe.
 /// </remarks>
 public sealed class ReplicationThrottle
 {
@@ -30,7 +30,7 @@ public sealed class ReplicationThrottle
     public static ReplicationThrottle Following(int brokerId, ReplicationQuota quota) =>
         new(brokerId, quota, "follower.replication.throttled.replicas", "follower.replication.throttled.rate");
 
-    /// <summary>Takes up the settings of a committed image.</summary>
+    /// <summary>Applies the settings of a committed image.</summary>
     public void Follow(MetadataImage image, ConfigResolver configs)
     {
         Quota.BytesPerSecond = long.Parse(configs.BrokerValue(image, _rateSetting)!, CultureInfo.InvariantCulture);
@@ -46,9 +46,10 @@ public sealed class ReplicationThrottle
         Volatile.Write(ref _throttled, throttled.ToFrozenDictionary());
     }
 
-    /// <summary>Whether the bytes of the partition count.</summary>
+    /// <summary>Whether the partition is throttled, so that its bytes count against the quota.</summary>
     public bool Counts(TopicPartition partition) =>
-        Volatile.Read(ref _throttled).TryGetValue(partition.Topic, out var partitions) && (partitions is null || partitions.Contains(partition.Partition));
+        Volatile.Read(ref _throttled).TryGetValue(partition.Topic, out var partitions)
+        && (partitions is null || partitions.Contains(partition.Partition));
 
     public void Record(TopicPartition partition, long bytes)
     {
@@ -58,10 +59,10 @@ public sealed class ReplicationThrottle
         }
     }
 
-    /// <summary>How long a replica of the partition that is not in sync has to wait from now on, as far as is known; zero where it has not.</summary>
+    /// <summary>How long an out-of-sync replica of the partition must wait from now, by the current rate; zero if it need not wait.</summary>
     public TimeSpan PauseOf(TopicPartition partition) => Counts(partition) ? Quota.Pause : TimeSpan.Zero;
 
-    /// <summary>From <c>partition:broker,…</c>: the partitions of which this broker's replica is meant; null for <c>*</c>, all of them.</summary>
+    /// <summary>Parses <c>partition:broker,…</c> into the partitions that are throttled on this broker; null for <c>*</c>, which means all.</summary>
     private FrozenSet<int>? ReplicasHere(string setting)
     {
         var members = SettingDefinition.SplitList(setting);

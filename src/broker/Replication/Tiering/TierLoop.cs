@@ -5,24 +5,27 @@ using Milena.Tier;
 
 namespace Milena.Replication;
 
-/// <summary>Does one kind of work with the tiered storage, for a few partitions or topics at a time, again and again, whatever fails.</summary>
-/// <param name="nameOf">For the log.</param>
+/// <summary>Repeats one kind of tiered-storage work for a few partitions or topics at a time, and continues after any failure.</summary>
+/// <param name="nameOf">Names an item in log messages.</param>
 internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, string> nameOf, TimeProvider time, ILogger logger)
     where T : notnull
 {
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>What failed although the store answers, such as a copy that cannot be read back: it is tried less and less often, and the others go on.</summary>
+    /// <summary>
+    /// Items that failed although the store answers, such as a copy that cannot be read back. They are retried with growing pauses, while
+    /// the other items continue.
+    /// </summary>
     private readonly ConcurrentDictionary<T, Failure> _failures = new();
     private readonly SemaphoreSlim _hurry = new(0, 1);
 
-    /// <summary>Whether the log tells of a failure that is not over.</summary>
+    /// <summary>Whether the current failure has been logged.</summary>
     private volatile bool _isTold;
 
     private readonly record struct Failure(long At, TimeSpan Pause);
 
-    /// <summary>Has the next round begin now.</summary>
+    /// <summary>Starts the next round now.</summary>
     public void Hurry()
     {
         try
@@ -31,13 +34,13 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, st
         }
         catch (SemaphoreFullException)
         {
-            // The next round is to begin now already.
+            // The next round has already been requested.
         }
     }
 
-    /// <param name="all">What there is to look after in a round.</param>
-    /// <param name="work">Gives true where there may be more to do at once.</param>
-    /// <param name="interval">Between rounds, where nothing hurries them.</param>
+    /// <param name="all">Returns the items of a round.</param>
+    /// <param name="work">Handles one item; returns true if there may be more to do at once.</param>
+    /// <param name="interval">The pause between rounds, unless <see cref="Hurry"/> is called.</param>
     public Task RunAsync(Func<IEnumerable<T>> all, Func<T, CancellationToken, Task<bool>> work, Func<TimeSpan> interval, CancellationToken stopped) =>
         SupervisedLoop.GoesOn((error, _) => Tell("anything", error)).Pausing(PauseAfterFailure, PauseAfterFailure, time)
             .RunAsync(() => RepeatAsync(all, work, interval, stopped), stopped);
@@ -45,11 +48,11 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, st
     private async Task RepeatAsync(
         Func<IEnumerable<T>> all, Func<T, CancellationToken, Task<bool>> work, Func<TimeSpan> interval, CancellationToken stopped)
     {
-        // The first question comes when the node starts, and not when a segment is to be copied: a wrong setting is told at once.
+        // Check the store when the node starts, not at the first copy, so that a wrong setting is reported at once.
         var asks = true;
         while (!stopped.IsCancellationRequested)
         {
-            // Once for all partitions, which would otherwise all wait in vain.
+            // Check the store once for all partitions. Otherwise each would wait for its own failure.
             if (asks && !await WorksAsync(stopped).ConfigureAwait(false))
             {
                 await PauseAsync(PauseAfterFailure, stopped).ConfigureAwait(false);
@@ -64,7 +67,8 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, st
             else if (!hasMore)
             {
                 var pause = _failures.Values.Select(LeftOf).Append(interval()).Min();
-                await ((Task)_hurry.WaitAsync(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, stopped)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await ((Task)_hurry.WaitAsync(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, stopped))
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             asks = store.Trouble is not null;
@@ -81,31 +85,32 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, st
 
         var (hasMore, hasFailed) = (false, false);
         var due = all.Where(one => !_failures.TryGetValue(one, out var failure) || LeftOf(failure) <= TimeSpan.Zero);
-        // It throws when the node ends, and only then.
-        await Parallel.ForEachAsync(due, new ParallelOptions { MaxDegreeOfParallelism = atOnce, CancellationToken = stopped }, async (one, cancellation) =>
-        {
-            try
+        // The loop throws only when the node stops.
+        await Parallel.ForEachAsync(
+            due, new ParallelOptions { MaxDegreeOfParallelism = atOnce, CancellationToken = stopped }, async (one, cancellation) =>
             {
-                if (await work(one, cancellation).ConfigureAwait(false))
+                try
                 {
-                    Volatile.Write(ref hasMore, true);
-                }
+                    if (await work(one, cancellation).ConfigureAwait(false))
+                    {
+                        Volatile.Write(ref hasMore, true);
+                    }
 
-                _failures.TryRemove(one, out _);
-            }
-            catch (TierStoreException)
-            {
-                // The store tells of it, and all of this waits for it.
-                Volatile.Write(ref hasFailed, true);
-            }
-            catch (Exception e) when (!stopped.IsCancellationRequested)
-            {
-                // A store can fail in any way, and this loop must outlive it.
-                var pause = _failures.TryGetValue(one, out var last) ? last.Pause * 2 : PauseAfterFailure;
-                _failures[one] = new Failure(time.GetTimestamp(), pause < LongestPause ? pause : LongestPause);
-                Tell(nameOf(one), e);
-            }
-        }).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    _failures.TryRemove(one, out _);
+                }
+                catch (TierStoreException)
+                {
+                    // WatchedTierStore logs the failure, and the whole loop waits until the store works again.
+                    Volatile.Write(ref hasFailed, true);
+                }
+                catch (Exception e) when (!stopped.IsCancellationRequested)
+                {
+                    // A store can fail in any way, and this loop must outlive it.
+                    var pause = _failures.TryGetValue(one, out var last) ? last.Pause * 2 : PauseAfterFailure;
+                    _failures[one] = new Failure(time.GetTimestamp(), pause < LongestPause ? pause : LongestPause);
+                    Tell(nameOf(one), e);
+                }
+            }).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_isTold && !hasFailed && _failures.IsEmpty && !stopped.IsCancellationRequested)
         {
             _isTold = false;
@@ -124,7 +129,7 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int atOnce, Func<T, st
         }
         catch (TierStoreException)
         {
-            // The store tells of its own trouble.
+            // WatchedTierStore logs the failure.
             return false;
         }
     }

@@ -7,11 +7,13 @@ namespace Milena.Replication;
 /// <summary>How fast this broker may copy to the tiered storage, and read from there for consumers (KIP-956).</summary>
 internal sealed class TierQuotas(ConfigResolver configs, TimeProvider time)
 {
-    public ReplicationQuota Copies { get; } = Of(configs, time, "remote.log.manager.copy.quota.window.num", "remote.log.manager.copy.quota.window.size.seconds");
+    public ReplicationQuota Copies { get; } =
+        Of(configs, time, "remote.log.manager.copy.quota.window.num", "remote.log.manager.copy.quota.window.size.seconds");
 
-    public ReplicationQuota Reads { get; } = Of(configs, time, "remote.log.manager.fetch.quota.window.num", "remote.log.manager.fetch.quota.window.size.seconds");
+    public ReplicationQuota Reads { get; } =
+        Of(configs, time, "remote.log.manager.fetch.quota.window.num", "remote.log.manager.fetch.quota.window.size.seconds");
 
-    /// <summary>Takes up the settings of a committed image.</summary>
+    /// <summary>Applies the settings of a committed image.</summary>
     public void Follow(MetadataImage image)
     {
         Copies.BytesPerSecond = Number(configs, image, "remote.log.manager.copy.max.bytes.per.second");
@@ -21,5 +23,6 @@ internal sealed class TierQuotas(ConfigResolver configs, TimeProvider time)
     private static ReplicationQuota Of(ConfigResolver configs, TimeProvider time, string windows, string seconds) =>
         new(time, (int)Number(configs, MetadataImage.Empty, windows), TimeSpan.FromSeconds(Number(configs, MetadataImage.Empty, seconds)));
 
-    private static long Number(ConfigResolver configs, MetadataImage image, string name) => long.Parse(configs.BrokerValue(image, name)!, CultureInfo.InvariantCulture);
+    private static long Number(ConfigResolver configs, MetadataImage image, string name) =>
+        long.Parse(configs.BrokerValue(image, name)!, CultureInfo.InvariantCulture);
 }

@@ -5,10 +5,13 @@ using Milena.Tier;
 
 namespace Milena.Replication;
 
-/// <summary>Copies what this broker leads to the tiered storage, and deletes there what is not to be kept. Local segments are deleted by the replicas' actors.</summary>
+/// <summary>
+/// Copies the partitions that this broker leads to tiered storage, and deletes expired data there. The replicas' actors delete the local segments.
+/// </summary>
 /// <remarks>
-/// Loops of its own, and a few partitions at a time: a store that is slow or away holds up nothing else, and everything that is not copied stays in the local logs.
-/// A new leader finds out what the store has, which consumers wait for, while others are copied; and a large topic that is deleted holds up neither.
+/// The work runs in separate loops, a few partitions at a time, so that a slow or unreachable store delays nothing else. Segments stay in the local
+/// logs until they are copied. There are three loops that do not wait for each other: one lists what the store has for a new leader (consumers wait
+/// for that), one copies, and one removes deleted topics.
 /// </remarks>
 public sealed class TierUpkeep : IDisposable
 {
@@ -18,10 +21,10 @@ public sealed class TierUpkeep : IDisposable
     private const int DeletedAtOnce = 8;
     private const long CacheBytes = 64 << 20;
 
-    /// <summary>Until it is looked again whether the last copy of a deleted topic has ended.</summary>
+    /// <summary>The pause between checks whether the last running copy of a deleted topic has ended.</summary>
     private static readonly TimeSpan PauseForCopies = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>For one request to the store.</summary>
+    /// <summary>The timeout of one request to the store.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan PatienceAtEnd = TimeSpan.FromSeconds(5);
@@ -42,9 +45,10 @@ public sealed class TierUpkeep : IDisposable
     private Task _running = Task.CompletedTask;
 
     /// <param name="store">Disposed with this object.</param>
-    /// <param name="recordTime">The clock by which records grow old.</param>
+    /// <param name="recordTime">The clock by which records expire.</param>
     internal TierUpkeep(
-        ReplicaDirectory replicas, ControllerContact contact, ITierStore store, TierQuotas quotas, TimeSpan interval, TimeProvider time, TimeProvider recordTime, ILogger logger)
+        ReplicaDirectory replicas, ControllerContact contact, ITierStore store, TierQuotas quotas, TimeSpan interval, TimeProvider time,
+        TimeProvider recordTime, ILogger logger)
     {
         (_replicas, _contact, Quotas, _interval, _time) = (replicas, contact, quotas, interval, time);
         _store = new WatchedTierStore(store, Hurry, Patience, time, logger);
@@ -62,15 +66,15 @@ public sealed class TierUpkeep : IDisposable
     /// <summary>Why the tiered storage cannot be used; null while it works.</summary>
     public string? Trouble => _store.Trouble;
 
-    /// <summary>Whether nothing can be read there now.</summary>
+    /// <summary>Whether the store is unreachable, so that nothing can be read from it.</summary>
     public bool IsAway => _store.IsAway;
 
-    /// <summary>Of all topics, which a deleted one does not lessen.</summary>
+    /// <summary>The total of all topics. Deleting a topic does not reduce it.</summary>
     public TierTraffic Traffic { get; } = new();
 
     internal TierQuotas Quotas { get; }
 
-    /// <summary>By topic. Those that are deleted are forgotten.</summary>
+    /// <summary>The traffic per topic. Deleted topics are dropped.</summary>
     public IReadOnlyList<KeyValuePair<string, TierTraffic>> TrafficOf(Func<string, bool> exists)
     {
         foreach (var name in _traffic.Keys.Where(name => !exists(name)))
@@ -81,14 +85,14 @@ public sealed class TierUpkeep : IDisposable
         return [.. _traffic.OrderBy(topic => topic.Key, StringComparer.Ordinal)];
     }
 
-    /// <summary>A topic is deleted: deletes what the store has of it, and tries until it can or the node ends.</summary>
+    /// <summary>Deletes a deleted topic's objects from the store, retrying until that succeeds or the node stops.</summary>
     public void Delete(Guid topicId)
     {
         _deleted[topicId] = true;
         _deleting.Hurry();
     }
 
-    /// <summary>A leader is to know soon what the store has.</summary>
+    /// <summary>Lists the store now for the leaders that wait for it.</summary>
     public void Hurry() => _opening.Hurry();
 
     public void Dispose()
@@ -96,8 +100,8 @@ public sealed class TierUpkeep : IDisposable
         _replicas.LeadershipChanged -= OnLeadershipChanged;
         _stopped.Cancel();
         _context.Cache.Dispose();
-        // A copy under way reads a log that is about to be closed. Where the store does not let go of it, it fails then.
-        // Whatever it ended with, the logs are to be closed.
+        // Wait for running copies, because they read logs that are about to be closed. A copy that hangs in the store for longer then fails. Errors
+        // are ignored, because the logs must be closed in any case.
         Task.WhenAny(_running).Wait(PatienceAtEnd);
         _store.Dispose();
     }
@@ -107,8 +111,12 @@ public sealed class TierUpkeep : IDisposable
         _replicas.LeadershipChanged += OnLeadershipChanged;
         _running = Task.WhenAll(
             Task.Run(() => _opening.RunAsync(
-                () => Led.Where(replica => replica.Tier is not { IsDoubtful: false }).Concat(_replicas.All.Where(replica => replica.WaitsForStore)), OpenAsync, () => _interval, _stopped.Token)),
-            Task.Run(() => _copying.RunAsync(() => Led, TendAsync, () => Quotas.Copies.Pause is var pause && pause > TimeSpan.Zero && pause < _interval ? pause : _interval, _stopped.Token)),
+                () => Led.Where(replica => replica.Tier is not { IsDoubtful: false }).Concat(_replicas.All.Where(replica => replica.WaitsForStore)),
+                OpenAsync, () => _interval, _stopped.Token)),
+            Task.Run(() => _copying.RunAsync(
+                () => Led, TendAsync,
+                () => Quotas.Copies.Pause is var pause && pause > TimeSpan.Zero && pause < _interval ? pause : _interval,
+                _stopped.Token)),
             Task.Run(() => _deleting.RunAsync(() => _deleted.Keys, DeleteAsync, () => _interval, _stopped.Token)));
     }
 
@@ -122,7 +130,7 @@ public sealed class TierUpkeep : IDisposable
 
     private IEnumerable<Replica> Led => _replicas.All.Where(replica => replica.Log.Settings.RemoteStorageEnable && replica.Leadership.IsLeader);
 
-    /// <summary>Finds out what the store has of a partition.</summary>
+    /// <summary>Lists the objects that the store has for a partition.</summary>
     private async Task<bool> OpenAsync(Replica replica, CancellationToken cancellation)
     {
         if (replica.WaitsForStore)
@@ -134,7 +142,8 @@ public sealed class TierUpkeep : IDisposable
         if (replica.Leadership is { IsLeader: true } leadership)
         {
             replica.Tier = await TieredPartition.OpenAsync(
-                _context, replica.Id.TopicId, replica.Id.Partition, leadership.Epoch, replica.Log, replica.Waiters.Wake, cancellation).ConfigureAwait(false);
+                _context, replica.Id.TopicId, replica.Id.Partition, leadership.Epoch, replica.Log, replica.Waiters.Wake, cancellation)
+                .ConfigureAwait(false);
             replica.Waiters.Wake();
             _copying.Hurry();
         }
@@ -145,12 +154,12 @@ public sealed class TierUpkeep : IDisposable
     /// <returns>Whether a segment was copied: there may be another one.</returns>
     private async Task<bool> TendAsync(Replica replica, CancellationToken cancellation)
     {
-        // What follows reads a whole segment before it asks the store for anything.
+        // Check now, because a copy reads a whole segment before its first request to the store.
         cancellation.ThrowIfCancellationRequested();
         _underWay[replica] = true;
         try
         {
-            // A leader that was replaced could delete what its successor is to keep.
+            // Do nothing without quorum contact: a leader that was replaced could delete objects that its successor must keep.
             if (_contact.IsLost || _deleted.ContainsKey(replica.Id.TopicId))
             {
                 return false;
@@ -162,15 +171,16 @@ public sealed class TierUpkeep : IDisposable
                 return false;
             }
 
-            // Whole segments, as in Kafka: one that is over the limit has the next wait.
+            // The quota applies to whole segments, as in Kafka: a segment that exceeds it delays the next one.
             bool copied;
             try
             {
-                copied = !Quotas.Copies.IsExceeded && await tier.CopyNextAsync(replica.Log, replica.LastStableOffset, cancellation).ConfigureAwait(false);
+                copied = !Quotas.Copies.IsExceeded
+                    && await tier.CopyNextAsync(replica.Log, replica.LastStableOffset, cancellation).ConfigureAwait(false);
             }
             catch (InvalidDataException) when (!_contact.IsLost)
             {
-                // A segment that is damaged here is never copied. What the store has of the partition grows old all the same.
+                // A locally damaged segment is never copied, but the partition's objects in the store must still expire.
                 await tier.ExpireAsync(replica.Log, cancellation).ConfigureAwait(false);
                 throw;
             }
@@ -190,7 +200,7 @@ public sealed class TierUpkeep : IDisposable
 
     private async Task<bool> DeleteAsync(Guid topicId, CancellationToken cancellation)
     {
-        // No copy begins any more. One that is under way would be left behind.
+        // No new copy starts for a deleted topic. Wait for the running copies, because their objects would be left behind.
         while (_underWay.Keys.Any(replica => replica.Id.TopicId == topicId))
         {
             await Task.Delay(PauseForCopies, _time, cancellation).ConfigureAwait(false);
