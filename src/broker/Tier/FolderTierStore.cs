@@ -2,8 +2,8 @@ using Milena.Storage;
 
 namespace Milena.Tier;
 
-/// <summary>A store in a folder, such as a mounted share. All brokers of a cluster have to see the same one.</summary>
-/// <remarks>The folder itself is never made: a share that is not mounted would pass for an empty store.</remarks>
+/// <summary>A store in a folder, such as a mounted share. All brokers of a cluster must see the same folder.</summary>
+/// <remarks>The root folder is never created, because an unmounted share would then look like an empty store.</remarks>
 public sealed class FolderTierStore(string root) : ITierStore
 {
     private const string Unfinished = ".part";
@@ -33,7 +33,7 @@ public sealed class FolderTierStore(string root) : ITierStore
             throw;
         }
 
-        // A new folder's name lies in the folder above it.
+        // Sync the parent folders too, because a new folder's name is stored in its parent.
         for (var at = folder; at.Length >= _root.Length; at = Path.GetDirectoryName(at)!)
         {
             PhysicalDisk.Instance.SyncFolder(at);
@@ -61,7 +61,8 @@ public sealed class FolderTierStore(string root) : ITierStore
             }
             catch (DirectoryNotFoundException)
             {
-                // Nothing was put there yet. Exists would also say so of a folder that cannot be read for the moment.
+                // Nothing is stored under this prefix yet. Directory.Exists is not used, because it also returns false for a folder that is
+                // temporarily unreadable.
                 CheckRoot();
                 return [];
             }
@@ -92,7 +93,7 @@ public sealed class FolderTierStore(string root) : ITierStore
             }
             catch (DirectoryNotFoundException)
             {
-                // The folder's last two objects were deleted at once: the other one's request goes on.
+                // The folder's last two objects were deleted concurrently, and the other request removes the empty folders.
                 CheckRoot();
             }
         },

@@ -1,9 +1,9 @@
 namespace Milena.Tier;
 
-/// <summary>How many bytes may go in a second.</summary>
+/// <summary>A limit of bytes per second.</summary>
 public interface ITierLimit
 {
-    /// <summary>How long nothing more may go; zero while the limit is kept.</summary>
+    /// <summary>How long to transfer nothing; zero while the rate is within the limit.</summary>
     TimeSpan Pause { get; }
 
     void Record(long bytes);

@@ -1,11 +1,11 @@
 namespace Milena.Tier;
 
-/// <summary>Where closed segments are kept: objects with names like paths, written whole and never changed.</summary>
-/// <remarks>Safe for several threads. Every method may fail with any exception: the caller keeps what it has, and tries again later.</remarks>
+/// <summary>The store of sealed segments: objects with path-like names, written whole and never modified.</summary>
+/// <remarks>Thread-safe. Every method may fail with any exception: the caller keeps its data and retries later.</remarks>
 public interface ITierStore : IDisposable
 {
-    /// <summary>Writes an object, in the place of one that has the name. Completes when the object is durable.</summary>
-    /// <param name="content">Knows its length, and is read once.</param>
+    /// <summary>Writes an object, replacing any object with the same name. Completes when the object is durable.</summary>
+    /// <param name="content">Must know its length. It is read once.</param>
     Task PutAsync(string name, Stream content, CancellationToken cancellation);
 
     /// <summary>Reads a part of an object.</summary>
@@ -20,7 +20,7 @@ public interface ITierStore : IDisposable
     /// <param name="answered">Called after each page, where the store gives a long list in pages.</param>
     Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, Action answered, CancellationToken cancellation) => ListAsync(prefix, cancellation);
 
-    /// <summary>Deletes an object. One that is not there is no error.</summary>
+    /// <summary>Deletes an object. A missing object is not an error.</summary>
     Task DeleteAsync(string name, CancellationToken cancellation);
 }
 

@@ -1,7 +1,7 @@
 namespace Milena.Tier;
 
-/// <summary>What is read from a stream on its way to a store.</summary>
-/// <param name="reading">Called before each piece.</param>
+/// <summary>Wraps the content of an upload, to report progress and to note read errors of the content.</summary>
+/// <param name="reading">Called before each read.</param>
 internal sealed class PacedStream(Stream content, Action reading) : Stream
 {
     /// <summary>Whether the content itself could not be read.</summary>
@@ -34,14 +34,15 @@ internal sealed class PacedStream(Stream content, Action reading) : Stream
 
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
-    /// <remarks>Logs are read in place, as everywhere else.</remarks>
+    /// <remarks>Reads synchronously, like all other reads of a log.</remarks>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
         return ValueTask.FromResult(Read(buffer.Span));
     }
 
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     public override void Flush()
     {

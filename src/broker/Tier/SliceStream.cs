@@ -2,7 +2,7 @@ using Milena.Storage;
 
 namespace Milena.Tier;
 
-/// <summary>A slice of a log as a stream, for stores that send one.</summary>
+/// <summary>A slice of a log as a stream, for uploading it to a store.</summary>
 internal sealed class SliceStream(LogSlice slice) : Stream
 {
     public override bool CanRead => true;

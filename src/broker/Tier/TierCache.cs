@@ -2,17 +2,19 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Tier;
 
-/// <summary>What was lately read from the store, in memory. What is missing is read in the background, so that no reader waits for the store.</summary>
+/// <summary>
+/// An in-memory cache of recent reads from the store. Missing entries are read in the background, so that no reader blocks on the store.
+/// </summary>
 /// <remarks>Safe for several threads.</remarks>
 /// <param name="capacity">In bytes.</param>
 public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) : IDisposable
 {
     private const int MostReads = 8;
 
-    /// <summary>What the log has told of. Forgotten when there is too much of it.</summary>
+    /// <summary>How many failed keys are remembered as already logged. At this number, all are forgotten.</summary>
     private const int MostTold = 1000;
 
-    /// <summary>After an error, the same is asked for again no earlier.</summary>
+    /// <summary>After an error, the same key is not read again before this pause has passed.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
@@ -26,10 +28,10 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
 
     private sealed record Entry(string Key, object Value, long Size);
 
-    /// <summary>Gives what is here. Else it is read in the background, unless it is already.</summary>
-    /// <param name="read">Gives the value and its size in memory.</param>
-    /// <param name="done">Called when it is here, with false after an error.</param>
-    /// <returns>Null where it is not here yet.</returns>
+    /// <summary>Returns the cached value. If it is missing, starts a background read, unless one is already running.</summary>
+    /// <param name="read">Returns the value and its size in memory.</param>
+    /// <param name="done">Called with true when the value is cached, or with false after an error.</param>
+    /// <returns>Null if the value is not cached yet.</returns>
     public T? Find<T>(string key, Func<CancellationToken, Task<(T Value, long Size)>> read, Action<bool> done)
         where T : class
     {
@@ -51,7 +53,7 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
         }
     }
 
-    /// <summary>Whether it is here now. Reads nothing.</summary>
+    /// <summary>Whether the value is cached. Starts no read.</summary>
     public bool Has(string key)
     {
         lock (_gate)
@@ -60,7 +62,7 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
         }
     }
 
-    /// <summary>Ends what is being read.</summary>
+    /// <summary>Cancels the running reads.</summary>
     public void Dispose() => _stopped.Cancel();
 
     private async Task ReadAsync<T>(string key, Func<CancellationToken, Task<(T Value, long Size)>> read, Action<bool> done)
@@ -83,11 +85,11 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
         }
         catch (Exception) when (_stopped.IsCancellationRequested)
         {
-            // The node ends, and with it all that waits.
+            // The node is stopping, and so are all waiting readers.
         }
         catch (Exception e)
         {
-            // A store can fail in any way. Its readers ask again.
+            // A store can fail with any exception. The readers will request the value again.
             if (e is not TierStoreException && IsNew(key))
             {
                 TierEvents.NotRead(logger, key, e);
@@ -102,7 +104,7 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
         }
     }
 
-    /// <summary>An object that is damaged is asked for every second.</summary>
+    /// <summary>Whether this key's failure is not logged yet. A damaged object is requested every second, and should be logged only once.</summary>
     private bool IsNew(string key)
     {
         lock (_gate)
@@ -124,7 +126,7 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
             _told.Remove(entry.Key);
             _entries[entry.Key] = _byUse.AddFirst(entry);
             _size += entry.Size;
-            // The newest stays, however large it is: its reader comes for it.
+            // Always keep the newest entry, however large, because its reader is about to use it.
             while (_size > capacity && _byUse.Count > 1)
             {
                 var oldest = _byUse.Last!.Value;

@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Tier;
 
-/// <summary>What the room writes to the program's log.</summary>
+/// <summary>The log messages of tiered storage.</summary>
 internal static partial class TierEvents
 {
     [LoggerMessage(1, LogLevel.Warning, "{Name} cannot be read from the tiered storage; tried again whenever it is asked for")]
@@ -15,7 +15,8 @@ internal static partial class TierEvents
     [LoggerMessage(3, LogLevel.Information, "{Partition}: offsets {Start} to {End} are deleted in the tiered storage")]
     public static partial void Expired(ILogger logger, TopicPartition partition, long start, long end);
 
-    [LoggerMessage(4, LogLevel.Warning, "The tiered storage cannot be used: {Reason}. Segments stay on this node's disks until they are copied, and consumers of records that are only there wait; tried again every second")]
+    [LoggerMessage(4, LogLevel.Warning, "The tiered storage cannot be used: {Reason}. "
+        + "Segments stay on this node's disks until they are copied, and consumers of records that are only there wait; tried again every second")]
     public static partial void StoreFails(ILogger logger, string reason);
 
     [LoggerMessage(5, LogLevel.Information, "The tiered storage can be used again")]

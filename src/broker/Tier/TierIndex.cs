@@ -7,18 +7,19 @@ namespace Milena.Tier;
 
 /// <summary>Whole batches that are read from the store together.</summary>
 /// <param name="FirstOffset">The base offset of the first batch.</param>
-/// <param name="Timestamp">The latest of its records.</param>
+/// <param name="Timestamp">The largest timestamp of its records.</param>
 /// <param name="Crc">CRC-32C of its bytes.</param>
 public readonly record struct TierChunk(long FirstOffset, int Position, int Length, long Timestamp, uint Crc);
 
 /// <summary>What is needed to read an object: its chunks, and the aborted transactions that have records in it.</summary>
 /// <remarks>
-/// Big-endian: int16 version 0, int32 number of chunks, int32 number of transactions; for each chunk int64 first offset, int32 position, int32 length, int64 timestamp,
-/// uint32 CRC; for each transaction int64 producer id, first offset, last offset, last stable offset; at last uint32 CRC-32C of all before.
+/// Big-endian: int16 version 0, int32 number of chunks, int32 number of transactions; for each chunk int64 first offset, int32 position, int32
+/// length, int64 timestamp, uint32 CRC; for each transaction int64 producer id, first offset, last offset, last stable offset; at last uint32
+/// CRC-32C of all before.
 /// </remarks>
 public sealed class TierIndex
 {
-    /// <summary>Chunks are a little smaller, or as large as their only batch.</summary>
+    /// <summary>A chunk is at most this large, unless the segment has a larger batch.</summary>
     public const int ChunkBytes = 1 << 20;
 
     private const short Version = 0;
@@ -35,9 +36,9 @@ public sealed class TierIndex
 
     public ImmutableArray<AbortedTransaction> Aborted { get; }
 
-    /// <summary>Of the batches of a segment.</summary>
+    /// <summary>Builds the index of a segment's batches.</summary>
     /// <param name="lastEpoch">The leader epoch of the last batch.</param>
-    /// <exception cref="InvalidDataException">They are damaged.</exception>
+    /// <exception cref="InvalidDataException">A batch is damaged.</exception>
     public static TierIndex Of(LogSlice slice, ImmutableArray<AbortedTransaction> aborted, out int lastEpoch)
     {
         var chunks = new List<TierChunk>();
@@ -51,8 +52,10 @@ public sealed class TierIndex
             {
                 if (RecordBatchHeader.ComputeCrc(buffer.AsSpan(used, header.SizeInBytes)) != header.Crc)
                 {
-                    // Followers delete what is copied, and may have the only batch that is whole.
-                    throw new InvalidDataException($"The batch at offset {header.BaseOffset} is damaged on this disk, and is not copied: let another replica lead the partition.");
+                    // Never copy a damaged batch: followers delete copied segments, and a follower may have the only intact batch.
+                    throw new InvalidDataException(
+                        $"The batch at offset {header.BaseOffset} is damaged on this disk, and is not copied: "
+                        + "let another replica lead the partition.");
                 }
 
                 first = used == 0 ? header.BaseOffset : first;
@@ -63,8 +66,9 @@ public sealed class TierIndex
 
             if (used == 0)
             {
-                // A batch that is larger than the buffer, or none.
-                if (RecordBatchHeader.TryRead(buffer.AsSpan(0, read), out var large) != ErrorCode.None || large.SizeInBytes > slice.Length - position || large.SizeInBytes <= buffer.Length)
+                // The batch is larger than the buffer, or these bytes are not a batch.
+                if (RecordBatchHeader.TryRead(buffer.AsSpan(0, read), out var large) != ErrorCode.None
+                    || large.SizeInBytes > slice.Length - position || large.SizeInBytes <= buffer.Length)
                 {
                     throw new InvalidDataException($"There is no whole batch at position {position} of {slice.Length}.");
                 }
@@ -80,7 +84,7 @@ public sealed class TierIndex
         return new TierIndex([.. chunks], aborted);
     }
 
-    /// <summary>The index of the chunk that holds an offset, or of the first one.</summary>
+    /// <summary>The index of the chunk that holds an offset; 0 if the offset is below all chunks.</summary>
     public int Find(long offset)
     {
         int low = 0, high = _chunks.Length - 1;
@@ -130,7 +134,7 @@ public sealed class TierIndex
         return bytes;
     }
 
-    /// <exception cref="InvalidDataException">The bytes are not what was written.</exception>
+    /// <exception cref="InvalidDataException">The bytes are damaged, or have an unknown version.</exception>
     public static TierIndex Read(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < HeaderBytes + CrcBytes || BinaryPrimitives.ReadUInt32BigEndian(bytes[^CrcBytes..]) != Crc32C.Compute(bytes[..^CrcBytes]))

@@ -1,6 +1,6 @@
 namespace Milena.Tier;
 
-/// <summary>The offsets for which an object is to be read.</summary>
+/// <summary>The range of offsets that is read from one object.</summary>
 /// <param name="To">Exclusive.</param>
 public readonly record struct TierPart(long From, long To, TierObject Object)
 {
@@ -8,13 +8,16 @@ public readonly record struct TierPart(long From, long To, TierObject Object)
     public long Bytes => (long)(Object.Bytes * ((double)(To - From) / (Object.End - Object.Start)));
 }
 
-/// <summary>Which object holds which offsets of a partition. Never changed, only replaced.</summary>
-/// <remarks>Objects may overlap: two leaders cut their logs into other segments. The one that the later leader copied counts, because after an unclean election only that one is right.</remarks>
+/// <summary>Which object holds which offsets of a partition. Immutable.</summary>
+/// <remarks>
+/// Objects may overlap, because two leaders roll their segments at different offsets. The object of the later leader wins, because after an unclean
+/// election only that one is correct.
+/// </remarks>
 public sealed class TierMap
 {
     private readonly TierPart[] _parts;
 
-    /// <summary>For each part, where the parts begin that lead to it without a gap.</summary>
+    /// <summary>For each part, the first offset of the gapless run of parts that contains it.</summary>
     private readonly long[] _runs;
 
     private TierMap(TierPart[] parts)
@@ -53,21 +56,21 @@ public sealed class TierMap
 
     public bool Has(TierObject one) => Array.Exists(_parts, part => part.Object == one);
 
-    /// <summary>The part with an offset; null where there is none.</summary>
+    /// <summary>The part that holds an offset; null if there is none.</summary>
     public TierPart? Find(long offset)
     {
         var index = FirstBehind(_parts, offset);
         return index < _parts.Length && _parts[index].From <= offset ? _parts[index] : null;
     }
 
-    /// <summary>The lowest offset from which on everything is here up to another one, from which on the local log has it.</summary>
+    /// <summary>The lowest offset from which the store has all records up to <paramref name="localStart"/>, the start of the local log.</summary>
     public long StartBelow(long localStart)
     {
         var index = FirstBehind(_parts, localStart - 1);
         return index < _parts.Length && _parts[index].From < localStart ? _runs[index] : localStart;
     }
 
-    /// <summary>Puts an object over those that are there.</summary>
+    /// <summary>Adds an object, which replaces the overlapping ranges of the existing parts.</summary>
     private static void Lay(List<TierPart> parts, TierObject added)
     {
         var first = FirstBehind(parts, added.Start);
@@ -91,7 +94,7 @@ public sealed class TierMap
         parts.InsertRange(first, laid);
     }
 
-    /// <summary>The index of the first part that ends behind an offset.</summary>
+    /// <summary>The index of the first part whose end is above an offset.</summary>
     private static int FirstBehind(IReadOnlyList<TierPart> parts, long offset)
     {
         int low = 0, high = parts.Count;

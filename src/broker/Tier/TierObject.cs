@@ -2,13 +2,15 @@ using System.Globalization;
 
 namespace Milena.Tier;
 
-/// <summary>A stretch of a partition's log in the store. Its name says all of this, so that a list of names is all that a new leader needs.</summary>
+/// <summary>
+/// A range of a partition's log in the store. The object's name holds all these values, so a new leader needs only the list of names.
+/// </summary>
 /// <param name="Start">The first offset that counts; the first batch may begin before it.</param>
 /// <param name="End">Exclusive.</param>
-/// <param name="LeaderEpoch">Of the leader that copied it.</param>
+/// <param name="LeaderEpoch">The epoch of the leader that copied it.</param>
 /// <param name="LastEpoch">The leader epoch of its last batch.</param>
-/// <param name="Timestamp">The latest of its records, by which it grows old; when it was copied if they have none.</param>
-/// <param name="Bytes">Of its records.</param>
+/// <param name="Timestamp">The largest timestamp of its records, used for retention; the time of the copy if they have none.</param>
+/// <param name="Bytes">The size of its records.</param>
 public sealed record TierObject(long Start, long End, int LeaderEpoch, int LastEpoch, long Timestamp, long Bytes)
 {
     private const string RecordsSuffix = ".log";
@@ -21,12 +23,12 @@ public sealed record TierObject(long Start, long End, int LeaderEpoch, int LastE
 
     public string RecordsName(string folder) => folder + Name + RecordsSuffix;
 
-    /// <summary>Written when the records are known to be there: without it they do not count.</summary>
+    /// <summary>The index is written only after the records are verified in the store. Records without an index are ignored.</summary>
     public string IndexName(string folder) => folder + Name + IndexSuffix;
 
     private string Name => string.Create(CultureInfo.InvariantCulture, $"{Start:D20}_{End:D20}_{LeaderEpoch}_{LastEpoch}_{Timestamp}_{Bytes}");
 
-    /// <summary>The objects that are there with records and index.</summary>
+    /// <summary>The objects for which both the records and the index are stored.</summary>
     public static IEnumerable<TierObject> In(string folder, IReadOnlyList<StoredObject> stored)
     {
         var sizes = stored.ToDictionary(one => one.Name, one => one.Size);
@@ -35,7 +37,7 @@ public sealed record TierObject(long Start, long End, int LeaderEpoch, int LastE
             .Where(one => sizes.TryGetValue(one.RecordsName(folder), out var size) && size == one.Bytes);
     }
 
-    /// <param name="name">Of the records or of the index, or of a file that was to become one of them.</param>
+    /// <param name="name">The name of the records, of the index, or of an unfinished upload of either.</param>
     public static TierObject? TryParse(string folder, string name)
     {
         var parts = name[folder.Length..].Split('.')[0].Split('_');

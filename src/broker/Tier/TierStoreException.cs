@@ -1,4 +1,4 @@
 namespace Milena.Tier;
 
-/// <summary>The store could not do what it was asked. The log says so already, once for as long as it lasts.</summary>
+/// <summary>A request to the store failed. The failure is already logged, once per outage.</summary>
 public sealed class TierStoreException(string message, Exception? cause) : IOException(message, cause);

@@ -2,8 +2,8 @@ using Milena.Metrics;
 
 namespace Milena.Tier;
 
-/// <summary>What went to the store and came from it since the node started: of one topic, or in sum.</summary>
-/// <param name="sum">Counts the same; null for none.</param>
+/// <summary>The traffic to and from the store since the node started, for one topic or in total.</summary>
+/// <param name="sum">The total, to which all counts are added too; null for none.</param>
 public sealed class TierTraffic(TierTraffic? sum = null)
 {
     /// <summary>Segments that were copied.</summary>

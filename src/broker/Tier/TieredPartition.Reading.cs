@@ -5,15 +5,15 @@ using Milena.Storage;
 namespace Milena.Tier;
 
 /// <summary>What a reader gets from the store.</summary>
-/// <param name="Records">Whole batches, the last one perhaps cut. Empty while they are on their way.</param>
+/// <param name="Records">Consecutive batches; the last may be incomplete. Empty while they are still being read from the store.</param>
 /// <param name="Aborted">The aborted transactions with records among them.</param>
-/// <param name="IsBehind">There are no records up to the local log's start: the reader goes on there.</param>
+/// <param name="IsBehind">The store has no more records below the local log's start: the reader continues in the local log.</param>
 public readonly record struct TierRecords(ReadOnlyMemory<byte> Records, ImmutableArray<AbortedTransaction> Aborted, bool IsBehind);
 
 public sealed partial class TieredPartition
 {
-    /// <summary>The records from an offset on, as far as they lie below the start of the local log. Never waits.</summary>
-    /// <returns>Null where the offset is not here.</returns>
+    /// <summary>The records from an offset on that are below the start of the local log. Never blocks.</summary>
+    /// <returns>Null if the offset is below the store's range.</returns>
     public TierRecords? Read(long offset, long localStart, int maxBytes, bool atLeastOneBatch)
     {
         var map = Map;
@@ -41,7 +41,8 @@ public sealed partial class TieredPartition
                 {
                     ReadAhead(part.Object, index, at);
 
-                    return new TierRecords(records, [.. index.Aborted.Where(aborted => aborted.FirstOffset < next && aborted.LastOffset >= offset)], IsBehind: false);
+                    return new TierRecords(
+                        records, [.. index.Aborted.Where(aborted => aborted.FirstOffset < next && aborted.LastOffset >= offset)], IsBehind: false);
                 }
             }
 
@@ -51,7 +52,9 @@ public sealed partial class TieredPartition
         return new TierRecords(default, [], IsBehind: true);
     }
 
-    /// <summary>The first record in the store whose timestamp is at least <paramref name="timestampMs"/>, and that lies below the start of the local log.</summary>
+    /// <summary>
+    /// The first record in the store whose timestamp is at least <paramref name="timestampMs"/>, and that lies below the start of the local log.
+    /// </summary>
     public async Task<TimestampOffset> FindByTimestampAsync(long timestampMs, long localStart, CancellationToken cancellation)
     {
         var map = Map;
@@ -72,7 +75,7 @@ public sealed partial class TieredPartition
         return TimestampOffset.None;
     }
 
-    /// <summary>The latest timestamp of the records below the start of the local log; -1 where there are none.</summary>
+    /// <summary>The largest timestamp of the records below the start of the local log; -1 if there are none.</summary>
     public long LatestTimestamp(long localStart)
     {
         var map = Map;
@@ -96,7 +99,7 @@ public sealed partial class TieredPartition
         return TimestampOffset.None;
     }
 
-    /// <returns>Null where all batches lie before the offset, or behind the end.</returns>
+    /// <returns>Null if all batches are before the offset or after the end.</returns>
     private static ReadOnlyMemory<byte>? Cut(byte[] chunk, long offset, long end, int maxBytes, bool atLeastOneBatch, out long next)
     {
         var (from, to, first) = (-1, 0, 0);
@@ -120,7 +123,10 @@ public sealed partial class TieredPartition
         async cancellation => (await ReadIndexAsync(one, cancellation).ConfigureAwait(false), (long)IndexBytes),
         OnRead);
 
-    /// <summary>Most readers go on. One that has come from the piece before is given several, since a store takes longer to answer than to send a piece.</summary>
+    /// <summary>
+    /// Prefetches the next chunk, because most readers continue. A reader that has also read the previous chunk gets several, because the store's
+    /// latency is longer than the transfer of a chunk.
+    /// </summary>
     private void ReadAhead(TierObject one, TierIndex index, int at)
     {
         var last = Math.Min(index.Chunks.Count - 1, at + (at > 0 && _context.Cache.Has(ChunkKey(one, at - 1)) ? ChunksAhead : 1));
@@ -134,7 +140,8 @@ public sealed partial class TieredPartition
 
     private byte[]? FindChunk(TierObject one, TierIndex index, int at) => _context.Cache.Find(
         ChunkKey(one, at),
-        async cancellation => (await FetchChunkAsync(one.RecordsName(_folder), index.Chunks[at], cancellation).ConfigureAwait(false), (long)index.Chunks[at].Length),
+        async cancellation =>
+            (await FetchChunkAsync(one.RecordsName(_folder), index.Chunks[at], cancellation).ConfigureAwait(false), (long)index.Chunks[at].Length),
         OnRead);
 
     private void OnRead(bool isHere)
@@ -149,7 +156,7 @@ public sealed partial class TieredPartition
         }
     }
 
-    /// <summary>Reads for a consumer, within the limit.</summary>
+    /// <summary>Reads a chunk for a consumer, within the read quota.</summary>
     private async Task<byte[]> FetchChunkAsync(string name, TierChunk chunk, CancellationToken cancellation)
     {
         while (_context.ReadLimit?.Pause is { } pause && pause > TimeSpan.Zero)
@@ -171,7 +178,7 @@ public sealed partial class TieredPartition
         }
     }
 
-    /// <exception cref="InvalidDataException">It is not what was written.</exception>
+    /// <exception cref="InvalidDataException">The chunk is damaged.</exception>
     private async Task<byte[]> ReadChunkAsync(string name, TierChunk chunk, CancellationToken cancellation)
     {
         var bytes = new byte[chunk.Length];
@@ -181,7 +188,7 @@ public sealed partial class TieredPartition
             : throw new InvalidDataException($"The object {name} is damaged at position {chunk.Position}.");
     }
 
-    /// <exception cref="InvalidDataException">It is not what was written.</exception>
+    /// <exception cref="InvalidDataException">The index is damaged.</exception>
     private async Task<TierIndex> ReadIndexAsync(TierObject one, CancellationToken cancellation)
     {
         var name = one.IndexName(_folder);
@@ -202,6 +209,6 @@ public sealed partial class TieredPartition
 
     private const int ChunksAhead = 4;
 
-    /// <summary>More than most indexes have.</summary>
+    /// <summary>The size of the first read of an index, which is enough for most.</summary>
     private const int IndexBytes = 64 << 10;
 }

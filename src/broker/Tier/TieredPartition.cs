@@ -3,8 +3,11 @@ using Milena.Storage;
 
 namespace Milena.Tier;
 
-/// <summary>What one partition has in the store, as its leader knows it in one leader epoch: copies closed segments, and deletes those that retention no longer keeps.</summary>
-/// <remarks>One caller at a time copies and deletes. Beside it any thread may read.</remarks>
+/// <summary>
+/// One partition's objects in the store, as its leader knows them in one leader epoch. Copies sealed segments, and deletes objects
+/// that exceed retention.
+/// </summary>
+/// <remarks>Only one caller at a time may copy and delete. Any thread may read concurrently.</remarks>
 public sealed partial class TieredPartition
 {
     private readonly TierContext _context;
@@ -13,7 +16,7 @@ public sealed partial class TieredPartition
     private readonly TierTraffic _traffic;
     private readonly List<string> _toDelete = [];
 
-    /// <summary>Names that the map does not have: what an interrupted leader left, and what later objects cover.</summary>
+    /// <summary>Stored names that are not in the map: leftovers of an interrupted leader, and objects that later objects cover.</summary>
     private readonly List<string> _others;
     private TierMap _map;
     private long _copiedTo;
@@ -29,17 +32,17 @@ public sealed partial class TieredPartition
 
     public int LeaderEpoch { get; }
 
-    /// <summary>Everything below is in the store, and was read back from there, or is gone for good. Exclusive.</summary>
+    /// <summary>Everything below this offset is in the store and was verified by reading it back, or is deleted for good. Exclusive.</summary>
     public long CopiedTo => Volatile.Read(ref _copiedTo);
 
-    /// <summary>Whether an object could not be read: perhaps another leader has deleted it, and the store's list is to be read again.</summary>
+    /// <summary>Whether an object could not be read. Another leader may have deleted it, so the store must be listed again.</summary>
     public bool IsDoubtful => _isDoubtful;
 
     public TierMap Map => Volatile.Read(ref _map);
 
-    /// <summary>Asks the store what it has of a partition.</summary>
-    /// <param name="log">The leader's.</param>
-    /// <param name="woken">Called when records have come for which <see cref="Read"/> was asked in vain.</param>
+    /// <summary>Lists a partition's objects in the store.</summary>
+    /// <param name="log">The leader's local log.</param>
+    /// <param name="woken">Called when records have arrived that <see cref="Read"/> could not return yet.</param>
     public static async Task<TieredPartition> OpenAsync(
         TierContext context, Guid topicId, int partition, int leaderEpoch, Log log, Action woken, CancellationToken cancellation)
     {
@@ -50,18 +53,20 @@ public sealed partial class TieredPartition
         return tier;
     }
 
-    /// <summary>Behind the last record that the store has of a partition; 0 where it has none.</summary>
+    /// <summary>The offset after the partition's last record in the store; 0 if the store has none.</summary>
     public static async Task<long> FindEndAsync(TierContext context, Guid topicId, int partition, CancellationToken cancellation)
     {
         var folder = TierObject.FolderOf(topicId, partition);
-        return TierMap.Of(TierObject.In(folder, await context.Store.ListAsync(folder, cancellation).ConfigureAwait(false))).Parts is [.., var last] ? last.To : 0;
+        return TierMap.Of(TierObject.In(folder, await context.Store.ListAsync(folder, cancellation).ConfigureAwait(false))).Parts is [.., var last]
+            ? last.To
+            : 0;
     }
 
-    /// <summary>The first offset of the partition: here, or in the local log where nothing is here.</summary>
+    /// <summary>The first offset of the partition: in the store, or in the local log if the store has nothing before it.</summary>
     public long StartOffset(long localStart) => Map.StartBelow(localStart);
 
     /// <summary>Copies the oldest closed segment that is not in the store yet.</summary>
-    /// <param name="stableOffset">What lies above it is not committed, or may still be aborted.</param>
+    /// <param name="stableOffset">Records from this offset on are not committed, or may still be aborted.</param>
     /// <returns>False when there is none.</returns>
     public async Task<bool> CopyNextAsync(Log log, long stableOffset, CancellationToken cancellation)
     {
@@ -75,10 +80,11 @@ public sealed partial class TieredPartition
         TierObject copied;
         try
         {
-            // All transactions with records in there have ended, so nothing is added to this list later.
+            // All transactions with records in this range have ended, so the list of aborted transactions is final.
             var index = TierIndex.Of(slice, log.AbortedTransactions(start, end), out var lastEpoch);
             var timestamp = index.Chunks.Max(chunk => chunk.Timestamp);
-            copied = new TierObject(start, end, LeaderEpoch, lastEpoch, timestamp >= 0 ? timestamp : _context.Time.GetUtcNow().ToUnixTimeMilliseconds(), slice.Length);
+            copied = new TierObject(
+                start, end, LeaderEpoch, lastEpoch, timestamp >= 0 ? timestamp : _context.Time.GetUtcNow().ToUnixTimeMilliseconds(), slice.Length);
             await CopyAsync(copied, slice, index, cancellation).ConfigureAwait(false);
         }
         catch
@@ -94,14 +100,15 @@ public sealed partial class TieredPartition
         return true;
     }
 
-    /// <summary>Deletes the oldest objects that <c>retention.ms</c> or <c>retention.bytes</c> have outlived.</summary>
+    /// <summary>Deletes the oldest objects that exceed <c>retention.ms</c> or <c>retention.bytes</c>.</summary>
     public async Task ExpireAsync(Log log, CancellationToken cancellation)
     {
         var settings = log.Settings;
         var now = _context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         bool IsAged(TierObject one) => settings.RetentionMs >= 0 && now - one.Timestamp > settings.RetentionMs;
         var excess = settings.RetentionBytes < 0 ? 0
-            : Map.Parts.Where(part => part.From < CopiedTo).Sum(part => part.Bytes) + log.BytesBetween(CopiedTo, log.LogEndOffset) - settings.RetentionBytes;
+            : Map.Parts.Where(part => part.From < CopiedTo).Sum(part => part.Bytes) + log.BytesBetween(CopiedTo, log.LogEndOffset)
+                - settings.RetentionBytes;
         foreach (var part in Map.Parts)
         {
             if (!IsAged(part.Object) && (settings.RetentionBytes < 0 || excess < part.Bytes))
@@ -110,7 +117,8 @@ public sealed partial class TieredPartition
             }
 
             excess -= part.Bytes;
-            // Readers are told first, and the index goes before the records: what is left after a crash counts whole, or not at all.
+            // Update the map first, so that readers stop using the object. Delete the index before the records, so that after a crash the object is
+            // either complete or ignored.
             Volatile.Write(ref _map, Map.Without(part));
             if (!Map.Has(part.Object))
             {
@@ -120,9 +128,11 @@ public sealed partial class TieredPartition
             TierEvents.Expired(_context.Logger, log.TopicPartition, part.From, part.To);
         }
 
-        // Not earlier: a leader that has just been replaced may still be writing one. Below the first record of disk and store, none counts any more.
+        // Delete objects outside the map only when they have expired or start below the first record of both disk and store. Before that, a leader
+        // that was just replaced may still be writing one.
         var start = Math.Min(log.LogStartOffset, Map.Parts is [var first, ..] ? first.From : long.MaxValue);
-        var gone = _others.Where(name => TierObject.TryParse(_folder, name) is { } one && (IsAged(one) || one.Start < start) && !Map.Has(one)).ToList();
+        var gone = _others.Where(name => TierObject.TryParse(_folder, name) is { } one && (IsAged(one) || one.Start < start) && !Map.Has(one))
+            .ToList();
         _toDelete.AddRange(gone);
         _others.RemoveAll(gone.Contains);
 
@@ -135,8 +145,9 @@ public sealed partial class TieredPartition
 
     /// <summary>Completes when records and index are in the store, and were read back from there.</summary>
     /// <remarks>
-    /// What an earlier attempt left whole stays, although its answer was lost: the next leader may count on it already. For the same reason nothing is deleted here, which
-    /// the store could also do late. An index vouches for what was read back before it was written, and all attempts write the same.
+    /// An intact object from an earlier attempt is kept even if that attempt's response was lost, because the next leader may already rely on it. For
+    /// the same reason nothing is deleted here: the store could carry out the deletion late. An index proves that the records were read back before
+    /// it was written, and all attempts write the same bytes.
     /// </remarks>
     private async Task CopyAsync(TierObject copied, LogSlice slice, TierIndex index, CancellationToken cancellation)
     {
@@ -149,7 +160,8 @@ public sealed partial class TieredPartition
 
         if (!await IsWholeAsync(() => ReadIndexAsync(copied, cancellation)).ConfigureAwait(false))
         {
-            await _context.Store.PutAsync(copied.IndexName(_folder), new MemoryStream(index.Write(), writable: false), cancellation).ConfigureAwait(false);
+            await _context.Store.PutAsync(copied.IndexName(_folder), new MemoryStream(index.Write(), writable: false), cancellation)
+                .ConfigureAwait(false);
             await ReadIndexAsync(copied, cancellation).ConfigureAwait(false);
         }
 
@@ -175,7 +187,10 @@ public sealed partial class TieredPartition
         }
     }
 
-    /// <summary>How far the store goes on with what the local log begins with. After an unclean election it may hold other records than the log.</summary>
+    /// <summary>
+    /// The offset up to which the store holds the same records as the local log, from the log's start on. After an unclean election the store may
+    /// hold different records.
+    /// </summary>
     private async Task<long> FindCopiedToAsync(Log log, CancellationToken cancellation)
     {
         var copiedTo = log.LogStartOffset;
@@ -194,7 +209,7 @@ public sealed partial class TieredPartition
             }
             catch (InvalidDataException)
             {
-                // Its leader did not come to look at what it had written: it is copied again.
+                // The earlier leader did not get to verify the index that it wrote, so the segment is copied again.
                 break;
             }
 

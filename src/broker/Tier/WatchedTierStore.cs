@@ -2,28 +2,36 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Tier;
 
-/// <summary>A store of which one line in the log says that it fails, and another that it works again, however many partitions ask it. No request takes for ever.</summary>
-/// <remarks>Errors of the store are <see cref="TierStoreException"/>; an object that is missing when it is read is <see cref="FileNotFoundException"/>, and none.</remarks>
-/// <param name="failed">Called after each error: <see cref="CheckAsync"/> is to follow soon, and again until the store works.</param>
-/// <param name="patience">For a request, for each piece of an object that is written, and for each page of a list.</param>
+/// <summary>
+/// Wraps a store: gives every request a timeout, and logs one line when the store fails and one when it works again, however many partitions use it.
+/// </summary>
+/// <remarks>
+/// Errors of the store are thrown as <see cref="TierStoreException"/>. Reading a missing object throws <see cref="FileNotFoundException"/>, and does
+/// not count as an error of the store.
+/// </remarks>
+/// <param name="failed">Called after each error. <see cref="CheckAsync"/> should then be called soon, and repeatedly until the store works.</param>
+/// <param name="patience">The timeout of a request, of each piece of an upload, and of each page of a list.</param>
 public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan patience, TimeProvider time, ILogger logger) : ITierStore
 {
-    /// <summary>Has no objects.</summary>
+    /// <summary>A prefix without objects, which is listed to check the store.</summary>
     private const string Nothing = "milena-check/";
 
-    /// <summary>After this time, an error counts no more if the same is not asked for again.</summary>
+    /// <summary>A failure is forgotten after this time, if that kind of request is not repeated.</summary>
     private static readonly TimeSpan Memory = TimeSpan.FromMinutes(1);
 
-    /// <summary>A store that answers every other request would fill the log.</summary>
+    /// <summary>Limits the warnings, because a store that fails every other request would fill the log.</summary>
     private static readonly TimeSpan BetweenWarnings = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
 
-    /// <summary>When each kind of request failed, if its last one did. Some credentials may read and not write.</summary>
+    /// <summary>
+    /// For each kind of request whose last attempt failed, the time of that failure. Kinds are tracked separately, because some credentials
+    /// allow reads but not writes.
+    /// </summary>
     private readonly Dictionary<Request, long> _failures = [];
     private long? _warnedAt;
 
-    /// <summary>Whether the log tells of the present trouble.</summary>
+    /// <summary>Whether the current failure has been logged.</summary>
     private bool _isTold;
     private volatile string? _trouble;
 
@@ -39,7 +47,7 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan p
     /// <summary>Why the store cannot be used; null while it works.</summary>
     public string? Trouble => _trouble;
 
-    /// <summary>Whether nothing can be had from the store now, as far as the last <see cref="CheckAsync"/> knows.</summary>
+    /// <summary>Whether the store is unreachable, according to the last <see cref="CheckAsync"/>.</summary>
     public bool IsAway
     {
         get
@@ -100,11 +108,11 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan p
         () => true,
         cancellation).ConfigureAwait(false);
 
-    /// <summary>Finds out whether the store works, and says so if it did not before.</summary>
-    /// <exception cref="TierStoreException">It does not.</exception>
+    /// <summary>Checks whether the store works, and logs its recovery.</summary>
+    /// <exception cref="TierStoreException">The store does not work.</exception>
     public async Task CheckAsync(CancellationToken cancellation)
     {
-        // It mends no other failure: a store may answer this and nothing else.
+        // A successful check clears no other kind of failure, because a store may answer this request and fail all others.
         await AskAsync(Request.Check, limit => store.ListAsync(Nothing, limit.Token), () => true, cancellation).ConfigureAwait(false);
         lock (_gate)
         {
@@ -127,11 +135,12 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan p
 
     public void Dispose() => store.Dispose();
 
-    /// <param name="isOfStore">Whether an error is one of the store.</param>
-    private async Task<T> AskAsync<T>(Request request, Func<CancellationTokenSource, Task<T>> ask, Func<bool> isOfStore, CancellationToken cancellation)
+    /// <param name="isOfStore">Whether an error was caused by the store, and not by the content of an upload.</param>
+    private async Task<T> AskAsync<T>(
+        Request request, Func<CancellationTokenSource, Task<T>> ask, Func<bool> isOfStore, CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        // A folder can hang within the operating system, which knows no token: that is told now, though the request goes on.
+        // File operations can hang in the operating system, which ignores cancellation. So report the timeout now, although the request continues.
         await using var late = limit.Token.Register(() =>
         {
             if (!cancellation.IsCancellationRequested)
