@@ -85,6 +85,22 @@ public class Tables_that_are_made_again(DatabaseServers servers)
     }
 
     [SkippableTheory]
+    [InlineData("BIGSERIAL", "")]
+    [InlineData("BIGSERIAL", "PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF sales DEFAULT")]
+    [InlineData("BIGINT GENERATED ALWAYS AS IDENTITY", "PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF sales DEFAULT")]
+    public async Task A_truncated_table_that_counts_anew_is_read_whole(string counter, string partitions)
+    {
+        var database = servers.Create("postgresql");
+        database.Run($"CREATE TABLE sales (id {counter} PRIMARY KEY, amount INT) {partitions}", "INSERT INTO sales (amount) VALUES (1), (2)");
+        await using var source = await new TestSource(database.Url, ("mode", "incrementing"), ("table.whitelist", "sales")).StartAsync();
+        await source.ReadAsync(2);
+
+        database.Run("TRUNCATE sales RESTART IDENTITY", "INSERT INTO sales (amount) VALUES (10), (20), (30)");
+
+        Assert.Equal([10, 20, 30], Amounts(await source.ReadAsync(1)));
+    }
+
+    [SkippableTheory]
     [MemberData(nameof(Kinds))]
     public async Task Changed_rows_and_new_columns_do_not_make_another_table(string kind)
     {

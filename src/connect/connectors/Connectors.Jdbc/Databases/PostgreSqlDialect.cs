@@ -24,10 +24,15 @@ internal sealed class PostgreSqlDialect : Dialect
         ORDER BY n.nspname, c.relname
         """;
 
-    /// <remarks>The file's number also changes with TRUNCATE.</remarks>
+    /// <remarks>
+    /// The number of the table's file also changes with TRUNCATE. A partitioned table has none, but a sequence that restarts gets a new one.
+    /// </remarks>
     protected override string IncarnationSql =>
         """
-        SELECT c.oid::text || '.' || c.relfilenode::text FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+        SELECT concat_ws('.', c.oid, c.relfilenode, (
+            SELECT string_agg(s.relfilenode::text, '.' ORDER BY s.oid) FROM pg_catalog.pg_depend d JOIN pg_catalog.pg_class s ON s.oid = d.objid
+            WHERE d.classid = c.tableoid AND d.refclassid = c.tableoid AND d.refobjid = c.oid AND s.relkind = 'S'))
+        FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
         WHERE c.relname = @name AND (n.nspname = @schema OR (@schema IS NULL AND pg_table_is_visible(c.oid)))
         """;
 
