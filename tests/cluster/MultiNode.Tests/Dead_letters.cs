@@ -98,6 +98,20 @@ public sealed class Dead_letters : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public async Task A_record_that_fits_its_topic_only_when_compressed_fits_a_queue_with_the_same_limit()
+    {
+        var value = new string('a', 2 << 20);
+        await using var producer = _client.CreateProducer(new ProducerOptions { Compression = CompressionCodec.Zstd, MaxRequestBytes = 4 << 20 });
+        await producer.SendAsync(Jobs, "key", value, Serdes.For<string>(), Serdes.For<string>(), cancellation: Patience);
+        await using var consumer = Consumer();
+
+        await RejectAsync(consumer, [await consumer.NextAsync(Patience)]);
+
+        Assert.DoesNotContain(_logs.Messages, message => message.Contains("that it gave up", StringComparison.Ordinal));
+        Assert.Equal([value], await LettersAsync(1));
+    }
+
     /// <remarks>A move to another directory closes the log that a reader has just looked up.</remarks>
     [Fact]
     public async Task A_closed_log_is_not_taken_for_one_without_the_record()

@@ -51,7 +51,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     /// <summary>The groups whose last letters were not written, and when the log said so.</summary>
     private readonly ConcurrentDictionary<string, long> _warned = new();
 
-    private sealed record Letter(long Offset, byte[]? Key, byte[]? Value, List<KeyValuePair<string, byte[]?>> Headers)
+    /// <param name="Codec">Of the batch in which the record lies.</param>
+    private sealed record Letter(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value, List<KeyValuePair<string, byte[]?>> Headers)
     {
         public int MaxBytes =>
             (Key?.Length ?? 0) + (Value?.Length ?? 0) + Headers.Sum(header => header.Key.Length + header.Value!.Length) + FramingBytes;
@@ -136,7 +137,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
 
     private byte[] Build(List<Letter> batch)
     {
-        using var builder = new RecordBatchBuilder();
+        // A large record is alone in its batch, and may have fitted its own topic only because it was compressed.
+        using var builder = new RecordBatchBuilder { Codec = batch is [var only] ? only.Codec : CompressionCodec.None };
         var now = broker.Replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds();
         foreach (var letter in batch)
         {
@@ -149,15 +151,15 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     private static IEnumerable<Letter> Read(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters, bool copies) =>
         from letter in letters
         from record in Read(source, letter, copies)
-        select new Letter(record.Offset, record.Key, record.Value, HeadersOf(id, source.TopicPartition, record.Offset, letter));
+        select new Letter(record.Offset, record.Codec, record.Key, record.Value, HeadersOf(id, source.TopicPartition, record.Offset, letter));
 
     /// <summary>
     /// The records that there are of a range: compaction and retention may have taken some. Those of a damaged batch have neither key nor value.
     /// </summary>
     /// <exception cref="InvalidDataException">The log cannot tell now.</exception>
-    private static List<(long Offset, byte[]? Key, byte[]? Value)> Read(Replica source, DeadLetter letter, bool copies)
+    private static List<(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value)> Read(Replica source, DeadLetter letter, bool copies)
     {
-        var found = new List<(long, byte[]?, byte[]?)>();
+        var found = new List<(long, CompressionCodec, byte[]?, byte[]?)>();
         for (var next = letter.First; next <= letter.Last;)
         {
             var (log, from) = (source.Log, next);
@@ -179,13 +181,14 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
                 {
                     if (offset >= next && offset <= letter.Last)
                     {
-                        found.Add((offset, copies && record.HasKey ? record.Key.ToArray() : null, copies && record.HasValue ? record.Value.ToArray() : null));
+                        var key = copies && record.HasKey ? record.Key.ToArray() : null;
+                        found.Add((offset, header.Codec, key, copies && record.HasValue ? record.Value.ToArray() : null));
                         next = offset + 1;
                     }
                 });
                 for (; !isWhole && next <= Math.Min(header.LastOffset, letter.Last); next++)
                 {
-                    found.Add((next, null, null));
+                    found.Add((next, CompressionCodec.None, null, null));
                 }
 
                 next = header.NextOffset;
