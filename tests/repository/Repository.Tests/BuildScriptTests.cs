@@ -33,7 +33,8 @@ public sealed class BuildScriptTests
     [Fact]
     public async Task The_tests_run_by_the_command_that_the_readme_names()
     {
-        var named = Readme.TheBlock("bash", "dotnet test").Lines.Single(line => line.Command.StartsWith("dotnet test", StringComparison.Ordinal)).Command;
+        var named = Page.Readme.TheBlock("bash", "dotnet test").Lines
+            .Single(line => line.Command.StartsWith("dotnet test", StringComparison.Ordinal)).Command;
         Assert.StartsWith(named, (await BuildScript.RunAsync("test -DryRun")).Text, StringComparison.Ordinal);
     }
 

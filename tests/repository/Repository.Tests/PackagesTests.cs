@@ -65,7 +65,7 @@ public sealed partial class PackagesTests : IDisposable
     private async Task<string> RunPageAsync(string room, string address, string registry = "")
     {
         var page = (await File.ReadAllTextAsync(Checkout.InProject(room, "Package.md"))).ReplaceLineEndings("\n");
-        var program = Program().Match(page).Groups[1].Value.Replace(Readme.Address, address, StringComparison.Ordinal);
+        var program = Program().Match(page).Groups[1].Value.Replace(Page.Address, address, StringComparison.Ordinal);
         program = program.Replace("127.0.0.1:8081", registry, StringComparison.Ordinal);
         Assert.Contains("apples", program, StringComparison.Ordinal);
         await File.WriteAllTextAsync(Path.Combine(_folder, "app", "Program.cs"), program);

@@ -11,8 +11,8 @@ public sealed record CodeBlock(string Language, string Text)
     /// <summary>The block, talking to a node of the test's instead of the one that the reader is told to start.</summary>
     public CodeBlock At(NodeProcess node)
     {
-        Assert.Contains(Readme.Address, Text, StringComparison.Ordinal);
-        return this with { Text = Text.Replace(Readme.Address, node.Address, StringComparison.Ordinal) };
+        Assert.Contains(Page.Address, Text, StringComparison.Ordinal);
+        return this with { Text = Text.Replace(Page.Address, node.Address, StringComparison.Ordinal) };
     }
 }
 
@@ -26,23 +26,31 @@ public sealed record CommandLine(string Command, string Comment)
         : new CommandLine(line.TrimEnd(), "");
 }
 
-/// <summary>README.md as it was when the tests were built.</summary>
-public static partial class Readme
+/// <summary>A page of the manual, with the code that it shows.</summary>
+public sealed partial class Page
 {
-    /// <summary>Where the README's node listens.</summary>
+    /// <summary>Where the node of the pages listens.</summary>
     public const string Address = "127.0.0.1:9092";
 
-    private static readonly string Text = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "README.md")).ReplaceLineEndings("\n");
+    private Page(string path)
+    {
+        var text = File.ReadAllText(Checkout.PathOf(path)).ReplaceLineEndings("\n");
+        Blocks = [.. Block().Matches(text).Select(match => new CodeBlock(match.Groups["language"].Value, match.Groups["text"].Value))];
+        Quotations = [.. Quotation().Matches(Block().Replace(text, "")).Select(match => match.Groups["text"].Value)];
+    }
 
-    public static IReadOnlyList<CodeBlock> Blocks { get; } =
-        [.. Block().Matches(Text).Select(match => new CodeBlock(match.Groups["language"].Value, match.Groups["text"].Value))];
+    public static Page Readme { get; } = new("README.md");
+
+    public IReadOnlyList<CodeBlock> Blocks { get; }
 
     /// <summary>What stands between single backticks in the running text.</summary>
-    public static IReadOnlyList<string> Quotations { get; } =
-        [.. Quotation().Matches(Block().Replace(Text, "")).Select(match => match.Groups["text"].Value)];
+    public IReadOnlyList<string> Quotations { get; }
+
+    /// <summary>A page of the folder <c>deploy</c>.</summary>
+    public static Page Guide(string name) => new($"deploy/{name}.md");
 
     /// <summary>The one block that holds <paramref name="mark"/>.</summary>
-    public static CodeBlock TheBlock(string language, string mark) =>
+    public CodeBlock TheBlock(string language, string mark) =>
         Assert.Single(Blocks, block => block.Language == language && block.Text.Contains(mark, StringComparison.Ordinal));
 
     [GeneratedRegex(@"^```(?<language>\w*)\n(?<text>.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]

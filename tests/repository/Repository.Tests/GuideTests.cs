@@ -1,0 +1,122 @@
+using System.Text;
+using Milena.Conformance.Tests;
+using Milena.Support;
+
+namespace Milena.Repository.Tests;
+
+/// <summary>Does what the guides in <c>deploy</c> tell their reader to do.</summary>
+public sealed class GuideTests
+{
+    private static readonly Page Start = Page.Guide("start");
+
+    /// <summary>What each line of the tour must print, by what the page says about the line.</summary>
+    private static readonly Dictionary<string, Action<string>> Tour = new()
+    {
+        ["produce: the topic is made on the way"] = output => Assert.Equal("", output),
+        ["consume from the beginning to the end"] = output => Assert.Equal("100000\n", output),
+        ["from an offset"] = output => Assert.Equal(Numbers(99_991, 100_000), output),
+        ["with a key"] = output => Assert.Equal("", output),
+        ["as a member of a group"] = output => Assert.Equal(Numbers(1, 10), output),
+        ["brokers, topics and leaders"] = output => Assert.Contains("topic \"numbers\" with 1 partitions", output, StringComparison.Ordinal),
+    };
+
+    [Fact]
+    public void Each_example_of_the_first_steps_is_one_that_a_test_runs() =>
+        Assert.Equal(["bash", "bash", "python", "sql"], Start.Blocks.Select(block => block.Language).Where(language => language != "text"));
+
+    [SkippableFact]
+    public void The_command_line_finds_the_larger_order()
+    {
+        using var reader = new ReaderOfGuide();
+        var output = reader.Run(Start.TheBlock("bash", "milena produce"));
+        Assert.EndsWith("{\"apples\": 7}\n", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("{\"apples\": 2}", output, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public void Each_line_of_the_tour_prints_what_is_said_of_it()
+    {
+        Clients.Need("kcat", "apt-get install kcat");
+        Clients.Need("bash", "the page's lines are bash");
+        using var node = new NodeProcess().Start();
+        var lines = Start.TheBlock("bash", "kcat -b").At(node).Lines.ToList();
+        Assert.Equal(Tour.Keys, lines.Select(line => line.Comment));
+        foreach (var line in lines)
+        {
+            Tour[line.Comment](Clients.Run("bash", null, ["-o", "pipefail", "-c", line.Command]));
+        }
+
+        Assert.Equal(("alice", "hello"), ConfluentClient.ReadFirst(node.Address, "chat"));
+    }
+
+    [SkippableFact]
+    public void The_Python_block_sends_a_greeting()
+    {
+        Clients.NeedPythonModules("apt-get install python3-confluent-kafka", "confluent_kafka");
+        using var node = new NodeProcess().Start();
+        Assert.Equal("", Clients.Python(Start.TheBlock("python", Page.Address).At(node).Text));
+        Assert.Equal(("k", "hello"), ConfluentClient.ReadFirst(node.Address, "greetings"));
+    }
+
+    [Fact]
+    public void The_SQL_block_finds_the_red_widget()
+    {
+        var port = FreePorts.One();
+        using var node = new NodeProcess().Start("--sql-listen", $"127.0.0.1:{port}");
+        var statements = Encoding.UTF8.GetBytes(Start.TheBlock("sql", "widgets").Text);
+        var output = Clients.Run(NodeProcess.Program, statements, ["sql", "--server", $"http://127.0.0.1:{port}", "--output", "csv"]);
+        Assert.Equal(
+            ["Stream created", "COLOUR,WEIGHT_G", "RED,130", "Created query with ID CSAS_WIDGETS_RED_1", "ID,COLOUR,WEIGHT_G", "1,RED,130"],
+            output.ReplaceLineEndings("\n").Split('\n', StringSplitOptions.RemoveEmptyEntries));
+    }
+
+    [SkippableFact]
+    public void The_examples_of_connectors_bring_data_in_and_out()
+    {
+        Clients.Need("curl", "apt-get install curl");
+        Clients.Need("sqlite3", "apt-get install sqlite3");
+        const string Pear = """{"id":2,"fruit":"pear","amount":5}""";
+        string[] expected = [Pear, Pear, "1|Alice", """{"page":"home"}""", "RUNNING", "Order"];
+        var blocks = Page.Guide("connect").Blocks.Where(block => block.Language == "bash").ToList();
+        Assert.Equal(expected.Length, blocks.Count);
+        using var reader = new ReaderOfGuide();
+        foreach (var (block, printed) in blocks.Zip(expected))
+        {
+            Assert.Contains(printed, reader.Run(block), StringComparison.Ordinal);
+        }
+    }
+
+    [SkippableFact]
+    public async Task A_share_group_takes_the_job_and_is_listed()
+    {
+        var page = Page.Guide("share-groups");
+        using var reader = new ReaderOfGuide();
+        reader.Run(page.TheBlock("bash", "milena produce"));
+        var output = await CSharpProgram.RunAsync(page.TheBlock("csharp", Page.Address).At(reader.Node).Text);
+        Assert.Equal("resize a picture" + Environment.NewLine, output);
+        Assert.Matches(@"workers\s+share", reader.Run(page.TheBlock("bash", "milena group list")));
+    }
+
+    [Fact]
+    public void Each_command_in_the_table_of_commands_has_its_help()
+    {
+        var commands = Page.Guide("operate").Quotations.Select(text => text.Split(' '))
+            .Where(words => words is ["milena", _]).Select(words => words[1]).Where(word => !word.StartsWith('-')).Distinct().ToList();
+        Assert.Contains("topic", commands);
+        Assert.All(commands, command =>
+            Assert.Contains($"usage: milena {command}", Clients.Run(NodeProcess.Program, null, [command, "--help"]), StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Each_file_that_is_named_is_there()
+    {
+        string[] folders = ["src/", "tests/", "config/", "deploy/"];
+        Page[] pages = [Page.Readme, Start, Page.Guide("connect"), Page.Guide("operate"), Page.Guide("migrate")];
+        var paths = pages.SelectMany(page => page.Quotations)
+            .Where(text => folders.Any(folder => text.StartsWith(folder, StringComparison.Ordinal))).ToList();
+        Assert.Contains("config/node.conf", paths);
+        Assert.All(paths, path => Assert.True(Path.Exists(Checkout.PathOf(path)), $"A page names {path}, which does not exist."));
+    }
+
+    private static string Numbers(int first, int last) => string.Concat(Enumerable.Range(first, last - first + 1).Select(number => $"{number}\n"));
+}

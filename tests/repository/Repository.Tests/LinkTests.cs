@@ -1,0 +1,56 @@
+using System.Text.RegularExpressions;
+using Milena.Support;
+
+namespace Milena.Repository.Tests;
+
+/// <summary>The links between the pages of the manual, and from pages to files.</summary>
+public sealed partial class LinkTests
+{
+    private static readonly string[] Folders = ["deploy", "src", "tests"];
+
+    [Fact]
+    public void Each_relative_link_leads_to_a_file_and_each_anchor_to_a_heading()
+    {
+        var links = Folders.SelectMany(folder => PagesBelow(Checkout.PathOf(folder))).Concat(Directory.EnumerateFiles(Checkout.Root, "*.md"))
+            .SelectMany(page => Link().Matches(CodeSpan().Replace(ProseOf(page), "")).Select(link => (Page: page, Link: link))).ToList();
+        Assert.Contains(links, one => one.Link.Groups["anchor"].Success);
+        var broken = links.Where(one => !Resolves(one.Page, one.Link))
+            .Select(one => $"{Path.GetRelativePath(Checkout.Root, one.Page)}: {one.Link.Value[1..]}").ToList();
+        Assert.True(broken.Count == 0, $"These links lead nowhere:\n{string.Join('\n', broken)}");
+    }
+
+    private static bool Resolves(string page, Match link)
+    {
+        var path = link.Groups["path"].Value;
+        var target = path.Length == 0 ? page : Path.GetFullPath(path, Path.GetDirectoryName(page)!);
+        return link.Groups["anchor"] is { Success: true } anchor
+            ? File.Exists(target) && AnchorsOf(target).Contains(anchor.Value)
+            : Path.Exists(target);
+    }
+
+    /// <summary>As GitHub makes them of headings: small letters, no punctuation, and a hyphen for each space.</summary>
+    private static IEnumerable<string> AnchorsOf(string page) => Heading().Matches(ProseOf(page))
+        .Select(heading => Punctuation().Replace(heading.Groups[1].Value.ToLowerInvariant(), "").Replace(' ', '-'));
+
+    private static string ProseOf(string page) => Fenced().Replace(File.ReadAllText(page).ReplaceLineEndings("\n"), "");
+
+    private static IEnumerable<string> PagesBelow(string folder) => Directory.EnumerateDirectories(folder)
+        .Where(below => Path.GetFileName(below) is not ("bin" or "obj" or "node_modules"))
+        .SelectMany(PagesBelow).Concat(Directory.EnumerateFiles(folder, "*.md"));
+
+    // A colon belongs to an address with a scheme, which is not checked.
+    [GeneratedRegex(@"\]\((?<path>[^)#:\s]*)(#(?<anchor>[^)\s]+))?\)")]
+    private static partial Regex Link();
+
+    [GeneratedRegex("^#+ (.+)$", RegexOptions.Multiline)]
+    private static partial Regex Heading();
+
+    [GeneratedRegex(@"[^\w\- ]")]
+    private static partial Regex Punctuation();
+
+    [GeneratedRegex("^```.*?^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
+    private static partial Regex Fenced();
+
+    [GeneratedRegex("`[^`\n]+`")]
+    private static partial Regex CodeSpan();
+}
