@@ -116,6 +116,28 @@ public class Tables_that_are_made_again(DatabaseServers servers)
     }
 
     [SkippableTheory]
+    [InlineData("postgresql", "UPDATE sales SET amount = 9 WHERE id = 2", "VACUUM FULL sales")]
+    [InlineData("postgresql", "DELETE FROM sales WHERE id = 2", "VACUUM FULL sales")]
+    [InlineData("sqlite", "UPDATE sales SET amount = 9 WHERE id = 2", "CREATE INDEX amounts ON sales (amount)")]
+    public async Task Upkeep_after_a_change_of_the_last_row_repeats_no_row(string kind, string change, string upkeep)
+    {
+        var database = Create(kind);
+        await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
+        await source.ReadAsync(2);
+
+        database.Run(change);
+        // A poll either waits for the table's turn or reads it.
+        for (var poll = 0; poll < 5; poll++)
+        {
+            Assert.Empty(await source.PollAsync());
+        }
+
+        database.Run(upkeep, "INSERT INTO sales (amount) VALUES (3)");
+
+        Assert.Equal([3], Amounts(await source.ReadAsync(1)));
+    }
+
+    [SkippableTheory]
     [MemberData(nameof(Kinds))]
     public async Task A_query_waits_for_its_table(string kind)
     {

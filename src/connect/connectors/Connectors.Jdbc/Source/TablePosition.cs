@@ -26,7 +26,7 @@ internal sealed record TablePosition(DateTime? Time, long? Counter)
     /// <summary>What the database said of the table when the counter was read. Null where unknown, as in offsets that a user has set.</summary>
     public string? Incarnation { get; init; }
 
-    /// <summary>The <see cref="RowPrint"/> of the row that had the counter. Null where unknown.</summary>
+    /// <summary>The <see cref="RowPrint"/> of the row that had the counter, or of the nearest one before it. Null where unknown.</summary>
     public long? Row { get; init; }
 
     /// <exception cref="ConnectException">A part is no number.</exception>

@@ -67,13 +67,13 @@ internal static class TableQuery
         }
     }
 
-    /// <summary>Writes the query for the row with a counter. Where there is none, it gives another row, unless the table is empty.</summary>
+    /// <summary>Writes the query for the row with the highest counter up to a value. Where there is none, it gives the table's last row.</summary>
     public static DbCommand CreateLookup(
         DbConnection connection, Dialect dialect, string from, IReadOnlyList<Column> columns, Column counter, long value)
     {
         var command = connection.CreateCommand();
         var (names, name) = (string.Join(", ", columns.Select(column => dialect.Quote(column.Name))), dialect.Quote(counter.Name));
-        var wanted = $"COALESCE((SELECT MAX({name}) FROM {from} WHERE {name} = {Counter}), (SELECT MAX({name}) FROM {from}))";
+        var wanted = $"COALESCE((SELECT MAX({name}) FROM {from} WHERE {name} <= {Counter}), (SELECT MAX({name}) FROM {from}))";
         command.CommandText = $"SELECT {names} FROM {from} WHERE {name} = {wanted}";
         var parameter = command.CreateParameter();
         (parameter.ParameterName, parameter.Value) = (Counter, value);

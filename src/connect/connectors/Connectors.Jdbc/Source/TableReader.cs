@@ -190,22 +190,25 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
     private async Task<bool> TryFollowTableAsync(
         DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
     {
+        // Rows are updated and deleted, and a new index can look like a new table: the row to look for is the one that is there now.
+        // It is read first, so that it cannot be a row of the next table.
+        var isBetweenPages = _dialect.ReadsInPages && _countOfPage == settings.BatchRows;
+        var current = table is null || isBetweenPages ? null : await FindLastRowAsync(connection, columns, counter, cancellation);
         var incarnation = table is null ? "" : await _dialect.FindIncarnationAsync(connection, table, cancellation);
-        if (_position is { Counter: { } last, Incarnation: { } before } && before != incarnation)
+        if (_position is not { Counter: { } last, Incarnation: { } before } || before == incarnation)
         {
-            await using var command = TableQuery.CreateLookup(connection, _dialect, From, columns, counter, last);
-            await using var rows = await command.ExecuteReaderAsync(cancellation);
-            if (!await rows.ReadAsync(cancellation))
+            _position = _position with { Row = current?.Print ?? _position.Row };
+        }
+        else
+        {
+            if (await FindLastRowAsync(connection, columns, counter, cancellation) is not var (found, print))
             {
                 return false;
             }
 
-            var print = _print;
-            _columns.ForEach(column => print.Add(column.Read(rows)));
-            var hasRow = Convert.ToInt64(rows.GetValue(columns.ToList().IndexOf(counter)), CultureInfo.InvariantCulture) == last;
-            var isComparable = _position.Row is { } known && RowPrint.HaveSameColumns(known, print.Value);
+            var isComparable = _position.Row is { } known && RowPrint.HaveSameColumns(known, print);
             var place = string.Create(CultureInfo.InvariantCulture, $"{counter.Name} = {last}");
-            if (!hasRow || (isComparable && print.Value != _position.Row))
+            if (isComparable ? print != _position.Row : found != last)
             {
                 context.Tell($"table {Name}", $"{Name} was made again without the row last read ({place}), so it is read from its beginning.");
                 _position = TablePosition.Start;
@@ -213,12 +216,34 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
             else if (!isComparable)
             {
                 context.Tell($"table {Name}", $"{Name} was altered or made again, and is read on behind {place}. Reset its offset to read all rows.");
-                _position = _position with { Row = print.Value };
+                _position = _position with { Row = print };
             }
         }
 
         _position = _position with { Incarnation = incarnation };
         return true;
+    }
+
+    /// <summary>The row that was read last, or the nearest one before it.</summary>
+    /// <returns>Null where the table is empty, or no row was read yet.</returns>
+    private async Task<(long Counter, long Print)?> FindLastRowAsync(
+        DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
+    {
+        if (_position.Counter is not { } last)
+        {
+            return null;
+        }
+
+        await using var command = TableQuery.CreateLookup(connection, _dialect, From, columns, counter, last);
+        await using var rows = await command.ExecuteReaderAsync(cancellation);
+        if (!await rows.ReadAsync(cancellation))
+        {
+            return null;
+        }
+
+        var print = _print;
+        _columns.ForEach(column => print.Add(column.Read(rows)));
+        return (Convert.ToInt64(rows.GetValue(columns.ToList().IndexOf(counter)), CultureInfo.InvariantCulture), print.Value);
     }
 
     private void Take(DbDataReader row, List<SourceRecord> records)
