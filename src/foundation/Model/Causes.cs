@@ -9,5 +9,10 @@ internal static class Causes
         && (isIt(error) || (error is AggregateException all ? all.InnerExceptions.Any(one => Any(one, isIt)) : Any(error.InnerException, isIt)));
 
     /// <summary>Whether memory has run out. That is no fault of a record, so no record may be passed over for it.</summary>
-    public static bool IsLackOfMemory(Exception? error) => Any(error, static cause => cause is OutOfMemoryException);
+    /// <remarks>
+    /// .NET throws the same exception for an array that no machine can hold, as a decoder asks for that believes a damaged length. Only the
+    /// message tells the two apart.
+    /// </remarks>
+    public static bool IsLackOfMemory(Exception? error) =>
+        Any(error, static cause => cause is OutOfMemoryException && !cause.Message.StartsWith("Array dimensions", StringComparison.Ordinal));
 }

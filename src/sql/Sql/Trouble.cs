@@ -12,6 +12,6 @@ internal static class Trouble
     private const int LastMissing = 40499;
 
     /// <summary>Whether the same work may succeed later, or on another node.</summary>
-    public static bool IsPassing(Exception? error) => Causes.Any(error, static cause =>
-        cause is OutOfMemoryException or ClientException { IsRetriable: true } or RegistryException { ErrorCode: < FirstMissing or > LastMissing });
+    public static bool IsPassing(Exception? error) => Causes.IsLackOfMemory(error) || Causes.Any(error, static cause =>
+        cause is ClientException { IsRetriable: true } or RegistryException { ErrorCode: < FirstMissing or > LastMissing });
 }
