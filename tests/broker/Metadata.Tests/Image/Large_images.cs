@@ -11,6 +11,9 @@ using Xunit.Abstractions;
 namespace Milena.Metadata.Tests.Image;
 
 /// <summary>A cluster of 100,000 partitions with three replicas each: what its image costs. The numbers are printed, the bounds are loose.</summary>
+/// <remarks>It measures the memory of the whole process, so no other test runs beside it.</remarks>
+[Collection(nameof(Large_images))]
+[CollectionDefinition(nameof(Large_images), DisableParallelization = true)]
 public sealed class Large_images(ITestOutputHelper output) : IDiskErrorSink, IDisposable
 {
     private const int Topics = 1000;
