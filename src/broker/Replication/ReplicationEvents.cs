@@ -77,4 +77,7 @@ internal static partial class ReplicationEvents
         + "If the disk is only not mounted, stop the node, mount it, and start the node again. "
         + "Otherwise the records are copied from other replicas, where there are any")]
     public static partial void DirectoryEmptied(ILogger logger, string directories, int count, string partitions);
+
+    [LoggerMessage(21, LogLevel.Error, "{Folder}: the old copy of a moved replica cannot be deleted. The next start tries again")]
+    public static partial void FolderStays(ILogger logger, string folder, Exception error);
 }

@@ -283,7 +283,7 @@ internal sealed class ReplicaMoves : IDisposable
         }
         catch (LogIOException e)
         {
-            ReplicationEvents.CheckpointFailed(_logger, directory.FullPath, e);
+            ReplicationEvents.FolderStays(_logger, folder, e);
         }
     }
 
