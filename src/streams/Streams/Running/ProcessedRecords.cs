@@ -8,11 +8,6 @@ namespace Milena.Streams;
 /// <remarks>Those are repartitioned records that it has processed, and changes of windows that its stores have let go of.</remarks>
 internal sealed partial class ProcessedRecords(ApplicationSetup setup)
 {
-    /// <summary>
-    /// Changes stay a day longer than their windows: the changes of a session that earlier versions wrote may be older than its end.
-    /// </summary>
-    private const long MarginMs = 86_400_000;
-
     private readonly HashSet<string> _topics = [.. setup.Topology.InternalTopics.Keys.Select(setup.Names.Of)];
     private readonly Dictionary<TopicPartition, long?> _processed = [];
     private readonly Dictionary<TopicPartition, OffsetSpec> _firstKept = [];
@@ -32,10 +27,10 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
         {
             foreach (var (name, store) in task.Stores)
             {
-                if (store is ExpiringStore { FirstMs: > MarginMs and var firstMs } && setup.Topology.Stores[name].IsPurged)
+                if (store is ExpiringStore { FirstLoggedMs: > 0 and var firstMs } && setup.Topology.Stores[name].IsPurged)
                 {
                     var changelog = new TopicPartition(setup.Names.ChangelogOf(name), task.Id.Partition);
-                    _firstKept[changelog] = OffsetSpec.At(DateTimeOffset.FromUnixTimeMilliseconds(firstMs - MarginMs));
+                    _firstKept[changelog] = OffsetSpec.At(DateTimeOffset.FromUnixTimeMilliseconds(firstMs));
                 }
             }
         }

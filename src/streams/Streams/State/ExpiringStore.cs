@@ -3,8 +3,13 @@ namespace Milena.Streams;
 /// <summary>A store that lets go of entries as the times of records pass: windows, sessions, and the records of a join.</summary>
 internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelog)
 {
-    /// <summary>The time of the earliest entries that it keeps.</summary>
-    public long FirstMs => entries.FirstMs;
+    /// <summary>
+    /// Changes stay a day longer than their windows: the changes of a session that earlier versions wrote may be older than its end.
+    /// </summary>
+    private const long MarginMs = 86_400_000;
+
+    /// <summary>The time of the earliest changes that its changelog has to keep.</summary>
+    public long FirstLoggedMs => Math.Max(entries.FirstMs, 0) - MarginMs;
 
     public string Shape => $"{GetType().Name} {entries.Shape}";
 
@@ -17,7 +22,7 @@ internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelo
     /// Changes are written before the commit, and a crash may come between. Such an entry is complete, and must not begin at nothing again.
     /// </remarks>
     /// <param name="committedMs">The time of the task at that commit.</param>
-    public long GoneBeforeMs(long committedMs) => entries.ReachedMs > committedMs ? FirstMs : long.MinValue;
+    public long GoneBeforeMs(long committedMs) => entries.ReachedMs > committedMs ? entries.FirstMs : long.MinValue;
 
     /// <summary>The time of the earliest entries that the record in hand may meet.</summary>
     /// <remarks>Earlier ones are held for slower writers. Live they would be gone, so a late record must not find them in a history either.</remarks>

@@ -29,7 +29,8 @@ internal sealed class JoinWindowStore<TKey, TValue>(
             Entries.Add(keyBytes.Span, timestampMs, entry);
         }
 
-        if (Changelog is not null)
+        // A changelog is cut from its beginning: an older change would stay for good behind a record of the far future.
+        if (Changelog is not null && timestampMs >= FirstLoggedMs)
         {
             _number = (_number + 1) & int.MaxValue;
             var logged = new byte[keyBytes.Span.Length + WindowBytes];

@@ -27,6 +27,15 @@ public sealed class Stores_of_joins
         Assert.Equal(whole.Sent.Order(), first.Sent.Concat(second.Sent).Order());
     }
 
+    /// <summary>A changelog is cut before its first record that is still needed, so nothing behind a record of the far future is deleted.</summary>
+    [Fact]
+    public void Records_that_are_too_late_for_the_store_do_not_fill_its_changelog()
+    {
+        var future = DateTimeOffset.UnixEpoch.AddYears(500).ToUnixTimeMilliseconds();
+        using var task = Run("stream-stream-join", [("a", "k", "1", future), ("a", "k", "2", 1000), ("a", "k", "3", 2000)], null);
+        Assert.Equal([future], task.Logged.Select(change => change.TimestampMs));
+    }
+
     private static TestTask Run(string topology, IEnumerable<(string Topic, string Key, string Value, long TimestampMs)> inputs, TestTask? before)
     {
         var described = JoinTopologies.All[topology]();
