@@ -25,9 +25,9 @@ public sealed class Uneven_histories(BrokerFixture milena) : IClassFixture<Broke
         ["sessions"] = events =>
             Text(ByColour(events).WindowedBy(new SessionWindows(TimeSpan.FromMinutes(5), TimeSpan.Zero), EmitStrategy.OnWindowClose).Count()),
         ["two repartitions"] = events => Text(ByColour(events.Repartition(2)).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count()),
-        ["join"] = events => events.Filter((key, _) => key == "few").SelectKey((_, colour) => colour)
-            .LeftJoin(events.Filter((key, _) => key == "many").SelectKey((_, colour) => colour), (_, other) => other ?? "alone",
-                JoinWindows.Of(Step * 2, TimeSpan.Zero)),
+        ["join"] = Joined,
+        ["hours of a join"] = events => Text(Joined(events).GroupByKey()
+            .WindowedBy(TimeWindows.Tumbling(TimeSpan.FromHours(1), TimeSpan.FromMinutes(1)), EmitStrategy.OnWindowClose).Count()),
     };
 
     private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(2));
@@ -49,6 +49,7 @@ public sealed class Uneven_histories(BrokerFixture milena) : IClassFixture<Broke
     [InlineData("sessions", false)]
     [InlineData("two repartitions", true)]
     [InlineData("join", false)]
+    [InlineData("hours of a join", false)]
     public async Task Results_are_those_of_records_that_come_live(string topology, bool exactlyOnce)
     {
         await WriteAsync(History(), inTransaction: exactlyOnce);
@@ -116,6 +117,11 @@ public sealed class Uneven_histories(BrokerFixture milena) : IClassFixture<Broke
     public void Dispose() => _patience.Dispose();
 
     private static KGroupedStream<string, string> ByColour(KStream<string, string> events) => events.GroupBy((_, colour) => colour, name: "colours");
+
+    private static KStream<string, string> Joined(KStream<string, string> events) =>
+        events.Filter((key, _) => key == "few").SelectKey((_, colour) => colour).LeftJoin(
+            events.Filter((key, _) => key == "many").SelectKey((_, colour) => colour), (_, other) => other ?? "alone",
+            JoinWindows.Of(Step * 2, TimeSpan.Zero));
 
     private static KStream<string, string> Text(KTable<Windowed<string>, long> counts) =>
         counts.ToStream().Map((key, count) => (key.Key, $"{key.Window.Start:O} {key.Window.End:O} {count}"));

@@ -200,25 +200,37 @@ internal sealed class StreamTask
         }
     }
 
+    /// <summary>Steps close by the new time in turn, and take records by the old one: what has waited in one is not late in the next.</summary>
     private void FollowWatermarks()
     {
         PartitionQueue? timed = null;
+        var nextMs = long.MaxValue;
         foreach (var queue in _inOrder)
         {
-            queue.Watermark?.Follow(Context.Calls.FirstHeld(queue.Partition) ?? queue.DoneOffset ?? 0, Context.StreamTimeMs);
-            timed = queue.Watermark is null ? timed : queue;
+            if (queue.Watermark is { } watermark)
+            {
+                watermark.Follow(DoneOffsetOf(queue));
+                (timed, nextMs) = (queue, Math.Min(nextMs, watermark.NextMs));
+            }
         }
 
-        if (timed is not null && Context.Watermarks.LimitMs > _limitMs)
+        if (timed is not null && nextMs > _limitMs)
         {
-            _limitMs = Context.Watermarks.LimitMs;
+            _limitMs = nextMs;
             // A result that fails may be left out, as if a record had closed its window. Its dead letter has no key and no value.
             var (partition, offset, time) = (timed.Partition, timed.DoneOffset ?? 0, DateTimeOffset.FromUnixTimeMilliseconds(_limitMs));
             var none = new ConsumedRecord<byte[], byte[]>(partition.Topic, partition.Partition, offset, time, null, null, []);
             (Context.InHand, Context.Source, Context.RecordTimeMs) = (none, null, _limitMs);
-            _nodes.ForEach(node => node.CloseDue());
+            _nodes.ForEach(node => node.CloseDue(_limitMs));
+        }
+
+        foreach (var queue in _inOrder)
+        {
+            queue.Watermark?.MoveOn(DoneOffsetOf(queue), Context.StreamTimeMs);
         }
     }
+
+    private long DoneOffsetOf(PartitionQueue queue) => Context.Calls.FirstHeld(queue.Partition) ?? queue.DoneOffset ?? 0;
 
     private SourceDefinition? Find(string topic) => _sources.Keys.FirstOrDefault(source => source.Reads(topic, _names));
 }

@@ -32,14 +32,20 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
 
     public TopicPartition Partition => partition;
 
-    /// <summary>It never moves back, and stands still until the first report has said which writers there are.</summary>
-    public long TimeMs { get; set; } = -1;
+    /// <summary>The steps go by it. It never moves back, and stands still until the first report has said which writers there are.</summary>
+    public long TimeMs { get; private set; } = -1;
+
+    /// <summary>The time that the writers have reached. It becomes <see cref="TimeMs"/> when the steps have given on what waited for it.</summary>
+    public long NextMs { get; private set; } = -1;
 
     /// <summary>Null while the watermark holds nothing back.</summary>
     public HeldBack? Held => _held;
 
     /// <summary>The writers that are ahead of it, with the latest times of their records.</summary>
     public IEnumerable<KeyValuePair<int, long>> Ahead => _sentMs.Where(writer => writer.Value > TimeMs);
+
+    /// <summary>Has it go on at the time that was committed.</summary>
+    public void GoOn(long timeMs) => TimeMs = NextMs = timeMs;
 
     /// <summary>The task takes a record in hand.</summary>
     /// <returns>The latest time of its writer.</returns>
@@ -48,7 +54,7 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
         ref var sentMs = ref CollectionsMarshal.GetValueRefOrAddDefault(_sentMs, writer, out var isKnown);
         var beforeMs = isKnown ? sentMs : -1;
         sentMs = Math.Max(beforeMs, timeMs);
-        if (beforeMs <= TimeMs && timeMs > TimeMs)
+        if (beforeMs <= NextMs && timeMs > NextMs)
         {
             Advance();
         }
@@ -70,7 +76,7 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     }
 
     /// <summary>Takes the last report over whose records the task is done with.</summary>
-    public void Follow(long doneOffset, long latestMs)
+    public void Follow(long doneOffset)
     {
         lock (_reports)
         {
@@ -83,18 +89,23 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
                 Advance();
             }
         }
+    }
 
+    /// <summary>The steps have closed what was due by <see cref="NextMs"/>.</summary>
+    public void MoveOn(long doneOffset, long latestMs)
+    {
+        TimeMs = NextMs;
         _held = TimeMs < latestMs ? new HeldBack(doneOffset, latestMs) : null;
     }
 
     private void Advance()
     {
         var slowestMs = _reportedMs.Length == 0 ? -1 : long.MaxValue;
-        for (var writer = 0; writer < _reportedMs.Length && slowestMs > TimeMs; writer++)
+        for (var writer = 0; writer < _reportedMs.Length && slowestMs > NextMs; writer++)
         {
             slowestMs = Math.Min(slowestMs, Math.Max(_reportedMs[writer], _sentMs.GetValueOrDefault(writer, -1)));
         }
 
-        TimeMs = Math.Max(TimeMs, slowestMs);
+        NextMs = Math.Max(NextMs, slowestMs);
     }
 }

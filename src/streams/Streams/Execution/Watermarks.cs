@@ -43,7 +43,7 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     {
         foreach (var watermark in _all)
         {
-            watermark.TimeMs = times.GoOn(watermark.Topic.Name, () => watermark.TimeMs);
+            watermark.GoOn(times.GoOn(watermark.Topic.Name, () => watermark.TimeMs));
         }
     }
 

@@ -12,8 +12,9 @@ internal abstract class Node
     {
     }
 
-    /// <summary>Gives on what has waited for windows that are closed now, since <see cref="Watermarks.LimitMs"/> has moved on.</summary>
-    public virtual void CloseDue()
+    /// <summary>Gives on what has waited for windows that are closed now.</summary>
+    /// <param name="limitMs">What <see cref="Watermarks.LimitMs"/> becomes when all steps have been called.</param>
+    public virtual void CloseDue(long limitMs)
     {
     }
 

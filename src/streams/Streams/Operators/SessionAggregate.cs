@@ -42,15 +42,14 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
         }
 
         _latestMs = Math.Max(_latestMs, record.TimestampMs);
-        CloseDue(record.Headers);
+        CloseDue(_context.Watermarks.LimitMs, record.Headers);
         Add(record, Math.Min(_latestMs, _context.Watermarks.LateLimitMs) - _closesAfterMs);
     }
 
-    public override void CloseDue() => CloseDue([]);
+    public override void CloseDue(long limitMs) => CloseDue(limitMs, []);
 
-    private void CloseDue(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private void CloseDue(long limitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        var limitMs = _context.Watermarks.LimitMs;
         var closedUntil = Math.Min(_latestMs, limitMs) - _closesAfterMs;
         // First, as the store lets go of sessions when it hears of later times.
         if (aggregation.Emit == EmitStrategy.OnWindowClose && closedUntil > _emittedUntilMs)

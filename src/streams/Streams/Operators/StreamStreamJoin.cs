@@ -76,7 +76,7 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
 
         if (_unmatched is not null && _unmatched.LatestMs == timestamp)
         {
-            ForwardClosed(timestamp, record.Headers);
+            ForwardClosed(NowMs, timestamp, record.Headers);
         }
 
         var isAlone = true;
@@ -105,25 +105,26 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
         _unmatched.Add(record.Key, timestamp, isThis, bytes.Span, timestamp);
     }
 
-    public override void CloseDue()
+    public override void CloseDue(long limitMs)
     {
         if (_unmatched is not null)
         {
-            ForwardClosed(NowMs, []);
+            var nowMs = Math.Min(_unmatched.LatestMs, limitMs);
+            ForwardClosed(nowMs, nowMs, []);
         }
     }
 
     private void ForwardAlone(in Record<TKey, TValue> record) => Forward(record.With(Maybe.Of(join(record.Key, record.Value, default!))));
 
     /// <summary>Lets the records of both sides go on that have no partner, and can get none any more.</summary>
-    private void ForwardClosed(long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private void ForwardClosed(long nowMs, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        if (_unmatched!.NextMs == long.MaxValue || _unmatched.NextMs + _afterMs + windows.GraceMs >= NowMs)
+        if (_unmatched!.NextMs == long.MaxValue || _unmatched.NextMs + _afterMs + windows.GraceMs >= nowMs)
         {
             return;
         }
 
-        foreach (var closed in _unmatched.FindClosed(NowMs, windows.AfterMs + windows.GraceMs, windows.BeforeMs + windows.GraceMs))
+        foreach (var closed in _unmatched.FindClosed(nowMs, windows.AfterMs + windows.GraceMs, windows.BeforeMs + windows.GraceMs))
         {
             foreach (var value in closed.Values)
             {

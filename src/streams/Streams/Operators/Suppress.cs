@@ -23,18 +23,19 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
     {
         _latestMs = Math.Max(_latestMs, record.TimestampMs);
         _buffer.Put(suppressed.UntilClose ? ((IWindowed)record.Key!).Window.EndMs : record.TimestampMs, record);
-        CloseDue();
+        CloseDue(_context.Watermarks.LimitMs);
     }
 
-    public override void CloseDue()
+    public override void CloseDue(long limitMs)
     {
-        var nowMs = suppressed.UntilClose ? Math.Min(_latestMs, _context.Watermarks.LimitMs) : _latestMs;
+        var nowMs = suppressed.UntilClose ? Math.Min(_latestMs, limitMs) : _latestMs;
         while (_buffer.FirstTimeMs <= nowMs - waitMs)
         {
             EmitFirst();
         }
 
-        while (IsFull)
+        // The limits are meant for the windows that are open live. In a history, all windows from the slowest writer on are in the buffer.
+        while (IsFull && _buffer.FirstTimeMs > _latestMs - waitMs)
         {
             if (config.WhenFull == BufferFullStrategy.ShutDown)
             {

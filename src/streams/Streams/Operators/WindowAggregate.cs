@@ -45,11 +45,11 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         }
 
         _latestMs = Math.Max(_latestMs, record.TimestampMs);
-        CloseDue(record.Headers);
+        CloseDue(Context.Watermarks.LimitMs, record.Headers);
         Add(record);
     }
 
-    public sealed override void CloseDue() => CloseDue([]);
+    public sealed override void CloseDue(long limitMs) => CloseDue(limitMs, []);
 
     /// <returns>False for a record that goes no further, which is counted.</returns>
     protected abstract bool Takes(in Record<TKey, TValue> record);
@@ -82,9 +82,8 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         }
     }
 
-    private void CloseDue(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private void CloseDue(long limitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        var limitMs = Context.Watermarks.LimitMs;
         if (aggregation.Emit == EmitStrategy.OnWindowClose)
         {
             // First, as the store lets go of windows when it hears of later times.
