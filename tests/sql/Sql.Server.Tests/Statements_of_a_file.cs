@@ -1,3 +1,4 @@
+using Milena.Schemas;
 using Milena.Testing;
 
 namespace Milena.Sql.Server.Tests;
@@ -43,6 +44,22 @@ public sealed class Statements_of_a_file(MilenaFixture milena) : IClassFixture<M
         Assert.Equal(400, answer.Status);
         Assert.Contains($"Statement 2 of {_file} cannot be carried out: a file of statements takes CREATE", answer.Text, StringComparison.Ordinal);
         Assert.Contains("there is no such file", Assert.Throws<FormatException>(() => SqlOptions.Of(new Dictionary<string, string> { ["ksql.queries.file"] = "/none.sql" })).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_statement_waits_for_a_registry_that_does_not_answer()
+    {
+        await File.WriteAllTextAsync(_file, "CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='file_numbers', VALUE_FORMAT='AVRO', PARTITIONS=1);");
+        var failures = 1;
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "patient_", SqlInTest.Patient with { QueriesFile = _file }, onLookUp: () =>
+        {
+            if (Interlocked.Exchange(ref failures, 0) > 0)
+            {
+                throw new RegistryException(50001, "Error in the backend data store");
+            }
+        });
+        await sql.RunAsync("DESCRIBE numbers;");
+        Assert.Equal(0, failures);
     }
 
     private Task<SqlInTest> StartAsync() => SqlInTest.StartAsync(milena.Broker, "file_", SqlInTest.Patient with { QueriesFile = _file });

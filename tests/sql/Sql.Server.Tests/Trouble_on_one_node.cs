@@ -90,6 +90,25 @@ public sealed class Trouble_on_one_node(MilenaFixture milena) : IClassFixture<Mi
     }
 
     [Fact]
+    public async Task A_schema_that_no_node_can_read_holds_no_later_statement_up()
+    {
+        var lookUps = 0;
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "unreadable_", onLookUp: () =>
+        {
+            // A second try would succeed, where the node would wait for ever on a real registry.
+            if (Interlocked.Increment(ref lookUps) == 1)
+            {
+                throw new RegistryException(42201, "The schema cannot be read.");
+            }
+        });
+        await sql.RunAsync("SHOW STREAMS;");
+        var command = new JsonObject { ["statement"] = "CREATE STREAM numbers WITH (KAFKA_TOPIC='unreadable', VALUE_FORMAT='AVRO', PARTITIONS=1);" };
+        await sql.Client.SendAsync("_confluent-ksql-unreadable__command_topic", "key", command.ToJsonString());
+        await sql.RunAsync("CREATE TYPE later AS INT;");
+        Assert.Equal(1, lookUps);
+    }
+
+    [Fact]
     public async Task A_node_without_a_function_knows_the_query_and_leaves_its_work_to_others()
     {
         await using var able = await SqlInTest.StartAsync(milena.Broker, "function_", WithFunctions.Value);

@@ -39,7 +39,7 @@ internal static class QueryOptions
         ReplicationFactor = settings["replication.factor"] is null ? null : Number(settings, "replication.factor", 1),
         // What another query has written and not committed would count twice where that one begins again.
         Consumer = Reading,
-        OnUnreadable = failed => Trouble.IsPassing(failed.Error) || FailsOnUnreadable(settings) ? ErrorResponse.Fail : ErrorResponse.Continue,
+        OnUnreadable = failed => Trouble.SparesRecord(failed.Error) || FailsOnUnreadable(settings) ? ErrorResponse.Fail : ErrorResponse.Continue,
         // A query that has failed shows why, and starts again by itself.
         OnFailure = _ => FailureResponse.Stop,
         Logs = logs,

@@ -79,7 +79,7 @@ internal sealed class SchemaBasedFormat : RowFormat
         }
         catch (RegistryException e)
         {
-            throw new SqlException($"Could not register schema for topic: {e.Message}");
+            throw new SqlException($"Could not register schema for topic: {e.Message}", e);
         }
     }
 
