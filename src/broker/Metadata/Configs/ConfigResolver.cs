@@ -17,7 +17,7 @@ public enum ConfigSource : sbyte
     Group = 8,
 }
 
-/// <summary>One layer that sets a setting, under the name it has there.</summary>
+/// <summary>The value that one layer gives a setting, under the setting's name in that layer.</summary>
 public readonly record struct ConfigSynonym(string Name, string? Value, ConfigSource Source);
 
 /// <summary>A setting with the value in force, and all layers that set it, the winning one first.</summary>
@@ -26,15 +26,18 @@ public sealed record ResolvedConfig(SettingDefinition Definition, string? Value,
 /// <summary>Kafka's layering of settings: topic, this broker, all brokers, configuration file, default; first one set wins.</summary>
 public sealed class ConfigResolver(StaticSettings settings, int brokerId)
 {
-    /// <summary>For a broker setting that has others behind it, such as the one in hours behind the one in ms: all of them, first one set wins.</summary>
+    /// <summary>
+    /// Broker settings that are synonyms, such as the same time in ms and in hours. Each name maps to all of them; the first one set wins.
+    /// </summary>
     private static readonly FrozenDictionary<string, IReadOnlyList<string>> Families = SettingTable.Topic.All
         .SelectMany(definition => definition.BrokerSynonyms, (definition, name) => (name, definition.BrokerSynonyms))
         .ToFrozenDictionary(one => one.name, one => one.BrokerSynonyms);
 
-    /// <summary>The setting of a topic as it is in force for it.</summary>
-    public ResolvedConfig Topic(MetadataImage image, string topic, SettingDefinition definition) => Of(image, ConfigResource.Topic(topic), ConfigSource.Topic, definition);
+    /// <summary>The effective value of a topic's setting.</summary>
+    public ResolvedConfig Topic(MetadataImage image, string topic, SettingDefinition definition) =>
+        Of(image, ConfigResource.Topic(topic), ConfigSource.Topic, definition);
 
-    /// <summary>The setting of a group as it is in force for it.</summary>
+    /// <summary>The effective value of a group's setting.</summary>
     public ResolvedConfig Group(MetadataImage image, string group, SettingDefinition definition) =>
         Of(image, new ConfigResource(ConfigResourceType.Group, group), ConfigSource.Group, definition);
 
@@ -62,19 +65,25 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
     /// <summary>The setting of this broker.</summary>
     public ResolvedConfig Broker(MetadataImage image, SettingDefinition definition)
     {
-        var winner = BrokerLayers(image, definition.Name).Append(new ConfigSynonym(definition.Name, definition.Default, ConfigSource.Default)).First();
+        var winner = BrokerLayers(image, definition.Name)
+            .Append(new ConfigSynonym(definition.Name, definition.Default, ConfigSource.Default)).First();
         return new ResolvedConfig(definition, winner.Value, winner.Source, BrokerSynonyms(image, definition.Name));
     }
 
     /// <summary>The value of this broker's setting in force now, null where it has none.</summary>
     public string? BrokerValue(MetadataImage image, string name) => Broker(image, DynamicBrokerSettings.Find(name)!).Value;
 
-    /// <summary>What is told of a setting's layers: those of its family by source, from the first one that bears its own name on, as in Kafka.</summary>
+    /// <summary>
+    /// The synonyms to report for a setting, as in Kafka: the layers of its family ordered by source, starting at the first layer
+    /// with the setting's own name.
+    /// </summary>
     private List<ConfigSynonym> BrokerSynonyms(MetadataImage image, string name)
     {
         var family = Families.GetValueOrDefault(name) ?? [name];
-        var defaults = family.Select(member => new ConfigSynonym(member, DynamicBrokerSettings.Find(member)!.Default, ConfigSource.Default)).Where(one => one.Value is not null);
-        return [.. family.SelectMany(member => BrokerLayers(image, member)).OrderBy(layer => layer.Source).Concat(defaults).SkipWhile(layer => layer.Name != name)];
+        var defaults = family.Select(member => new ConfigSynonym(member, DynamicBrokerSettings.Find(member)!.Default, ConfigSource.Default))
+            .Where(one => one.Value is not null);
+        return [.. family.SelectMany(member => BrokerLayers(image, member))
+            .OrderBy(layer => layer.Source).Concat(defaults).SkipWhile(layer => layer.Name != name)];
     }
 
     private IEnumerable<ConfigSynonym> BrokerLayers(MetadataImage image, string name)

@@ -7,12 +7,13 @@ using Milena.Settings;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Takes a broker into the cluster, or a new incarnation of one that was there before. It is fenced until it says that it has caught up.</summary>
+/// <summary>Registers a new broker, or a new incarnation of a known one. The broker is fenced until it reports that it has caught up.</summary>
 public static class RegisterBrokerDecision
 {
     /// <param name="nextOffset">The metadata offset that the registration will have; it becomes the broker's epoch.</param>
     /// <param name="clusterId">The cluster's own id: a broker that carries another one was formatted for another cluster.</param>
-    public static Decision Decide(MetadataImage image, BrokerRegistrationRequest request, ControllerContext context, long nextOffset, string clusterId)
+    public static Decision Decide(
+        MetadataImage image, BrokerRegistrationRequest request, ControllerContext context, long nextOffset, string clusterId)
     {
         if (Refusal(image, request, context, clusterId) is var refusal and not ErrorCode.None)
         {
@@ -22,17 +23,17 @@ public static class RegisterBrokerDecision
         var records = new List<IMessage> { Registration(request, nextOffset) };
         if (image.Features.IsEmpty)
         {
-            // The cluster begins at the highest levels. Later ones are for its operator to take (UpdateFeatures), once all brokers know them.
+            // A new cluster starts at the highest feature levels. Later the operator raises them (UpdateFeatures), once all brokers support them.
             records.AddRange(UpdateFeaturesDecision.OfNewCluster(image, context));
         }
 
-        // The incarnation before led until now, for all the image knows; and one that did not close its logs may lack records that it acknowledged.
+        // The image may still show the previous incarnation as leader. If it did not close its logs, it may also lack records that it acknowledged.
         var changes = context.Changes(image, id => id != request.BrokerId);
         records.AddRange(LeftCleanly(image, request) ? changes.BrokerLeft(request.BrokerId) : changes.BrokerLostRecords(request.BrokerId));
         return new Decision(records, new BrokerRegistrationResponse { BrokerEpoch = nextOffset });
     }
 
-    /// <summary>The last incarnation that the cluster knows of closed all its logs, none has run since, and no directory has gone with what it held.</summary>
+    /// <summary>Whether the last registered incarnation closed all its logs, no other has run since, and no log directory is missing.</summary>
     private static bool LeftCleanly(MetadataImage image, BrokerRegistrationRequest request) =>
         image.Brokers.TryGetValue(request.BrokerId, out var before)
         && before.Epoch == request.PreviousBrokerEpoch
@@ -67,8 +68,9 @@ public static class RegisterBrokerDecision
         before.LogDirectories.Length > 0 && !before.LogDirectories.Any(request.LogDirs.Contains);
 
     /// <summary>
-    /// An emptied broker that is the last who has everything would be elected, and would have the others cut what they still hold. Who has
-    /// really lost its disks may be forgotten first (UnregisterBroker), or another replica be elected uncleanly.
+    /// Whether the broker is the only replica known to hold all records of a replicated partition. With empty disks it would be elected, and the
+    /// other replicas would truncate what they still hold. If the disks are really lost, the operator can first unregister the broker
+    /// (UnregisterBroker) or elect another replica uncleanly.
     /// </summary>
     private static bool IsLastHolderAmongOthers(MetadataImage image, int brokerId) => image.TopicsById.Values.Any(
         topic => topic.Partitions.Any(partition => partition.Replicas.Length > 1 && partition.Holders is [var last] && last == brokerId));
@@ -76,7 +78,10 @@ public static class RegisterBrokerDecision
     private static bool Supports(BrokerRegistrationRequest request, string feature, short level) =>
         request.Features.Any(one => one.Name == feature && one.MinSupportedVersion <= level && level <= one.MaxSupportedVersion);
 
-    /// <summary>A process that listens for the cluster where the one before did has taken its place: two cannot hold the same port.</summary>
+    /// <summary>
+    /// Whether a second process claims the broker id. A process at the same cluster address has replaced the previous one: two
+    /// cannot bind the same port.
+    /// </summary>
     private static bool IsAnother(BrokerRegistration before, BrokerRegistrationRequest request)
     {
         var address = request.Listeners.Find(listener => listener.Name == BrokerEndPoint.ClusterListener);
@@ -109,11 +114,11 @@ public static class RegisterBrokerDecision
     };
 }
 
-/// <summary>Lets a broker in that has caught up, takes one out that is away or wants to be, and empties one that shuts down.</summary>
+/// <summary>Unfences a broker that has caught up, fences one that is absent or asks for it, and moves leaders off one that shuts down.</summary>
 /// <remarks>
-/// Kafka's brokers beat all the time, and are fenced when they stop. Here the Akka cluster watches them, and a beat says only what changes:
-/// that a broker is ready, that it leaves, that some of its log directories are offline, or cordoned, or, from whoever watches, that it is away
-/// (<c>WantFence</c>).
+/// Kafka's brokers send heartbeats continuously and are fenced when these stop. Here the Akka cluster watches the brokers, and a
+/// heartbeat reports only a change: the broker is ready, shuts down, or has offline or cordoned log directories. The watching
+/// node reports an absent broker with <c>WantFence</c>.
 /// </remarks>
 public static class BrokerHeartbeatDecision
 {
@@ -138,7 +143,9 @@ public static class BrokerHeartbeatDecision
 
         if (request.WantShutDown)
         {
-            return new Decision(Leave(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = broker.Fenced, ShouldShutDown = true });
+            return new Decision(
+                Leave(image, broker, context),
+                new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = broker.Fenced, ShouldShutDown = true });
         }
 
         if (request.WantFence)
@@ -156,19 +163,20 @@ public static class BrokerHeartbeatDecision
             : Decision.Refuse(new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = broker.Fenced });
     }
 
-    /// <param name="cordoned">Null where the beat says nothing of it.</param>
+    /// <param name="cordoned">Null if the heartbeat does not report cordoned directories.</param>
     private static IEnumerable<IMessage> Cordon(MetadataImage image, BrokerRegistration broker, List<Guid>? cordoned) =>
         cordoned is null || !Features.CordonsDirectories(image) || broker.CordonedDirectories.ToHashSet().SetEquals(cordoned)
             ? []
             : [new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, CordonedLogDirs = cordoned }];
 
-    /// <summary>What else the beat asks for has to wait: the broker asks again when it sees this.</summary>
-    private static Decision DirectoriesFailed(MetadataImage image, BrokerRegistration broker, List<Guid> offline, bool caughtUp, ControllerContext context)
+    /// <summary>Handles only the offline directories. The broker repeats the rest of its heartbeat when it sees the result.</summary>
+    private static Decision DirectoriesFailed(
+        MetadataImage image, BrokerRegistration broker, List<Guid> offline, bool caughtUp, ControllerContext context)
     {
         ImmutableArray<Guid> online = [.. broker.LogDirectories.Where(directory => !offline.Contains(directory))];
         if (online.IsEmpty)
         {
-            // It has nothing left to serve, and is on its way out.
+            // The broker has no working directory left and is about to stop.
             return new Decision(Fence(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = true });
         }
 
@@ -199,7 +207,7 @@ public static class BrokerHeartbeatDecision
         ];
     }
 
-    /// <summary>A broker that was emptied, and goes on after all, may be in sync and lead again.</summary>
+    /// <summary>Ends a controlled shutdown: the broker continues after all, and may join ISRs and lead again.</summary>
     private static List<IMessage> Return(MetadataImage image, BrokerRegistration broker, ControllerContext context)
     {
         var returned = image with { Brokers = image.Brokers.SetItem(broker.Id, broker with { InControlledShutdown = false }) };
@@ -210,7 +218,7 @@ public static class BrokerHeartbeatDecision
         ];
     }
 
-    /// <summary>The others lead before it goes, so that nobody has to wait until its absence is noticed.</summary>
+    /// <summary>Hands leaderships over before the broker stops, so that clients need not wait until its absence is detected.</summary>
     private static List<IMessage> Leave(MetadataImage image, BrokerRegistration broker, ControllerContext context) => broker.InControlledShutdown
         ? []
         :
@@ -238,10 +246,16 @@ public static class UnregisterBrokerDecision
                 ErrorMessage = $"Broker ID {request.BrokerId} is not currently registered",
             });
 
-    /// <summary>Another machine that gets the id later is not to be emptied.</summary>
+    /// <summary>Clears the decommission setting, so that it does not apply to a later broker with the same id.</summary>
     private static ConfigRecord Stays(int brokerId)
     {
         var target = ConfigResource.Broker(brokerId);
-        return new ConfigRecord { ResourceType = (sbyte)target.Type, ResourceName = target.Name, Name = OwnBrokerSettings.Decommission, Value = null };
+        return new ConfigRecord
+        {
+            ResourceType = (sbyte)target.Type,
+            ResourceName = target.Name,
+            Name = OwnBrokerSettings.Decommission,
+            Value = null
+        };
     }
 }

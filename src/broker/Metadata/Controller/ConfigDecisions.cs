@@ -45,7 +45,7 @@ public static class AlterConfigsDecision
         return new Decision([.. records, .. WhatFollows(image, records, context)], response);
     }
 
-    /// <summary>The older form: what is not named goes back to its default.</summary>
+    /// <summary>The older, non-incremental API: settings that the request does not name return to their defaults.</summary>
     public static Decision Decide(MetadataImage image, AlterConfigsRequest request, ControllerContext context)
     {
         var records = new List<IMessage>();
@@ -73,7 +73,7 @@ public static class AlterConfigsDecision
         return new Decision([.. records, .. WhatFollows(image, records, context)], response);
     }
 
-    /// <summary>Other replicas are eligible to lead where other numbers have to be in sync.</summary>
+    /// <summary>A change of min.insync.replicas changes which replicas are eligible to lead.</summary>
     private static IEnumerable<IMessage> WhatFollows(MetadataImage image, List<IMessage> records, ControllerContext context) =>
         records.Any(record => record is ConfigRecord { Name: InternalTopics.MinInSyncReplicas })
             ? context.Changes(image.With(records), _ => true).EligibilityChanged()
@@ -87,7 +87,8 @@ public static class AlterConfigsDecision
         return [.. targets.Where(target => !seen.Add(target))];
     }
 
-    private static (ErrorCode Error, string? Message) Alter(MetadataImage image, ConfigResource target, List<Change> changes, ControllerContext context, List<IMessage> records)
+    private static (ErrorCode Error, string? Message) Alter(
+        MetadataImage image, ConfigResource target, List<Change> changes, ControllerContext context, List<IMessage> records)
     {
         if (CheckTarget(image, target) is { } refusal)
         {
@@ -115,12 +116,13 @@ public static class AlterConfigsDecision
 
             if (Apply(target, change, altered) is { } wrong)
             {
-                // Kafka checks the settings of brokers before those of topics, and with another code.
+                // Kafka validates broker settings at an earlier stage than topic settings, and with another error code.
                 return (target.Type == ConfigResourceType.Broker ? ErrorCode.InvalidRequest : ErrorCode.InvalidConfig, wrong);
             }
         }
 
-        if (target.Type == ConfigResourceType.Topic && (TopicSettingRules.CheckTogether(altered) ?? TopicSettingRules.CheckTier(current, altered, context.Settings)) is { } conflict)
+        if (target.Type == ConfigResourceType.Topic
+            && (TopicSettingRules.CheckTogether(altered) ?? TopicSettingRules.CheckTier(current, altered, context.Settings)) is { } conflict)
         {
             return (ErrorCode.InvalidConfig, conflict);
         }
@@ -130,7 +132,7 @@ public static class AlterConfigsDecision
             return (ErrorCode.InvalidConfig, outOfBounds);
         }
 
-        // Last, as Kafka: a wrong setting of a topic that is not there is a wrong setting.
+        // Checked last, as in Kafka: an invalid setting of an unknown topic is reported as an invalid setting.
         if (target.Type == ConfigResourceType.Topic && image.FindTopic(target.Name) is null)
         {
             return (ErrorCode.UnknownTopicOrPartition, $"The topic '{target.Name}' does not exist.");
@@ -148,16 +150,18 @@ public static class AlterConfigsDecision
         return (ErrorCode.None, null);
     }
 
-    /// <summary>With eligible leader replicas all brokers go by one number, see <see cref="UpdateFeaturesDecision"/>.</summary>
+    /// <summary>With eligible leader replicas, all brokers must use the same min.insync.replicas; see <see cref="UpdateFeaturesDecision"/>.</summary>
     private static string? MinInSyncRefusal(MetadataImage image, ConfigResource target, Change change) =>
         target.Type != ConfigResourceType.Broker || change.Name != InternalTopics.MinInSyncReplicas || !Features.KeepsEligibleLeaders(image) ? null
         : target != ConfigResource.AllBrokers ? "Broker-level min.insync.replicas cannot be altered while ELR is enabled."
         : change.Operation == Operation.Delete ? "Cluster-level min.insync.replicas cannot be removed while ELR is enabled."
         : null;
 
-    /// <summary>Below that level the controller takes no notice of cordoned directories.</summary>
+    /// <summary>Refuses the setting at a metadata.version at which the controller ignores cordoned directories.</summary>
     private static string? CordonRefusal(MetadataImage image, ConfigResource target, Change change) =>
-        target.Type == ConfigResourceType.Broker && change is { Name: CordonedLogDirs.Setting, Operation: not Operation.Delete } && !Features.CordonsDirectories(image)
+        target.Type == ConfigResourceType.Broker
+        && change is { Name: CordonedLogDirs.Setting, Operation: not Operation.Delete }
+        && !Features.CordonsDirectories(image)
             ? $"{CordonedLogDirs.Setting} cannot be set below level {Features.CordonedDirectoriesVersion} of {Features.MetadataVersionName}."
             : null;
 
@@ -168,7 +172,8 @@ public static class AlterConfigsDecision
         ConfigResourceType.Group when target.Name.Length == 0 => (ErrorCode.InvalidRequest, "Default group resources are not allowed."),
         ConfigResourceType.Group => null,
         ConfigResourceType.Broker when target.Name.Length == 0 => null,
-        ConfigResourceType.Broker when !int.TryParse(target.Name, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || !image.Brokers.ContainsKey(id) =>
+        ConfigResourceType.Broker
+            when !int.TryParse(target.Name, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || !image.Brokers.ContainsKey(id) =>
             (ErrorCode.BrokerIdNotRegistered, $"No broker with id {target.Name} is registered."),
         ConfigResourceType.Broker => null,
         _ => (ErrorCode.InvalidRequest, $"Unsupported config resource type {(sbyte)target.Type}."),

@@ -10,24 +10,24 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// The one writer of the cluster's metadata. It lives exactly while its node leads the quorum, decides one request at a time on what it
-/// has itself decided so far, and answers when the decision is committed and applied.
+/// The only writer of the cluster's metadata. It lives exactly while its node leads the quorum, decides one request at a time on the basis of all its
+/// earlier decisions, and answers when the decision is committed and applied.
 /// </summary>
 /// <remarks>
-/// It looks at its own latest image, which may be ahead of the committed one. When an append fails, that image is worth nothing: the
-/// actor fails all that wait and stops; a new one starts from the committed image when the node leads again. It is never restarted, as
-/// that would be on the image it once began with. A decision that throws is a bug of that decision: its request fails, and nothing else.
+/// Decisions use the actor's latest image, which may be ahead of the committed one. A failed append makes that image invalid: the actor fails all
+/// waiting requests and stops, and a new actor starts from the committed image when the node leads again. The actor is never restarted, because a
+/// restart would use its initial image. A decision that throws is a bug in that decision and fails only its own request.
 /// </remarks>
 public sealed class ControllerActor : ReceiveActor, IWithTimers
 {
     /// <summary>Decide on a request in Kafka's own form: CreateTopics, AllocateProducerIds, BrokerRegistration and so on.</summary>
-    /// <param name="Reply">Completed once. Fails with <see cref="NotControllerException"/> where this node may not decide any more.</param>
+    /// <param name="Reply">Completed once. Fails with <see cref="NotControllerException"/> if this node is no longer the controller.</param>
     public sealed record Decide(IRequestMessage Request, TaskCompletionSource<IResponseMessage> Reply) : INoSerializationVerificationNeeded;
 
     /// <summary>The metadata is committed up to the image's offset, and applied on this node.</summary>
     public sealed record Applied(MetadataImage Image) : INoSerializationVerificationNeeded;
 
-    /// <summary>Look whether something is due that nobody asks for.</summary>
+    /// <summary>Create the first user and add replicas to internal topics, if that is due.</summary>
     public sealed record TendInternalTopics : INoSerializationVerificationNeeded
     {
         public static TendInternalTopics Instance { get; } = new();
@@ -39,7 +39,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         public static BalanceLeaders Instance { get; } = new();
     }
 
-    /// <summary>Go on with giving brokers that came back their leaders, and with emptying and evening out brokers.</summary>
+    /// <summary>Continue to return leaderships to brokers that came back, to empty decommissioned brokers and to even out the others.</summary>
     public sealed record BalanceReplicas : INoSerializationVerificationNeeded
     {
         public static BalanceReplicas Instance { get; } = new();
@@ -91,12 +91,13 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         if (_context.Settings.GetBool("auto.leader.rebalance.enable"))
         {
             Timers.StartPeriodicTimer(
-                BalanceLeaders.Instance, BalanceLeaders.Instance, TimeSpan.FromSeconds(_context.Settings.GetLong("leader.imbalance.check.interval.seconds")));
+                BalanceLeaders.Instance, BalanceLeaders.Instance,
+                TimeSpan.FromSeconds(_context.Settings.GetLong("leader.imbalance.check.interval.seconds")));
         }
 
         if (_context.FirstUser is not null)
         {
-            // Before the first broker is registered: whoever starts a cluster logs in as soon as it answers.
+            // Create the first user before the first broker registers: the operator logs in as soon as the cluster answers.
             Self.Tell(TendInternalTopics.Instance, ActorRefs.NoSender);
         }
 
@@ -132,7 +133,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>What the controller does of its own accord.</summary>
+    /// <summary>Makes and writes a decision that no request asked for.</summary>
     private void Do(Func<MetadataImage, ControllerContext, IReadOnlyList<IMessage>> what)
     {
         IReadOnlyList<IMessage> records;
@@ -153,7 +154,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <returns>The offset of the last record; with a failure all that wait have failed, and this controller is at its end.</returns>
+    /// <returns>The offset of the last record, or a failure. After a failure all waiting requests have failed and this controller stops.</returns>
     private (long Offset, Exception? Failure) Write(IReadOnlyList<IMessage> records)
     {
         try
@@ -231,7 +232,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         _applied = Math.Max(_applied, applied.Image.Offset);
         if (applied.Image.Offset == _latest.Offset)
         {
-            // The same content: keeping the store's objects rather than equal ones of its own halves the memory.
+            // Both images have the same content. Sharing the store's objects halves the memory.
             _latest = applied.Image;
         }
 

@@ -5,13 +5,13 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Where a broker asks the controller: directly while it runs on this node, else over the link to the node where it does.</summary>
+/// <summary>Sends a broker's requests to the controller: directly if it runs on this node, otherwise through the link to its node.</summary>
 public sealed class ControllerClient
 {
     private volatile Local? _local;
     private volatile IActorRef? _link;
 
-    /// <param name="Ended">Akka drops the questions in the actor's mailbox then, and those that come later.</param>
+    /// <param name="Ended">Completes when the actor has stopped. Akka then drops the requests in its mailbox, and all later ones.</param>
     private sealed record Local(IActorRef Actor, Task Ended);
 
     /// <summary>The controller, while it runs on this node.</summary>
@@ -28,15 +28,15 @@ public sealed class ControllerClient
         set => _link = value;
     }
 
-    /// <summary>Whether an exception is one of those that <see cref="AskAsync"/> tells of: there was no answer, and the asker decides what follows.</summary>
+    /// <summary>Whether <see cref="AskAsync"/> documents this exception: there was no answer, and the caller decides what to do.</summary>
     public static bool IsNoAnswer(Exception exception) =>
         exception is NotControllerException or TimeoutException or InvalidOperationException or Storage.LogIOException;
 
     /// <summary>Asks, and waits for the decision to be committed and applied on this node.</summary>
-    /// <exception cref="NotControllerException">There is no controller now, or it lost its place before the decision was committed.</exception>
+    /// <exception cref="NotControllerException">There is no controller now, or it lost leadership before the decision was committed.</exception>
     /// <exception cref="TimeoutException">No decision within the timeout; it may still come.</exception>
     /// <exception cref="Storage.LogIOException">The controller's disk failed while it decided.</exception>
-    /// <exception cref="InvalidOperationException">The controller could not decide, which is a bug or a question of a later version.</exception>
+    /// <exception cref="InvalidOperationException">The controller could not decide: a bug, or a request of a later version.</exception>
     public async Task<TResponse> AskAsync<TResponse>(IRequestMessage request, TimeSpan timeout)
         where TResponse : IResponseMessage
     {

@@ -4,8 +4,8 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>A broker says in which of its log directories its replicas lie (KIP-858).</summary>
-/// <remarks>What lies in a directory that is not among the broker's online ones leaves the ISR, and leads nothing.</remarks>
+/// <summary>A broker reports which of its log directories hold its replicas (KIP-858).</summary>
+/// <remarks>A replica in a directory that is not online leaves the ISR and loses leadership.</remarks>
 public static class AssignReplicasToDirsDecision
 {
     public static Decision Decide(MetadataImage image, AssignReplicasToDirsRequest request, ControllerContext context)
@@ -41,7 +41,8 @@ public static class AssignReplicasToDirsDecision
     }
 
     private static ErrorCode Assign(
-        MetadataImage image, BrokerRegistration broker, TopicImage? topic, int index, Guid directory, ControllerContext context, List<IMessage> records)
+        MetadataImage image, BrokerRegistration broker, TopicImage? topic, int index, Guid directory, ControllerContext context,
+        List<IMessage> records)
     {
         if (topic is null)
         {
@@ -75,7 +76,7 @@ public static class AssignReplicasToDirsDecision
 
         var assigned = partition with { Directories = partition.Directories.SetItem(partition.Replicas.IndexOf(broker.Id), directory) };
         var changes = context.Changes(image, _ => true);
-        // The replica lay in a directory that the broker no longer has. Its log was begun anew here, so it may lack committed records.
+        // The replica was in a directory that the broker no longer has. Its log started empty here, so it may lack committed records.
         var isAnew = partition.DirectoryOf(broker.Id) is var before && before != DirectoryIds.Lost && !broker.IsOnline(before);
         var record = (!broker.IsOnline(directory) ? changes.ReplicaFailed(topic, index, assigned, broker.Id)
             : isAnew ? changes.Move(topic, index, assigned, assigned, mayLack: broker.Id)

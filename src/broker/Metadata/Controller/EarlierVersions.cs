@@ -4,35 +4,56 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Keeps users, access rules and quotas out of the metadata log while a broker runs a version that cannot read them: it would end, and could not start again.</summary>
-/// <remarks>Such brokers are there while a cluster is upgraded node by node. Those that are away count too: they will come back.</remarks>
+/// <summary>
+/// Keeps users, access rules and quotas out of the metadata log while a broker runs a version that cannot read them. That broker
+/// would stop and could not start again.
+/// </summary>
+/// <remarks>Such brokers exist during a rolling upgrade. Absent brokers count too, because they will return.</remarks>
 public static class EarlierVersions
 {
     /// <returns>Null where all brokers can read what the request writes.</returns>
     public static Decision? Refuse(MetadataImage image, IRequestMessage request) =>
         request is AlterUserScramCredentialsRequest or CreateAclsRequest or DeleteAclsRequest or AlterClientQuotasRequest && Find(image) is { } broker
-            ? Decision.Refuse(Answer(request, $"Broker {broker.Id} runs an earlier version, which cannot read users, access rules and quotas. Upgrade it first, or, if it is gone, have the cluster forget it: milena cluster forget {broker.Id}."))
+            ? Decision.Refuse(Answer(
+                request,
+                $"Broker {broker.Id} runs an earlier version, which cannot read users, access rules and quotas. "
+                + $"Upgrade it first, or, if it is gone, have the cluster forget it: milena cluster forget {broker.Id}."))
             : null;
 
-    /// <summary>All versions that read these records also register <see cref="Features.ShareVersionName"/>.</summary>
-    public static BrokerRegistration? Find(MetadataImage image) => image.Brokers.Values.FirstOrDefault(broker => !broker.Features.Any(feature => feature.Name == Features.ShareVersionName));
+    /// <summary>Finds a broker that cannot read these records. All versions that can also register <see cref="Features.ShareVersionName"/>.</summary>
+    public static BrokerRegistration? Find(MetadataImage image) =>
+        image.Brokers.Values.FirstOrDefault(broker => !broker.Features.Any(feature => feature.Name == Features.ShareVersionName));
 
     private static IResponseMessage Answer(IRequestMessage request, string reason) => request switch
     {
         AlterUserScramCredentialsRequest alter => new AlterUserScramCredentialsResponse
         {
             Results = [.. alter.Upsertions.Select(one => one.Name).Concat(alter.Deletions.Select(one => one.Name)).Distinct(StringComparer.Ordinal)
-                .Select(user => new AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult { User = user, ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = reason })],
+                .Select(user => new AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult
+                {
+                    User = user,
+                    ErrorCode = ErrorCode.UnsupportedVersion,
+                    ErrorMessage = reason
+                })],
         },
-        CreateAclsRequest create => new CreateAclsResponse { Results = create.Creations.ConvertAll(_ => new CreateAclsResponse.AclCreationResult { ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = reason }) },
-        DeleteAclsRequest delete => new DeleteAclsResponse { FilterResults = delete.Filters.ConvertAll(_ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = reason }) },
+        CreateAclsRequest create => new CreateAclsResponse
+        {
+            Results = create.Creations.ConvertAll(
+                _ => new CreateAclsResponse.AclCreationResult { ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = reason })
+        },
+        DeleteAclsRequest delete => new DeleteAclsResponse
+        {
+            FilterResults = delete.Filters.ConvertAll(
+                _ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = reason })
+        },
         AlterClientQuotasRequest alter => new AlterClientQuotasResponse
         {
             Entries = alter.Entries.ConvertAll(entry => new AlterClientQuotasResponse.EntryData
             {
                 ErrorCode = ErrorCode.UnsupportedVersion,
                 ErrorMessage = reason,
-                Entity = entry.Entity.ConvertAll(part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
+                Entity = entry.Entity.ConvertAll(
+                    part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
             }),
         },
         _ => throw new ArgumentException($"{request.GetType().Name} is open to all versions."),

@@ -4,16 +4,17 @@ using Milena.Metadata.Image;
 namespace Milena.Metadata.Controller;
 
 /// <summary>Which replicas outside the ISR hold everything that was committed, and so may lead without loss (KIP-966).</summary>
-/// <param name="minInSyncReplicas">What a topic, by name, asks for; null where eligible leader replicas are not kept.</param>
+/// <param name="minInSyncReplicas">The min.insync.replicas of a topic, by name; null if the feature is off.</param>
 /// <remarks>
-/// Below <c>min.insync.replicas</c> nothing new is committed. Who leaves the ISR when it falls below, or is below already, therefore goes on
-/// holding everything, until as many are in sync as are asked for, or until it may have lost records. An ISR may be empty then.
+/// While the ISR is below <c>min.insync.replicas</c>, nothing new is committed. A replica that leaves the ISR then, or makes it
+/// fall below, therefore still holds all committed records. It stays eligible until enough replicas are in sync again, or until
+/// it may have lost records. With this feature the ISR can be empty.
 /// </remarks>
 internal sealed class EligibleLeaders(Func<string, int>? minInSyncReplicas)
 {
     public bool AreKept => minInSyncReplicas is not null;
 
-    /// <summary>The partition with the eligible replicas that follow from what it was and what its ISR and its replicas are to be.</summary>
+    /// <summary>The wanted partition with its eligible replicas, computed from its previous state and its new ISR and replicas.</summary>
     /// <param name="mayLack">A replica that may have lost records.</param>
     public PartitionRegistration Follow(string topic, PartitionRegistration was, PartitionRegistration wanted, int mayLack)
     {
@@ -25,7 +26,8 @@ internal sealed class EligibleLeaders(Func<string, int>? minInSyncReplicas)
         var held = was.EligibleLeaderReplicas.Union(was.Isr);
         return wanted with
         {
-            EligibleLeaderReplicas = [.. held.Where(replica => replica != mayLack && wanted.Replicas.Contains(replica) && !wanted.Isr.Contains(replica))],
+            EligibleLeaderReplicas =
+                [.. held.Where(replica => replica != mayLack && wanted.Replicas.Contains(replica) && !wanted.Isr.Contains(replica))],
             LastKnownElr = wanted.Isr.IsEmpty ? LastToLead(was) : was.LastKnownElr,
         };
     }

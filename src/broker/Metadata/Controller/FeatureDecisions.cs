@@ -18,10 +18,10 @@ public static class Features
     /// <summary>Kafka 4.3's own level of metadata.version: clients and tools show it, and choose record formats by it.</summary>
     public const short MetadataVersion = 30;
 
-    /// <summary>From this level of metadata.version on, brokers tell which of their log directories are cordoned (KIP-1066).</summary>
+    /// <summary>From this level of metadata.version on, brokers report their cordoned log directories (KIP-1066).</summary>
     public const short CordonedDirectoriesVersion = 30;
 
-    /// <summary>At level 1 replicas outside the ISR are remembered that hold all that was committed (KIP-966).</summary>
+    /// <summary>At level 1 the controller remembers the replicas outside the ISR that hold all committed records (KIP-966).</summary>
     public const string EligibleLeadersName = "eligible.leader.replicas.version";
 
     /// <summary>At level 2 clients have a producer epoch for each transaction, and brokers add partitions to transactions (KIP-890).</summary>
@@ -30,11 +30,12 @@ public static class Features
     /// <summary>At level 1 there are share groups (KIP-932).</summary>
     public const string ShareVersionName = "share.version";
 
-    /// <summary>Those that brokers register, and whose levels are decided by the controller.</summary>
+    /// <summary>The features that brokers register and whose levels the controller decides.</summary>
     public static IReadOnlyList<Feature> Supported { get; } =
-        [new(EligibleLeadersName, 0, 1), new(MetadataVersionName, 7, MetadataVersion), new(ShareVersionName, 0, 1), new(TransactionVersionName, 0, 2)];
+        [new(EligibleLeadersName, 0, 1), new(MetadataVersionName, 7, MetadataVersion), new(ShareVersionName, 0, 1),
+            new(TransactionVersionName, 0, 2)];
 
-    /// <summary>The quorum's own: its level is in its control records, always the highest, and not in the image.</summary>
+    /// <summary>The quorum's own feature. Its level is always the highest, and is stored in the quorum's control records, not in the image.</summary>
     public static Feature Quorum { get; } = new(QuorumApis.KRaftVersion, 0, VoterSet.KRaftVersion);
 
     public static bool KeepsEligibleLeaders(MetadataImage image) => image.Features.GetValueOrDefault(EligibleLeadersName) > 0;
@@ -44,8 +45,10 @@ public static class Features
     public static bool CordonsDirectories(MetadataImage image) => image.Features.GetValueOrDefault(MetadataVersionName) >= CordonedDirectoriesVersion;
 }
 
-/// <summary>Raises and lowers the levels at which the cluster works (KIP-584, KIP-778): all that are asked for, or none.</summary>
-/// <remarks>A level is taken only when this controller and every registered broker know it, also those that are away: they will come back.</remarks>
+/// <summary>Raises and lowers the cluster's feature levels (KIP-584, KIP-778): all updates of a request, or none.</summary>
+/// <remarks>
+/// A level is accepted only if this controller and all registered brokers support it. Absent brokers count too, because they will return.
+/// </remarks>
 public static class UpdateFeaturesDecision
 {
     private const sbyte Upgrade = 1;
@@ -53,12 +56,13 @@ public static class UpdateFeaturesDecision
 
     /// <summary>A cluster begins at the highest levels.</summary>
     internal static IEnumerable<IMessage> OfNewCluster(MetadataImage image, ControllerContext context) =>
-        [.. Features.Supported.Select(feature => new FeatureLevelRecord { Name = feature.Name, FeatureLevel = feature.Max }), .. OneMinInSyncForAll(image, context)];
+        [.. Features.Supported.Select(feature => new FeatureLevelRecord { Name = feature.Name, FeatureLevel = feature.Max }),
+            .. OneMinInSyncForAll(image, context)];
 
     public static Decision Decide(MetadataImage image, UpdateFeaturesRequest request, ControllerContext context)
     {
         var records = new List<IMessage>();
-        // One that is named twice counts as it is named last, as with Kafka.
+        // If a feature is named twice, the last update wins, as in Kafka.
         foreach (var update in request.FeatureUpdates.GroupBy(update => update.Feature).Select(same => same.Last()))
         {
             if (Refusal(image, update) is { } reason)
@@ -66,7 +70,8 @@ public static class UpdateFeaturesDecision
                 return Decision.Refuse(new UpdateFeaturesResponse
                 {
                     ErrorCode = ErrorCode.InvalidUpdateVersion,
-                    ErrorMessage = ErrorText.Clip($"No feature was changed, for {update.Feature} cannot go to level {update.MaxVersionLevel}: {reason}"),
+                    ErrorMessage = ErrorText.Clip(
+                        $"No feature was changed, for {update.Feature} cannot go to level {update.MaxVersionLevel}: {reason}"),
                 });
             }
 
@@ -79,7 +84,7 @@ public static class UpdateFeaturesDecision
         return new Decision(request.ValidateOnly ? [] : [.. records, .. WithEligibleLeaders(image, records, context)], new UpdateFeaturesResponse());
     }
 
-    /// <summary>What comes with the first level of eligible leader replicas, and with its end.</summary>
+    /// <summary>The additional records for enabling or disabling eligible leader replicas.</summary>
     private static IEnumerable<IMessage> WithEligibleLeaders(MetadataImage image, List<IMessage> records, ControllerContext context)
     {
         var updated = image.With(records);
@@ -92,8 +97,8 @@ public static class UpdateFeaturesDecision
     }
 
     /// <summary>
-    /// Who leads commits nothing below min.insync.replicas, and the controller takes it at its word: both have to go by the same number, so there
-    /// is one for all brokers, and none of a single broker's own.
+    /// Sets one min.insync.replicas for all brokers and removes those of single brokers. The controller relies on leaders committing nothing below
+    /// that number, so both must use the same.
     /// </summary>
     private static IEnumerable<IMessage> OneMinInSyncForAll(MetadataImage image, ControllerContext context)
     {
@@ -118,8 +123,9 @@ public static class UpdateFeaturesDecision
         }
     }
 
-    /// <returns>0 where it is not finalized.</returns>
-    private static short LevelOf(MetadataImage image, string name) => name == Features.Quorum.Name ? Features.Quorum.Max : image.Features.GetValueOrDefault(name);
+    /// <returns>0 if the feature is not finalized.</returns>
+    private static short LevelOf(MetadataImage image, string name) =>
+        name == Features.Quorum.Name ? Features.Quorum.Max : image.Features.GetValueOrDefault(name);
 
     private static string? Refusal(MetadataImage image, UpdateFeaturesRequest.FeatureUpdateKey update)
     {
@@ -154,7 +160,8 @@ public static class UpdateFeaturesDecision
         level == 0 || broker.Features.Any(one => one.Name == name && one.Min <= level && level <= one.Max);
 
     /// <remarks>
-    /// As in Kafka, no level of metadata.version below 30 holds what 30 does, and kraft.version cannot go back: there are voters with directory ids.
+    /// As in Kafka, metadata.version cannot be lowered, because levels below 30 cannot hold the metadata of level 30. Neither can kraft.version,
+    /// because voters have directory ids.
     /// </remarks>
     private static string? WhyNotLower(Feature feature, sbyte type) =>
         type == Upgrade ? "this would be a downgrade, which has to be asked for as one."

@@ -7,7 +7,9 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Internal topics are made with as many replicas as there are brokers then; when more come, they get the replicas that they lack.</summary>
+/// <summary>
+/// Adds the missing replicas to internal topics when brokers join. These topics are created with no more replicas than there are brokers.
+/// </summary>
 public static class InternalTopics
 {
     public const string MinInSyncReplicas = "min.insync.replicas";
@@ -15,18 +17,23 @@ public static class InternalTopics
     /// <summary>From three replicas on, one may be missing and the records are still on two machines.</summary>
     public const int FactorOfTwoInSync = 3;
 
-    /// <summary>How many replicas a topic's partitions are to have.</summary>
+    /// <summary>For each internal topic, the setting that holds its replication factor.</summary>
     private static readonly ImmutableDictionary<string, string> FactorSettings = ImmutableDictionary<string, string>.Empty
         .Add(TopicNames.ConsumerOffsets, "offsets.topic.replication.factor")
         .Add(TopicNames.TransactionState, "transaction.state.log.replication.factor")
         .Add(TopicNames.ShareGroupState, "share.coordinator.state.topic.replication.factor");
 
-    /// <summary>What is due: moves to more brokers, and, when all of a topic's partitions have arrived, a second replica that has to be in sync.</summary>
+    /// <summary>
+    /// The records that are due: reassignments to more brokers and, when all partitions of a topic have grown, min.insync.replicas=2.
+    /// </summary>
     public static IReadOnlyList<IMessage> Tend(MetadataImage image, ControllerContext context)
     {
-        var usable = image.Brokers.Values.Where(broker => !broker.Fenced && !broker.InControlledShutdown && !BalancerSettings.IsLeaving(image, broker.Id)).ToList();
+        var usable = image.Brokers.Values
+            .Where(broker => !broker.Fenced && !broker.InControlledShutdown && !BalancerSettings.IsLeaving(image, broker.Id))
+            .ToList();
         var records = new List<IMessage>();
-        foreach (var (name, setting) in FactorSettings.Concat(context.ServiceTopics.Select(name => KeyValuePair.Create(name, "offsets.topic.replication.factor"))))
+        foreach (var (name, setting) in FactorSettings.Concat(
+            context.ServiceTopics.Select(name => KeyValuePair.Create(name, "offsets.topic.replication.factor"))))
         {
             if (image.FindTopic(name) is { } topic)
             {
@@ -37,9 +44,10 @@ public static class InternalTopics
         return records;
     }
 
-    private static IEnumerable<IMessage> Tend(MetadataImage image, TopicImage topic, List<BrokerRegistration> usable, int factor, ControllerContext context)
+    private static IEnumerable<IMessage> Tend(
+        MetadataImage image, TopicImage topic, List<BrokerRegistration> usable, int factor, ControllerContext context)
     {
-        // A move that is under way ends first, whoever asked for it.
+        // Wait until running reassignments end, including an operator's.
         if (topic.Partitions.Any(Reassignment.IsUnderWay))
         {
             return [];
@@ -48,9 +56,11 @@ public static class InternalTopics
         var changes = context.Changes(image, _ => true);
         var grown = Enumerable.Range(0, topic.Partitions.Length)
             .Select(index => (Index: index, Was: topic.Partitions[index]))
-            .Select(one => (one.Index, one.Was, Wanted: Math.Min(factor, usable.Count(broker => !broker.IsCordoned || one.Was.Replicas.Contains(broker.Id)))))
+            .Select(one => (one.Index, one.Was,
+                Wanted: Math.Min(factor, usable.Count(broker => !broker.IsCordoned || one.Was.Replicas.Contains(broker.Id)))))
             .Where(one => one.Was.Replicas.Length < one.Wanted)
-            .Select(one => (IMessage?)changes.Move(topic, one.Index, one.Was, Reassignment.Begin(one.Was, More(one.Was, usable, one.Wanted, one.Index))))
+            .Select(one => (IMessage?)changes.Move(
+                topic, one.Index, one.Was, Reassignment.Begin(one.Was, More(one.Was, usable, one.Wanted, one.Index))))
             .OfType<IMessage>()
             .ToList();
         return grown.Count == 0 && IsGrown(image, topic) ? [TwoInSync(topic)] : grown;
@@ -68,7 +78,9 @@ public static class InternalTopics
         Value = 2.ToString(CultureInfo.InvariantCulture),
     };
 
-    /// <summary>The replicas that are there and others behind them, on racks that have none before those that have, each partition beginning at another broker.</summary>
+    /// <summary>
+    /// The current replicas followed by new ones, preferring racks without a replica. Each partition starts its search at a different broker.
+    /// </summary>
     private static ImmutableArray<int> More(PartitionRegistration partition, List<BrokerRegistration> usable, int wanted, int start)
     {
         var replicas = partition.Replicas;

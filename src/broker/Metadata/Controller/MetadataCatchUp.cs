@@ -40,8 +40,8 @@ public sealed class MetadataCatchUp(ControllerClient controller, TimeProvider ti
         {
             try
             {
-                // Any answer comes when the decisions before it are applied here. This request decides nothing, and controllers of all versions
-                // take it.
+                // Every answer arrives only after the earlier decisions are applied here. This request changes nothing, and
+                // controllers of all versions accept it.
                 await controller.AskAsync<CreateTopicsResponse>(new CreateTopicsRequest { ValidateOnly = true }, left);
                 return true;
             }

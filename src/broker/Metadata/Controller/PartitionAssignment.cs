@@ -6,18 +6,20 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Which brokers hold a new partition, chosen or told, and the record that says so.</summary>
+/// <summary>Assigns brokers to a new partition, automatically or as the request says, and builds its record.</summary>
 public static class PartitionAssignment
 {
     /// <summary>A bound on one request: beyond it the records would not fit one atomic append of the metadata log.</summary>
     public const int MaxNewPartitions = 10_000;
 
-    /// <summary>Whether the controller chooses the broker for new replicas: it is there, not about to go, and has a log directory that takes some.</summary>
+    /// <summary>
+    /// Whether the controller may place new replicas on the broker: it is active, is not leaving, and has a log directory that is not cordoned.
+    /// </summary>
     public static bool TakesReplicas(MetadataImage image, BrokerRegistration broker) =>
         broker is { Fenced: false, InControlledShutdown: false, IsCordoned: false } && !BalancerSettings.IsLeaving(image, broker.Id);
 
-    /// <param name="partitions">How many this topic asks for.</param>
-    /// <param name="before">How many the request's other topics were given before.</param>
+    /// <param name="partitions">The number of partitions that this topic asks for.</param>
+    /// <param name="before">The number of partitions that earlier topics of the request received.</param>
     public static string? CheckCount(int partitions, int before) => partitions > MaxNewPartitions - before
         ? $"Excessively large number of partitions per request: {partitions} after {before} is more than {MaxNewPartitions}."
         : null;
@@ -30,7 +32,8 @@ public static class PartitionAssignment
         if (replicationFactor > usable.Count)
         {
             return (ErrorCode.InvalidReplicationFactor,
-                $"Unable to replicate the partition {replicationFactor} time(s): The target replication factor of {replicationFactor} cannot be reached " +
+                $"Unable to replicate the partition {replicationFactor} time(s): " +
+                $"The target replication factor of {replicationFactor} cannot be reached " +
                 $"because only {usable.Count} broker(s) are registered and have a log directory that takes new replicas.");
         }
 
@@ -56,10 +59,11 @@ public static class PartitionAssignment
         return TakeManual(image, [.. byIndex.Select(one => one.BrokerIds)], byIndex[0].BrokerIds.Count, out assignment);
     }
 
-    /// <param name="replicationFactor">What every partition of the topic has.</param>
+    /// <param name="replicationFactor">The number of replicas that every partition of the topic has.</param>
     /// <param name="held">The brokers that hold the partition already, which may stay though they are cordoned.</param>
     public static (ErrorCode Error, string Message) TakeManual(
-        MetadataImage image, IReadOnlyList<List<int>> manual, int replicationFactor, out ImmutableArray<ImmutableArray<int>> assignment, ImmutableArray<int> held = default)
+        MetadataImage image, IReadOnlyList<List<int>> manual, int replicationFactor, out ImmutableArray<ImmutableArray<int>> assignment,
+        ImmutableArray<int> held = default)
     {
         assignment = [];
         foreach (var replicas in manual)
@@ -72,7 +76,8 @@ public static class PartitionAssignment
             if (replicas.Distinct().Count() != replicas.Count)
             {
                 return (ErrorCode.InvalidReplicaAssignment,
-                    $"The manual partition assignment includes the broker {replicas.GroupBy(id => id).First(group => group.Count() > 1).Key} more than once.");
+                    "The manual partition assignment includes the broker "
+                    + $"{replicas.GroupBy(id => id).First(group => group.Count() > 1).Key} more than once.");
             }
 
             if (replicas.FindIndex(id => !image.Brokers.ContainsKey(id)) is var unknown and >= 0)
@@ -90,13 +95,15 @@ public static class PartitionAssignment
             if (held.IsDefault && !replicas.Exists(id => image.Brokers[id] is { Fenced: false, InControlledShutdown: false }))
             {
                 // Only replicas on active brokers begin in sync. Without one, the partition would never get a leader.
-                return (ErrorCode.InvalidReplicaAssignment, "The manual partition assignment includes a partition whose brokers are all fenced or in controlled shutdown.");
+                return (ErrorCode.InvalidReplicaAssignment,
+                    "The manual partition assignment includes a partition whose brokers are all fenced or in controlled shutdown.");
             }
 
             if (replicas.Count != replicationFactor)
             {
                 return (ErrorCode.InvalidReplicaAssignment,
-                    $"The manual partition assignment includes a partition with {replicas.Count} replica(s), but this is not consistent with previous " +
+                    $"The manual partition assignment includes a partition with {replicas.Count} replica(s), " +
+                    "but this is not consistent with previous " +
                     $"partitions, which have {replicationFactor} replica(s).");
             }
         }

@@ -4,19 +4,24 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Works out who is in sync, who is eligible beside them, and who leads, when brokers come, go or are asked to step back.</summary>
-/// <param name="mayLead">Whether a broker is in a state to lead: registered, unfenced and not on its way out, after this decision.</param>
-/// <param name="mayElectUncleanly">Whether a topic, by name, prefers a leader that may lack records to none (<c>unclean.leader.election.enable</c>).</param>
-/// <param name="eligible">How eligible leader replicas follow from the rest.</param>
+/// <summary>Computes the ISR, the eligible leader replicas and the leader of partitions when brokers join, leave or hand over leadership.</summary>
+/// <param name="mayLead">Whether a broker may lead after this decision: it is registered, unfenced and not shutting down.</param>
+/// <param name="mayElectUncleanly">
+/// Whether a topic, by name, accepts a leader that may lack records rather than have none (<c>unclean.leader.election.enable</c>).
+/// </param>
+/// <param name="eligible">Computes the eligible leader replicas.</param>
 /// <remarks>
-/// Rules as in KRaft. Without eligible leader replicas an ISR never becomes empty: its last member stays in it even while it is away, because it
-/// alone has everything. With them it does, and its last members are remembered as eligible.
+/// The rules are KRaft's. Without eligible leader replicas an ISR never becomes empty: its last member stays in it even while absent, because only
+/// that replica has all records. With them the ISR can become empty, and its last members are remembered as eligible.
 /// </remarks>
 internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayLead, Func<string, bool> mayElectUncleanly, EligibleLeaders eligible)
 {
     private const int Nobody = -1;
 
-    /// <summary>The broker is gone, or going, with all that it holds: it leaves each ISR that may be without it, and leads nothing.</summary>
+    /// <summary>
+    /// The broker has left or is leaving, with its data intact. It loses all leaderships and leaves each ISR, unless the ISR must
+    /// keep its last member.
+    /// </summary>
     public IEnumerable<IMessage> BrokerLeft(int brokerId) =>
         from one in All()
         where one.Partition.Isr.Contains(brokerId) || one.Partition.Leader == brokerId
@@ -24,7 +29,7 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         where change is not null
         select change;
 
-    /// <summary>The broker may lack records that it held: it leaves each ISR that may be without it, and is eligible nowhere.</summary>
+    /// <summary>The broker may have lost records. It is eligible nowhere and leaves each ISR, unless the ISR must keep its last member.</summary>
     public IEnumerable<IMessage> BrokerLostRecords(int brokerId) =>
         from one in All()
         where one.Partition.Isr.Contains(brokerId) || one.Partition.Leader == brokerId || one.Partition.EligibleLeaderReplicas.Contains(brokerId)
@@ -33,7 +38,9 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         where change is not null
         select change;
 
-    /// <summary>Some of the broker's log directories are offline: what lies there leaves each ISR that may be without it, and leads nothing.</summary>
+    /// <summary>
+    /// Some of the broker's log directories are offline. The replicas in them lose leadership and leave the ISR, unless it must keep its last member.
+    /// </summary>
     public IEnumerable<IMessage> DirectoriesFailed(int brokerId) =>
         from one in All()
         where one.Partition.Isr.Contains(brokerId) || one.Partition.Leader == brokerId
@@ -47,7 +54,7 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     public PartitionChangeRecord? ReplicaFailed(TopicImage topic, int index, PartitionRegistration partition, int brokerId) =>
         Change(topic, index, partition, Without(partition.Isr, brokerId));
 
-    /// <summary>The broker may lead again: what has no leader may have one now.</summary>
+    /// <summary>The broker may lead again: elects leaders for its partitions that have none.</summary>
     public IEnumerable<IMessage> BrokerCame(int brokerId) =>
         from one in All()
         where one.Partition.Leader == PartitionRegistration.NoLeader && one.Partition.Replicas.Contains(brokerId)
@@ -55,7 +62,7 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         where change is not null
         select change;
 
-    /// <summary>A setting or a feature level has changed, so that other replicas are eligible, or the ISR alone.</summary>
+    /// <summary>Recomputes the eligible replicas after a setting or feature level changed. With the feature off, they refill an empty ISR.</summary>
     public IEnumerable<IMessage> EligibilityChanged() =>
         from one in All()
         where !one.Partition.EligibleLeaderReplicas.IsEmpty || !one.Partition.LastKnownElr.IsEmpty
@@ -64,28 +71,33 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         where change is not null
         select change;
 
-    /// <summary>Gives a partition another ISR, and the leader that follows from it; ends a reassignment whose replicas are all in it.</summary>
+    /// <summary>Sets a partition's ISR and elects a leader if necessary. Completes a reassignment whose new replicas are all in sync.</summary>
     /// <returns>Null when nothing changes.</returns>
     public PartitionChangeRecord? Change(TopicImage topic, int index, PartitionRegistration was, ImmutableArray<int> isr) =>
         Move(topic, index, was, was with { Isr = isr });
 
-    /// <summary>Gives a partition other replicas, or another ISR, or both, and the leader that follows from them.</summary>
-    /// <param name="wanted">As <paramref name="was"/> but for the replicas, those that are added and removed, the ISR, and whether its leader recovers.</param>
+    /// <summary>Sets a partition's replicas, ISR or both, and elects a leader if necessary.</summary>
+    /// <param name="wanted">
+    /// Differs from <paramref name="was"/> only in the replicas (also adding and removing), the ISR and the leader recovery state.
+    /// </param>
     /// <param name="mayLack">A replica that may have lost records.</param>
     /// <returns>Null when nothing changes.</returns>
     public PartitionChangeRecord? Move(TopicImage topic, int index, PartitionRegistration was, PartitionRegistration wanted, int mayLack = Nobody)
     {
         wanted = eligible.Follow(topic.Name, was, Reassignment.EndIfDone(wanted), mayLack);
         var leader = wanted.Isr.Contains(was.Leader) && MayLead(was, was.Leader) ? was.Leader : FirstToLead(was, wanted, wanted.Isr.Contains);
-        if (leader == PartitionRegistration.NoLeader && FirstToLead(was, wanted, wanted.EligibleLeaderReplicas.Contains) is var clean and not PartitionRegistration.NoLeader)
+        if (leader == PartitionRegistration.NoLeader
+            && FirstToLead(was, wanted, wanted.EligibleLeaderReplicas.Contains) is var clean and not PartitionRegistration.NoLeader)
         {
-            // It holds all that was committed, while what lies above it on others was never acknowledged to who waits for all.
+            // An eligible replica holds all committed records. Later records on other replicas were never acknowledged to an acks=all producer.
             (leader, wanted) = (clean, eligible.Follow(topic.Name, was, wanted with { Isr = [clean] }, mayLack));
         }
 
-        if (leader == PartitionRegistration.NoLeader && FirstToLead(was, wanted, replica => MayLeadUncleanly(topic, wanted, replica)) is var unclean and not PartitionRegistration.NoLeader)
+        if (leader == PartitionRegistration.NoLeader
+            && FirstToLead(was, wanted, replica => MayLeadUncleanly(topic, wanted, replica))
+                is var unclean and not PartitionRegistration.NoLeader)
         {
-            // What only the absent members of the ISR have is lost by this; a topic has to ask for it.
+            // An unclean election loses the records that only the absent ISR members have, so the topic must allow it.
             (leader, wanted) = (unclean, wanted with { Isr = [unclean], EligibleLeaderReplicas = [], LastKnownElr = [], LeaderRecoveryState = 1 });
         }
 
@@ -93,9 +105,10 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     }
 
     /// <summary>
-    /// Gives up a partition whose replicas all lay in log directories that their brokers no longer have: the first replica begins anew, with nothing, in a directory that works.
+    /// Gives up the records of a partition whose replicas were all in log directories that their brokers no longer have. The
+    /// first replica starts empty in a working directory.
     /// </summary>
-    /// <returns>Null where a replica may still have something: its directory works, or its broker is away.</returns>
+    /// <returns>Null if a replica may still have records: its directory works, or its broker is absent.</returns>
     public PartitionChangeRecord? AcceptLoss(TopicImage topic, int index, PartitionRegistration was)
     {
         if (!was.Replicas.All(replica => mayLead(replica) && !image.HasOnlineReplica(was, replica) && !image.Brokers[replica].LogDirectories.IsEmpty))
@@ -110,7 +123,7 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         return record;
     }
 
-    /// <summary>Gives the lead back to the first of the replicas, where it can have it and has not.</summary>
+    /// <summary>Makes the preferred replica the leader, if it can lead and does not yet.</summary>
     public PartitionChangeRecord? Prefer(TopicImage topic, int index, PartitionRegistration was)
     {
         var preferred = was.Replicas[0];
@@ -120,15 +133,17 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     }
 
     /// <summary>
-    /// Has the next in-sync replica lead in the place of one without room, which stays in sync. In turn: the next one may have no room either. A follower leaves the ISR at once, as its leader
-    /// would see to it only after <c>replica.lag.time.max.ms</c>.
+    /// Handles a replica whose disk is full. A leader stays in the ISR and hands over to the next in-sync replica, round-robin, because that one may
+    /// be full too. A follower leaves the ISR at once; its leader would remove it only after <c>replica.lag.time.max.ms</c>.
     /// </summary>
-    /// <returns>Null where no other one can take its place.</returns>
+    /// <returns>Null if no other replica can take over.</returns>
     public PartitionChangeRecord? Relieve(TopicImage topic, int index, PartitionRegistration was, int replica)
     {
         if (was.Leader != replica)
         {
-            return was.Leader != PartitionRegistration.NoLeader && was.Isr.Contains(was.Leader) ? Change(topic, index, was, was.Isr.Remove(replica)) : null;
+            return was.Leader != PartitionRegistration.NoLeader && was.Isr.Contains(was.Leader)
+                ? Change(topic, index, was, was.Isr.Remove(replica))
+                : null;
         }
 
         var at = was.Replicas.IndexOf(replica);
@@ -142,9 +157,12 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         from index in Enumerable.Range(0, topic.Partitions.Length)
         select (topic, index, topic.Partitions[index]);
 
-    /// <summary>Where nobody is left who surely has everything, the last who led is the one that may have it, and needs no leave to lead again.</summary>
+    /// <summary>
+    /// True if the topic allows it. Also true for the last known leader when no replica is certain to have all records: it may still have them.
+    /// </summary>
     private bool MayLeadUncleanly(TopicImage topic, PartitionRegistration partition, int replica) =>
-        mayElectUncleanly(topic.Name) || (partition.Isr.IsEmpty && partition.EligibleLeaderReplicas.IsEmpty && partition.LastKnownElr.Contains(replica));
+        mayElectUncleanly(topic.Name)
+        || (partition.Isr.IsEmpty && partition.EligibleLeaderReplicas.IsEmpty && partition.LastKnownElr.Contains(replica));
 
     private ImmutableArray<int> Without(ImmutableArray<int> isr, int brokerId)
     {
@@ -152,7 +170,7 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         return others.IsEmpty && !eligible.AreKept ? isr : others;
     }
 
-    /// <summary>A broker may, and its replica is not in a log directory that is offline.</summary>
+    /// <summary>Whether the broker may lead and its replica's log directory is online.</summary>
     private bool MayLead(PartitionRegistration was, int brokerId) => mayLead(brokerId) && image.HasOnlineReplica(was, brokerId);
 
     private int FirstToLead(PartitionRegistration was, PartitionRegistration wanted, Func<int, bool> isCandidate)
@@ -186,12 +204,13 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
             record.Directories = replicas.ConvertAll(id => was.Replicas.Contains(id) ? was.DirectoryOf(id) : OnlyDirectoryOf(id));
         }
 
-        // A replica that is taken away must not go on in the epoch in which it was one.
+        // Setting the leader, even to the same broker, starts a new leader epoch. A removed replica must not continue in the old one.
         if (wanted.Leader != was.Leader || was.Replicas.Any(replica => !wanted.Replicas.Contains(replica)))
         {
             record.Leader = wanted.Leader;
         }
-        else if (record is { Isr: null, Replicas: null, AddingReplicas: null, RemovingReplicas: null, EligibleLeaderReplicas: null, LastKnownElr: null }
+        else if (
+            record is { Isr: null, Replicas: null, AddingReplicas: null, RemovingReplicas: null, EligibleLeaderReplicas: null, LastKnownElr: null }
             && wanted.LeaderRecoveryState == was.LeaderRecoveryState)
         {
             return null;

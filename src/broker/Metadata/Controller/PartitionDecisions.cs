@@ -5,7 +5,7 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>A leader proposes who is in sync with it; it acts on the committed answer only.</summary>
+/// <summary>A leader proposes a new ISR for its partition, and uses it only after the answer says that it is committed.</summary>
 public static class AlterPartitionDecision
 {
     private const long UncheckedEpoch = -1;
@@ -37,7 +37,8 @@ public static class AlterPartitionDecision
     }
 
     private static AlterPartitionResponse.PartitionData Alter(
-        MetadataImage image, int leader, TopicImage? topic, AlterPartitionRequest.PartitionData wanted, ControllerContext context, List<IMessage> records)
+        MetadataImage image, int leader, TopicImage? topic, AlterPartitionRequest.PartitionData wanted, ControllerContext context,
+        List<IMessage> records)
     {
         if (topic is null)
         {
@@ -66,7 +67,7 @@ public static class AlterPartitionDecision
 
         if (change is { Leader: >= PartitionRegistration.NoLeader })
         {
-            // The last replica of a reassignment is in sync, and with the old replicas the leader goes, or his epoch at least.
+            // This ISR completes a reassignment. Removing the old replicas changes the leader, or at least the leader epoch.
             return Refused(wanted, ErrorCode.NewLeaderElected);
         }
 
@@ -82,9 +83,10 @@ public static class AlterPartitionDecision
     }
 
     private static ErrorCode Refusal(
-        MetadataImage image, int leader, PartitionRegistration partition, AlterPartitionRequest.PartitionData wanted, List<AlterPartitionRequest.BrokerState> isr)
+        MetadataImage image, int leader, PartitionRegistration partition, AlterPartitionRequest.PartitionData wanted,
+        List<AlterPartitionRequest.BrokerState> isr)
     {
-        // A leader that knows more than this image heard it from a controller after this one.
+        // A leader with a newer epoch than this image learned it from a later controller.
         if (wanted.LeaderEpoch > partition.LeaderEpoch || wanted.PartitionEpoch > partition.PartitionEpoch)
         {
             return ErrorCode.NotController;
@@ -105,13 +107,14 @@ public static class AlterPartitionDecision
             return ErrorCode.InvalidUpdateVersion;
         }
 
-        var isReplicaSet = isr.TrueForAll(one => partition.Replicas.Contains(one.BrokerId)) && isr.Select(one => one.BrokerId).Distinct().Count() == isr.Count;
+        var isReplicaSet = isr.TrueForAll(one => partition.Replicas.Contains(one.BrokerId))
+            && isr.Select(one => one.BrokerId).Distinct().Count() == isr.Count;
         if (!isReplicaSet || isr.TrueForAll(one => one.BrokerId != leader))
         {
             return ErrorCode.InvalidRequest;
         }
 
-        // A leader says once that it has recovered, and by asking for others in sync, that it has.
+        // A recovered leader cannot return to recovering, and a recovering leader cannot add replicas to the ISR.
         if (wanted.LeaderRecoveryState != Recovered && (wanted.LeaderRecoveryState != partition.LeaderRecoveryState || isr.Count > 1))
         {
             return ErrorCode.InvalidRequest;
@@ -121,8 +124,8 @@ public static class AlterPartitionDecision
     }
 
     /// <summary>
-    /// A follower that was replaced or fenced since the leader heard of it last, or whose log directory went offline, is not let in: it may have
-    /// lost what it held.
+    /// Whether a replica may be in the ISR. It may not if its broker restarted or was fenced since the leader last saw it, or if its log directory is
+    /// offline: it may have lost records.
     /// </summary>
     private static bool IsEligible(MetadataImage image, PartitionRegistration partition, AlterPartitionRequest.BrokerState one) =>
         image.Brokers.TryGetValue(one.BrokerId, out var broker)
@@ -135,13 +138,13 @@ public static class AlterPartitionDecision
         new() { PartitionIndex = partition.PartitionIndex, ErrorCode = error, Isr = [] };
 }
 
-/// <summary>Elects leaders on request: the preferred ones, or, where all of the ISR is away, one that may lack records.</summary>
+/// <summary>Elects leaders on request: the preferred replica or, if the whole ISR is absent, a replica that may lack records.</summary>
 public static class ElectLeadersDecision
 {
     private const sbyte Preferred = 0;
     private const sbyte Unclean = 1;
 
-    /// <summary>Of one round of balancing, so that it does not move every leader at once.</summary>
+    /// <summary>The most leaders that one periodic rebalance moves, so that not all move at once.</summary>
     private const int MaxBalanced = 1000;
 
     /// <summary>Gives leaders back to their preferred replicas, as <c>auto.leader.rebalance.enable</c> asks.</summary>
@@ -193,7 +196,8 @@ public static class ElectLeadersDecision
     {
         if (topic?.Find(index) is not { } partition)
         {
-            return Result(index, ErrorCode.UnknownTopicOrPartition, topic is null ? $"No such topic as {name}" : $"No such partition as {name}-{index}");
+            return Result(
+                index, ErrorCode.UnknownTopicOrPartition, topic is null ? $"No such topic as {name}" : $"No such partition as {name}-{index}");
         }
 
         var isNeeded = type == Preferred ? partition.Leader != partition.Replicas[0] : partition.Leader == PartitionRegistration.NoLeader;

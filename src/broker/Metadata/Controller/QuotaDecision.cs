@@ -27,7 +27,8 @@ public static class AlterClientQuotasDecision
             {
                 ErrorCode = wrong is null ? ErrorCode.None : ErrorCode.InvalidRequest,
                 ErrorMessage = ErrorText.Clip(wrong),
-                Entity = entry.Entity.ConvertAll(part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
+                Entity = entry.Entity.ConvertAll(
+                    part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
             });
         }
 
@@ -37,9 +38,11 @@ public static class AlterClientQuotasDecision
     private static string? Check(QuotaEntity entity, List<AlterClientQuotasRequest.OpData> changes) =>
         changes.GroupBy(change => change.Key).FirstOrDefault(group => group.Count() > 1) is { } repeated
             ? $"The quota {repeated.Key} stands there twice."
-            : changes.Select(change => QuotaKeys.Check(entity, change.Key, change.Remove ? 0 : change.Value)).FirstOrDefault(wrong => wrong is not null);
+            : changes.Select(change => QuotaKeys.Check(entity, change.Key, change.Remove ? 0 : change.Value))
+                .FirstOrDefault(wrong => wrong is not null);
 
-    private static IEnumerable<ClientQuotaRecord> Changes(ImmutableSortedDictionary<string, double>? current, QuotaEntity entity, List<AlterClientQuotasRequest.OpData> changes) =>
+    private static IEnumerable<ClientQuotaRecord> Changes(
+        ImmutableSortedDictionary<string, double>? current, QuotaEntity entity, List<AlterClientQuotasRequest.OpData> changes) =>
         from change in changes
         let old = current?.TryGetValue(change.Key, out var value) == true ? value : (double?)null
         where change.Remove ? old is not null : old != change.Value

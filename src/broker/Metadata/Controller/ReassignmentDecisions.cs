@@ -5,7 +5,7 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Moves partitions to other brokers, or calls a move off.</summary>
+/// <summary>Starts or cancels partition reassignments.</summary>
 public static class AlterPartitionReassignmentsDecision
 {
     public static Decision Decide(MetadataImage image, AlterPartitionReassignmentsRequest request, ControllerContext context)
@@ -58,10 +58,12 @@ public static class AlterPartitionReassignmentsDecision
             return (ErrorCode.UnknownTopicOrPartition, $"Unable to find partition {name}:{wanted.PartitionIndex}.");
         }
 
-        var (refusal, moved) = wanted.Replicas is { } target ? Begin(image, partition, target, mayChangeFactor) : Cancel(partition, name, wanted.PartitionIndex);
+        var (refusal, moved) = wanted.Replicas is { } target
+            ? Begin(image, partition, target, mayChangeFactor)
+            : Cancel(partition, name, wanted.PartitionIndex);
         if (moved is not null && changes.Move(topic, wanted.PartitionIndex, partition, moved) is { } change)
         {
-            // Of what one request says twice of a partition, the last counts.
+            // If a request names a partition twice, the last entry wins.
             records[(name, wanted.PartitionIndex)] = change;
         }
 
@@ -71,9 +73,10 @@ public static class AlterPartitionReassignmentsDecision
     private static ((ErrorCode, string?)? Refusal, PartitionRegistration? Moved) Begin(
         MetadataImage image, PartitionRegistration partition, List<int> target, bool mayChangeFactor)
     {
-        // Of a partition that is on its way already, the factor that it will have.
+        // During a reassignment, the replication factor is that of the target.
         var factor = partition.Replicas.Length - partition.RemovingReplicas.Length;
-        if (PartitionAssignment.TakeManual(image, [target], target.Count, out var assignment, partition.Replicas) is var (error, message) && error != ErrorCode.None)
+        if (PartitionAssignment.TakeManual(image, [target], target.Count, out var assignment, partition.Replicas) is var (error, message)
+            && error != ErrorCode.None)
         {
             return ((error, message), null);
         }
@@ -97,18 +100,21 @@ public static class AlterPartitionReassignmentsDecision
     }
 }
 
-/// <summary>Which partitions are on their way to other brokers, as an image says.</summary>
+/// <summary>Lists the running reassignments of an image.</summary>
 public static class OngoingReassignments
 {
-    /// <param name="topics">Of these partitions only; null for all. What does not exist is left out.</param>
-    public static ListPartitionReassignmentsResponse List(MetadataImage image, List<ListPartitionReassignmentsRequest.ListPartitionReassignmentsTopics>? topics)
+    /// <param name="topics">The partitions to list; null for all. Unknown topics and partitions are left out.</param>
+    public static ListPartitionReassignmentsResponse List(
+        MetadataImage image, List<ListPartitionReassignmentsRequest.ListPartitionReassignmentsTopics>? topics)
     {
         var wanted = topics?.Select(topic => (Topic: image.FindTopic(topic.Name), Indexes: (IEnumerable<int>)topic.PartitionIndexes))
             ?? image.TopicsByName.Values.Select(topic => ((TopicImage?)topic, Enumerable.Range(0, topic.Partitions.Length)));
         var response = new ListPartitionReassignmentsResponse();
         foreach (var (topic, indexes) in wanted)
         {
-            var ongoing = indexes.Distinct().Select(index => Describe(topic?.Find(index), index)).OfType<ListPartitionReassignmentsResponse.OngoingPartitionReassignment>().ToList();
+            var ongoing = indexes.Distinct().Select(index => Describe(topic?.Find(index), index))
+                .OfType<ListPartitionReassignmentsResponse.OngoingPartitionReassignment>()
+                .ToList();
             if (ongoing.Count > 0)
             {
                 response.Topics.Add(new() { Name = topic!.Name, Partitions = ongoing });

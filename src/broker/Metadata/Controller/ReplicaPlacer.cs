@@ -11,7 +11,8 @@ public static class ReplicaPlacer
     /// of a partition on another broker, and on another rack while there is one that has none of its replicas.
     /// </summary>
     /// <param name="start">Where in the circle of brokers the first partition begins, so that topics do not all begin with the same one.</param>
-    public static ImmutableArray<ImmutableArray<int>> Place(IReadOnlyList<BrokerRegistration> brokers, int partitions, int replicationFactor, int start)
+    public static ImmutableArray<ImmutableArray<int>> Place(
+        IReadOnlyList<BrokerRegistration> brokers, int partitions, int replicationFactor, int start)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(replicationFactor, brokers.Count);
         var circle = AlternateRacks(brokers);

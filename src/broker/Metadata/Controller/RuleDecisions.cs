@@ -6,10 +6,10 @@ using Milena.Security.Rules;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Adds access rules. One that is there already is no error, and stays the one it is.</summary>
+/// <summary>Adds access rules. A rule that already exists is no error and keeps its id.</summary>
 public static class CreateAclsDecision
 {
-    /// <summary>What one request may change, as in Kafka: it is written as one batch.</summary>
+    /// <summary>The most rules that one request may change, as in Kafka, because they are written as one batch.</summary>
     internal const int MaxRules = 10_000;
 
     public static Decision Decide(MetadataImage image, CreateAclsRequest request, ControllerContext context)
@@ -20,10 +20,14 @@ public static class CreateAclsDecision
         foreach (var creation in request.Creations)
         {
             var rule = new AccessRule(
-                (ResourceType)creation.ResourceType, creation.ResourceName, (RulePattern)creation.ResourcePatternType, creation.Principal, creation.Host,
-                (Operation)creation.Operation, (RulePermission)creation.PermissionType);
+                (ResourceType)creation.ResourceType, creation.ResourceName, (RulePattern)creation.ResourcePatternType,
+                creation.Principal, creation.Host, (Operation)creation.Operation, (RulePermission)creation.PermissionType);
             var wrong = rule.Check() ?? (records.Count == MaxRules ? $"A request can add at most {MaxRules} rules." : null);
-            response.Results.Add(new() { ErrorCode = wrong is null ? ErrorCode.None : ErrorCode.InvalidRequest, ErrorMessage = ErrorText.Clip(wrong) });
+            response.Results.Add(new()
+            {
+                ErrorCode = wrong is null ? ErrorCode.None : ErrorCode.InvalidRequest,
+                ErrorMessage = ErrorText.Clip(wrong)
+            });
             if (wrong is null && known.Add(rule))
             {
                 records.Add(new AccessControlEntryRecord
@@ -44,7 +48,7 @@ public static class CreateAclsDecision
     }
 }
 
-/// <summary>Removes all access rules that fit one of the filters, and tells which those are.</summary>
+/// <summary>Removes all access rules that match one of the filters, and returns them.</summary>
 public static class DeleteAclsDecision
 {
     public static Decision Decide(MetadataImage image, DeleteAclsRequest request)
@@ -54,7 +58,8 @@ public static class DeleteAclsDecision
         foreach (var asked in request.Filters)
         {
             var filter = new RuleFilter(
-                asked.ResourceTypeFilter, asked.ResourceNameFilter, asked.PatternTypeFilter, asked.PrincipalFilter, asked.HostFilter, asked.Operation, asked.PermissionType);
+                asked.ResourceTypeFilter, asked.ResourceNameFilter, asked.PatternTypeFilter, asked.PrincipalFilter,
+                asked.HostFilter, asked.Operation, asked.PermissionType);
             if (filter.Check() is { } wrong)
             {
                 response.FilterResults.Add(new() { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = wrong });
@@ -68,11 +73,12 @@ public static class DeleteAclsDecision
 
         if (removed.Count > CreateAclsDecision.MaxRules)
         {
-            // All or nothing: that a part has stayed is easily overlooked in an answer of this length.
+            // Remove all or nothing: in an answer of this length, a partial removal is easily overlooked.
             var message = $"The filters take {removed.Count} rules, and a request can remove at most {CreateAclsDecision.MaxRules}.";
             return Decision.Refuse(new DeleteAclsResponse
             {
-                FilterResults = request.Filters.ConvertAll(_ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = message }),
+                FilterResults = request.Filters.ConvertAll(
+                    _ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = message }),
             });
         }
 

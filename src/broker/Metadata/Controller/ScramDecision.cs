@@ -6,7 +6,7 @@ using Milena.Security.Authentication;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Adds, replaces and removes the credentials of users (KIP-554). A user that is named twice is changed not at all.</summary>
+/// <summary>Adds, replaces and removes the credentials of users (KIP-554). A user that the request names twice is not changed.</summary>
 public static class AlterUserScramCredentialsDecision
 {
     /// <summary>Longer salts are of no use, and every login sends them.</summary>
@@ -17,8 +17,10 @@ public static class AlterUserScramCredentialsDecision
         var records = new List<IMessage>();
         var response = new AlterUserScramCredentialsResponse();
         var repeated = request.Deletions.Select(deletion => deletion.Name).Concat(request.Upsertions.Select(upsertion => upsertion.Name))
-            .GroupBy(name => name, StringComparer.Ordinal).Where(group => group.Count() > 1).Select(group => group.Key).ToHashSet(StringComparer.Ordinal);
-        response.Results.AddRange(repeated.Select(user => Result(user, ErrorCode.DuplicateResource, "The credentials of a user can be altered only once in a request.")));
+            .GroupBy(name => name, StringComparer.Ordinal).Where(group => group.Count() > 1).Select(group => group.Key)
+            .ToHashSet(StringComparer.Ordinal);
+        response.Results.AddRange(repeated.Select(
+            user => Result(user, ErrorCode.DuplicateResource, "The credentials of a user can be altered only once in a request.")));
         foreach (var deletion in request.Deletions.Where(deletion => !repeated.Contains(deletion.Name)))
         {
             var (error, message) = Check(image, deletion);
@@ -36,7 +38,8 @@ public static class AlterUserScramCredentialsDecision
             if (error == ErrorCode.None)
             {
                 var hash = (ScramHash)upsertion.Mechanism;
-                records.Add(AccessRecords.Of(upsertion.Name, hash, ScramCredential.Of(hash, upsertion.Salt, upsertion.SaltedPassword.Span, upsertion.Iterations)));
+                records.Add(AccessRecords.Of(
+                    upsertion.Name, hash, ScramCredential.Of(hash, upsertion.Salt, upsertion.SaltedPassword.Span, upsertion.Iterations)));
             }
         }
 
@@ -51,11 +54,15 @@ public static class AlterUserScramCredentialsDecision
 
     private static (ErrorCode Error, string? Message) Check(AlterUserScramCredentialsRequest.ScramCredentialUpsertion upsertion) =>
         Check(upsertion.Name, upsertion.Mechanism) is { } wrong ? wrong
-        : upsertion.Iterations < ScramCredential.MinIterations ? (ErrorCode.UnacceptableCredential, $"A password is hashed at least {ScramCredential.MinIterations} times.")
-        : upsertion.Iterations > ScramCredential.MaxIterations ? (ErrorCode.UnacceptableCredential, $"A password is hashed at most {ScramCredential.MaxIterations} times.")
+        : upsertion.Iterations < ScramCredential.MinIterations
+            ? (ErrorCode.UnacceptableCredential, $"A password is hashed at least {ScramCredential.MinIterations} times.")
+        : upsertion.Iterations > ScramCredential.MaxIterations
+            ? (ErrorCode.UnacceptableCredential, $"A password is hashed at most {ScramCredential.MaxIterations} times.")
         : upsertion.Salt.Length is 0 or > MaxSaltBytes ? (ErrorCode.UnacceptableCredential, $"A salt has 1 to {MaxSaltBytes} bytes.")
         : upsertion.SaltedPassword.Length != ((ScramHash)upsertion.Mechanism).Length()
-            ? (ErrorCode.UnacceptableCredential, $"A salted password for {((ScramHash)upsertion.Mechanism).MechanismName()} has {((ScramHash)upsertion.Mechanism).Length()} bytes.")
+            ? (ErrorCode.UnacceptableCredential,
+                $"A salted password for {((ScramHash)upsertion.Mechanism).MechanismName()} "
+                + $"has {((ScramHash)upsertion.Mechanism).Length()} bytes.")
         : (ErrorCode.None, null);
 
     private static (ErrorCode, string)? Check(string user, sbyte mechanism) =>

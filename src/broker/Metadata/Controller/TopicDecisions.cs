@@ -6,8 +6,10 @@ using Milena.Settings;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Creates topics: names, counts, assignments and settings are checked as Kafka checks them, then ids, leaders and epochs are given.</summary>
-/// <remarks>Pure: reads the image, writes nothing. Topics that another topic of the same request refuses are still created.</remarks>
+/// <summary>
+/// Creates topics: names, counts, assignments and settings are checked as Kafka checks them, then ids, leaders and epochs are given.
+/// </summary>
+/// <remarks>Pure: reads the image, writes nothing. If one topic of a request is refused, the others are still created.</remarks>
 public static class CreateTopicsDecision
 {
     public static Decision Decide(MetadataImage image, CreateTopicsRequest request, ControllerContext context)
@@ -15,7 +17,7 @@ public static class CreateTopicsDecision
         var records = new List<IMessage>();
         var response = new CreateTopicsResponse();
         var repeated = request.Topics.GroupBy(topic => topic.Name).Where(group => group.Count() > 1).Select(group => group.Key).ToHashSet();
-        // Only names with a dot or an underscore can collide, and a look at all names is dear in a large cluster.
+        // Lazy: only names with a dot or an underscore can collide, and scanning all names is expensive in a large cluster.
         var collisionKeys = new Lazy<ILookup<string, string>>(() => image.TopicsByName.Keys.ToLookup(TopicNames.CollisionKey));
         var created = new Dictionary<string, string>();
         var partitions = 0;
@@ -104,7 +106,8 @@ public static class CreateTopicsDecision
         }
 
         var configs = topic.Configs.ToDictionary(config => config.Name, config => config.Value!);
-        return TopicSettingRules.CheckTogether(configs) ?? TopicSettingRules.CheckTier(ImmutableDictionary<string, string>.Empty, configs, context.Settings);
+        return TopicSettingRules.CheckTogether(configs)
+            ?? TopicSettingRules.CheckTier(ImmutableDictionary<string, string>.Empty, configs, context.Settings);
     }
 
     private static (ErrorCode Error, string Message) Assign(
@@ -150,7 +153,7 @@ public static class CreateTopicsDecision
         new() { Name = name, ErrorCode = error, ErrorMessage = ErrorText.Clip(message) };
 }
 
-/// <summary>Deletes topics by name or id. The replicas' files go when the brokers see the committed record.</summary>
+/// <summary>Deletes topics by name or id. Brokers delete the replicas' files when they see the committed record.</summary>
 public static class DeleteTopicsDecision
 {
     /// <param name="request">In the form of version 6: one state per topic, a name or an id in each.</param>
@@ -164,7 +167,13 @@ public static class DeleteTopicsDecision
             var wanted = same.First();
             if (same.Count() > 1)
             {
-                response.Responses.Add(new() { Name = wanted.Name, TopicId = wanted.TopicId, ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = "Duplicate topic." });
+                response.Responses.Add(new()
+                {
+                    Name = wanted.Name,
+                    TopicId = wanted.TopicId,
+                    ErrorCode = ErrorCode.InvalidRequest,
+                    ErrorMessage = "Duplicate topic."
+                });
                 continue;
             }
 
@@ -188,8 +197,19 @@ public static class DeleteTopicsDecision
 
     /// <summary>The answer for a topic that does not exist.</summary>
     public static DeleteTopicsResponse.DeletableTopicResult Unknown(DeleteTopicsRequest.DeleteTopicState wanted) => wanted.Name is not null
-        ? new() { Name = wanted.Name, ErrorCode = ErrorCode.UnknownTopicOrPartition, ErrorMessage = "This server does not host this topic-partition." }
-        : new() { Name = null, TopicId = wanted.TopicId, ErrorCode = ErrorCode.UnknownTopicId, ErrorMessage = "This server does not host this topic ID." };
+        ? new()
+        {
+            Name = wanted.Name,
+            ErrorCode = ErrorCode.UnknownTopicOrPartition,
+            ErrorMessage = "This server does not host this topic-partition."
+        }
+        : new()
+        {
+            Name = null,
+            TopicId = wanted.TopicId,
+            ErrorCode = ErrorCode.UnknownTopicId,
+            ErrorMessage = "This server does not host this topic ID."
+        };
 }
 
 /// <summary>Adds partitions to topics; a count never goes down.</summary>
@@ -202,8 +222,15 @@ public static class CreatePartitionsDecision
         var added = new List<IMessage>();
         foreach (var topic in request.Topics.DistinctBy(topic => topic.Name))
         {
-            var (error, message) = repeated.Contains(topic.Name) ? (ErrorCode.InvalidRequest, "Duplicate topic name.") : Grow(image, topic, context, added);
-            response.Results.Add(new() { Name = topic.Name, ErrorCode = error, ErrorMessage = error == ErrorCode.None ? null : ErrorText.Clip(message) });
+            var (error, message) = repeated.Contains(topic.Name)
+                ? (ErrorCode.InvalidRequest, "Duplicate topic name.")
+                : Grow(image, topic, context, added);
+            response.Results.Add(new()
+            {
+                Name = topic.Name,
+                ErrorCode = error,
+                ErrorMessage = error == ErrorCode.None ? null : ErrorText.Clip(message)
+            });
         }
 
         return new Decision(request.ValidateOnly ? [] : added, response);
@@ -219,7 +246,8 @@ public static class CreatePartitionsDecision
 
         if (TopicNames.IsInternal(request.Name))
         {
-            return (ErrorCode.InvalidTopicException, $"The number of partitions of {request.Name} cannot change: groups, transactional ids and share partitions are found by it.");
+            return (ErrorCode.InvalidTopicException,
+                $"The number of partitions of {request.Name} cannot change: groups, transactional ids and share partitions are found by it.");
         }
 
         var current = topic.Partitions.Length;

@@ -21,7 +21,7 @@ internal sealed class AccessDelta(AccessImage image)
         switch (record)
         {
             case UserScramCredentialRecord credential:
-                // Copies: the record's bytes lie in a batch that is much larger than they are.
+                // Copy the bytes, so that the image does not keep the whole batch alive.
                 Set(credential.Name, credential.Mechanism, new ScramCredential(
                     credential.Salt.ToArray(), credential.StoredKey.ToArray(), credential.ServerKey.ToArray(), credential.Iterations));
                 return true;
@@ -30,10 +30,13 @@ internal sealed class AccessDelta(AccessImage image)
                 return true;
             case AccessControlEntryRecord rule:
                 _rules[rule.Id] = new AccessRule(
-                    (ResourceType)rule.ResourceType, rule.ResourceName, (RulePattern)rule.PatternType, rule.Principal, rule.Host, (Operation)rule.Operation, (RulePermission)rule.PermissionType);
+                    (ResourceType)rule.ResourceType, rule.ResourceName, (RulePattern)rule.PatternType, rule.Principal, rule.Host,
+                    (Operation)rule.Operation, (RulePermission)rule.PermissionType);
                 return true;
             case RemoveAccessControlEntryRecord removed:
-                return _rules.Remove(removed.Id) ? true : throw new InvalidDataException($"The metadata log removes the rule {removed.Id}, which does not exist.");
+                return _rules.Remove(removed.Id)
+                    ? true
+                    : throw new InvalidDataException($"The metadata log removes the rule {removed.Id}, which does not exist.");
             case ClientQuotaRecord quota:
                 Replay(quota);
                 return true;
@@ -55,7 +58,8 @@ internal sealed class AccessDelta(AccessImage image)
         var known = _users.GetValueOrDefault(user) ?? UserCredentials.None;
         if (!Enum.IsDefined(hash) || (credential is null && known[hash] is null))
         {
-            throw new InvalidDataException($"The metadata log speaks of a credential of the user '{user}' for the mechanism {mechanism}, which does not exist.");
+            throw new InvalidDataException(
+                $"The metadata log speaks of a credential of the user '{user}' for the mechanism {mechanism}, which does not exist.");
         }
 
         var changed = known.With(hash, credential);

@@ -5,9 +5,9 @@ using Milena.Security.Rules;
 
 namespace Milena.Metadata.Image;
 
-/// <summary>Users, what they may do, and how much of it. Each part stays the same object until it changes.</summary>
-/// <param name="Rules">By their own ids.</param>
-/// <param name="Quotas">By what they are for, then by <see cref="QuotaKeys"/>.</param>
+/// <summary>Users, access rules and quotas. Each part stays the same object until it changes.</summary>
+/// <param name="Rules">By rule id.</param>
+/// <param name="Quotas">By entity, then by <see cref="QuotaKeys"/>.</param>
 public sealed record AccessImage(
     ImmutableSortedDictionary<string, UserCredentials> Users,
     ImmutableDictionary<Guid, AccessRule> Rules,
@@ -19,7 +19,7 @@ public sealed record AccessImage(
         ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>.Empty);
 }
 
-/// <summary>What a user can log in with; null where there is no credential of that hash.</summary>
+/// <summary>A user's SCRAM credentials; null for a hash without one.</summary>
 public sealed record UserCredentials(ScramCredential? Sha256, ScramCredential? Sha512)
 {
     public static UserCredentials None { get; } = new(null, null);
@@ -30,10 +30,11 @@ public sealed record UserCredentials(ScramCredential? Sha256, ScramCredential? S
         hash == ScramHash.Sha512 ? this with { Sha512 = credential } : this with { Sha256 = credential };
 }
 
-/// <summary>The credentials of one hash, as they are at each moment.</summary>
+/// <summary>The cluster's current credentials for one hash.</summary>
 public sealed class ClusterCredentials(MetadataStore metadata, ScramHash hash) : IScramCredentials
 {
-    public ScramCredential? First => metadata.Current.Access.Users.Values.Select(user => user[hash]).FirstOrDefault(credential => credential is not null);
+    public ScramCredential? First =>
+        metadata.Current.Access.Users.Values.Select(user => user[hash]).FirstOrDefault(credential => credential is not null);
 
     public ScramCredential? Find(string user) => metadata.Current.Access.Users.GetValueOrDefault(user)?[hash];
 }

@@ -1,20 +1,20 @@
 namespace Milena.Metadata.Image;
 
-/// <summary>Ids that stand in a partition's list of log directories where no directory's own can (KIP-858).</summary>
+/// <summary>Reserved ids that a partition's list of log directories can hold instead of a real directory id (KIP-858).</summary>
 public static class DirectoryIds
 {
-    /// <summary>The broker has not said yet where its replica lies.</summary>
+    /// <summary>The broker has not yet reported the replica's directory.</summary>
     public static Guid Unassigned => Guid.Empty;
 
-    /// <summary>The replica lies in a directory that is offline, of which the broker does not even know the id.</summary>
+    /// <summary>The replica is in an offline directory whose id the broker does not know.</summary>
     public static Guid Lost { get; } = Reserved(1);
 
-    /// <summary>Brokers of clusters that Kafka upgraded said so, before they knew of directories.</summary>
+    /// <summary>Written by Kafka during an upgrade, for brokers that did not yet report directories.</summary>
     public static Guid Migrating { get; } = Reserved(2);
 
     /// <summary>
-    /// No place: a replica has no room for more records. Where it leads, another in-sync replica is to lead; where it follows, the others are to go on without it.
-    /// A controller that does not know this takes it for an offline directory, and is told the right one then.
+    /// Not a directory: the broker reports that the replica's disk is full. If the replica leads, another in-sync replica takes over; if it follows,
+    /// it leaves the ISR. An older controller treats this id as an offline directory, and the broker then reports the real one.
     /// </summary>
     public static Guid NoRoom { get; } = Reserved(99);
 

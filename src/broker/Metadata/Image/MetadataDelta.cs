@@ -3,8 +3,12 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Image;
 
-/// <summary>The changes that a run of metadata records makes to an image; collected first, so that applying many records costs no more than it must.</summary>
-/// <remarks>Not thread-safe. A record that names what does not exist is a broken log, so it throws: the node must not go on from a wrong image.</remarks>
+/// <summary>
+/// The changes that a sequence of metadata records makes to an image. They are collected first, so that many records cost only one new image.
+/// </summary>
+/// <remarks>
+/// Not thread-safe. A record that refers to something unknown means a corrupt log and throws: the node must not continue with a wrong image.
+/// </remarks>
 public sealed class MetadataDelta(MetadataImage image)
 {
     private readonly ImmutableSortedDictionary<int, BrokerRegistration>.Builder _brokers = image.Brokers.ToBuilder();
@@ -28,7 +32,7 @@ public sealed class MetadataDelta(MetadataImage image)
 
     public IReadOnlyCollection<ConfigResource> ChangedConfigs => _changedConfigs;
 
-    /// <summary>Takes one record, the next of the metadata log.</summary>
+    /// <summary>Applies the next record of the metadata log.</summary>
     /// <exception cref="InvalidDataException">The record does not fit what the records before it say.</exception>
     public void Replay(IMessage record)
     {
@@ -166,7 +170,8 @@ public sealed class MetadataDelta(MetadataImage image)
         }
         else
         {
-            throw new InvalidDataException($"The metadata log skips from partition {partitions.Count - 1} to {record.PartitionId} of {record.TopicId}.");
+            throw new InvalidDataException(
+                $"The metadata log skips from partition {partitions.Count - 1} to {record.PartitionId} of {record.TopicId}.");
         }
     }
 
@@ -176,7 +181,8 @@ public sealed class MetadataDelta(MetadataImage image)
         var partitions = Change(record.TopicId).Partitions;
         if (record.PartitionId < 0 || record.PartitionId >= partitions.Count)
         {
-            throw new InvalidDataException($"The metadata log changes partition {record.PartitionId} of {record.TopicId}, which has {partitions.Count}.");
+            throw new InvalidDataException(
+                $"The metadata log changes partition {record.PartitionId} of {record.TopicId}, which has {partitions.Count}.");
         }
 
         var old = partitions[record.PartitionId];
@@ -243,7 +249,8 @@ public sealed class MetadataDelta(MetadataImage image)
             record.Fenced,
             record.InControlledShutdown)
         {
-            Features = [.. record.Features.Select(feature => new FeatureRange(feature.Name, feature.MinSupportedVersion, feature.MaxSupportedVersion))],
+            Features = [.. record.Features.Select(
+                feature => new FeatureRange(feature.Name, feature.MinSupportedVersion, feature.MaxSupportedVersion))],
             CordonedDirectories = [.. record.CordonedLogDirs ?? []],
         };
 
@@ -262,12 +269,15 @@ public sealed class MetadataDelta(MetadataImage image)
     }
 }
 
-/// <summary>Most partitions are in sync on all replicas, and lie where others of their topic do: such lists share one array, which halves an image.</summary>
+/// <summary>
+/// Lets equal ISR and directory lists share one array, which halves an image. Most partitions are fully in sync and use the same
+/// directories as others of their topic.
+/// </summary>
 internal static class Sharing
 {
     private const int MaxShared = 8;
 
-    /// <summary>Three brokers with a directory each lay partitions out in six ways.</summary>
+    /// <summary>How many partitions are searched for an equal list. Three brokers with one directory each give six different lists.</summary>
     private const int MaxLookedAt = 16;
 
     private static readonly ImmutableArray<Guid>[] Unassigned =

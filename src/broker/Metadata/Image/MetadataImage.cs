@@ -33,11 +33,11 @@ public sealed record MetadataImage(
 
     public TopicImage? FindTopic(Guid id) => TopicsById.GetValueOrDefault(id);
 
-    /// <summary>Whether the log directory that holds a broker's replica of the partition works, as far as the broker has told.</summary>
+    /// <summary>Whether the log directory of a broker's replica is online, as far as the broker has reported.</summary>
     public bool HasOnlineReplica(PartitionRegistration partition, int brokerId) =>
         Brokers.TryGetValue(brokerId, out var broker) && broker.IsOnline(partition.DirectoryOf(brokerId));
 
-    /// <summary>The image as it will be once these records follow it, at the offset of this one.</summary>
+    /// <summary>A preview of the image with these records applied. Offset and epoch stay the same.</summary>
     /// <exception cref="InvalidDataException">A record does not fit.</exception>
     internal MetadataImage With(IReadOnlyCollection<IMessage> records)
     {
@@ -61,7 +61,7 @@ public sealed record TopicImage(string Name, Guid Id, ImmutableArray<PartitionRe
     public PartitionRegistration? Find(int partition) => partition >= 0 && partition < Partitions.Length ? Partitions[partition] : null;
 }
 
-/// <summary>Where a partition lives and who leads it. Ids are broker ids.</summary>
+/// <summary>A partition's replicas, ISR and leader. Ids are broker ids.</summary>
 /// <param name="Leader">The leader, or <see cref="NoLeader"/>.</param>
 /// <param name="LeaderEpoch">Grows by one with each change of leader.</param>
 /// <param name="PartitionEpoch">Grows by one with each change of anything here; guards concurrent ISR changes.</param>
@@ -83,7 +83,9 @@ public sealed record PartitionRegistration(
     /// <summary>Kafka's number: 1 while a leader that was elected uncleanly recovers, else 0.</summary>
     public sbyte LeaderRecoveryState { get; init; }
 
-    /// <summary>The replicas among which everything is: in sync, else eligible, else the last that led, which may lack some.</summary>
+    /// <summary>
+    /// The replicas that hold all committed records: the ISR and the eligible replicas. Without any, the last known leader, which may lack some.
+    /// </summary>
     public ImmutableArray<int> Holders
     {
         get
@@ -99,8 +101,8 @@ public sealed record PartitionRegistration(
 
 /// <summary>One broker as it registered itself with the controller.</summary>
 /// <param name="Epoch">The offset of its registration record; a later incarnation has a higher one.</param>
-/// <param name="LogDirectories">The ids of those that are online; empty where the broker never told.</param>
-/// <param name="Fenced">True while the broker may not lead or serve: clients are not told of it.</param>
+/// <param name="LogDirectories">The ids of the online directories; empty if the broker never reported any.</param>
+/// <param name="Fenced">True while the broker may not lead or serve. Clients do not see a fenced broker.</param>
 public sealed record BrokerRegistration(
     int Id,
     long Epoch,
@@ -111,22 +113,23 @@ public sealed record BrokerRegistration(
     bool Fenced,
     bool InControlledShutdown)
 {
-    /// <summary>Which levels of which features the broker's program can work at.</summary>
+    /// <summary>The feature levels that the broker supports.</summary>
     public ImmutableArray<FeatureRange> Features { get; init; } = [];
 
-    /// <summary>The ids of those that are to take no new replica, as the broker has told (KIP-1066).</summary>
+    /// <summary>The ids of the log directories that take no new replicas, as the broker reported them (KIP-1066).</summary>
     public ImmutableArray<Guid> CordonedDirectories { get; init; } = [];
 
-    /// <summary>None of its directories takes a new replica, so the broker is to be given none.</summary>
+    /// <summary>Whether all log directories are cordoned, so that the broker gets no new replicas.</summary>
     public bool IsCordoned => !LogDirectories.IsEmpty && LogDirectories.All(CordonedDirectories.Contains);
 
-    /// <summary>Where a new replica of this broker comes to lie, if that is certain: it has no choice.</summary>
+    /// <summary>The directory of a new replica if the broker has only one; otherwise unassigned.</summary>
     public Guid OnlyDirectory => LogDirectories.Length == 1 ? LogDirectories[0] : DirectoryIds.Unassigned;
 
-    /// <summary>Whether a replica in that directory can be served, as far as the broker has told.</summary>
+    /// <summary>Whether a replica in that directory can be served, as far as the broker has reported.</summary>
     public bool IsOnline(Guid directory) =>
         directory != DirectoryIds.Lost
-        && (directory == DirectoryIds.Unassigned || directory == DirectoryIds.Migrating || LogDirectories.IsEmpty || LogDirectories.Contains(directory));
+        && (directory == DirectoryIds.Unassigned || directory == DirectoryIds.Migrating
+            || LogDirectories.IsEmpty || LogDirectories.Contains(directory));
 
     public BrokerEndPoint? EndPoint(string listenerName) => EndPoints.FirstOrDefault(endPoint => endPoint.ListenerName == listenerName);
 }
@@ -142,7 +145,7 @@ public sealed record BrokerEndPoint(string ListenerName, string Host, int Port, 
     public const string ClusterListener = "CLUSTER";
 }
 
-/// <summary>What settings are set on. The numbers are Kafka's.</summary>
+/// <summary>The kinds of resources that have settings. The numbers are Kafka's.</summary>
 public enum ConfigResourceType : sbyte
 {
     Unknown = 0,

@@ -5,10 +5,14 @@ using Milena.Protocol;
 namespace Milena.Metadata.Image;
 
 /// <summary>What changed from one image to the next.</summary>
-public sealed record ImageChange(MetadataImage Image, IReadOnlyCollection<Guid> ChangedTopics, IReadOnlyCollection<TopicImage> DeletedTopics, IReadOnlyCollection<ConfigResource> ChangedConfigs);
+public sealed record ImageChange(
+    MetadataImage Image,
+    IReadOnlyCollection<Guid> ChangedTopics,
+    IReadOnlyCollection<TopicImage> DeletedTopics,
+    IReadOnlyCollection<ConfigResource> ChangedConfigs);
 
-/// <summary>This node's copy of the committed metadata: applies the log, and tells those who must act on a change.</summary>
-/// <remarks>Written by the metadata log's one thread; read by anybody, without a lock.</remarks>
+/// <summary>This node's copy of the committed metadata. Applies the log and notifies observers of each change.</summary>
+/// <remarks>Only the metadata log's thread writes. Any thread may read, without a lock.</remarks>
 public sealed class MetadataStore
 {
     private long _told = -1;
@@ -20,10 +24,14 @@ public sealed class MetadataStore
 
     public MetadataImage Current => Volatile.Read(ref _current);
 
-    /// <summary>Calls <paramref name="observer"/> after each change, in order, on the log's thread: it must hand over and return.</summary>
+    /// <summary>
+    /// Calls <paramref name="observer"/> after each change, in order, on the log's thread. The observer must hand work off and return quickly.
+    /// </summary>
     public void Observe(Action<ImageChange> observer) => ImmutableInterlocked.Update(ref _observers, list => list.Add(observer));
 
-    /// <summary>As <see cref="Observe"/>, after a first call that tells of everything that is there; nothing comes before it or is left out in between.</summary>
+    /// <summary>
+    /// Like <see cref="Observe"/>, but a first call reports all existing topics as changed. No change comes before that call or is missed after it.
+    /// </summary>
     public void ObserveAll(Action<ImageChange> observer)
     {
         lock (_telling)
@@ -33,7 +41,7 @@ public sealed class MetadataStore
         }
     }
 
-    /// <summary>Completes when the metadata up to an offset is applied here, and all observers have been told.</summary>
+    /// <summary>Completes when the metadata up to an offset is applied here, and all observers have been notified.</summary>
     public Task WhenAppliedAsync(long offset)
     {
         lock (_waitingLock)
@@ -87,7 +95,7 @@ public sealed class MetadataStore
         }
     }
 
-    /// <summary>A snapshot says what is, and not what went: that follows from what was there before.</summary>
+    /// <summary>A snapshot does not list deletions, so they are found by comparing with the previous image.</summary>
     private static ImageChange Replacing(MetadataImage before, MetadataImage after, MetadataDelta delta)
     {
         var deletedTopics = before.TopicsById.Values.Where(topic => after.FindTopic(topic.Id) is null).ToList();

@@ -16,7 +16,7 @@ public interface IMetadataLog : IAsyncDisposable
     /// <summary>Bytes of committed records that the newest snapshot does not contain.</summary>
     long BytesSinceSnapshot { get; }
 
-    /// <summary>Replays what is committed, then stands for election. The listener hears of both.</summary>
+    /// <summary>Replays the committed records, then stands for election. Both are reported to the listener.</summary>
     void Start(IMetadataLogListener listener);
 
     /// <summary>Appends records as one batch: all of them are committed or none.</summary>
@@ -25,15 +25,18 @@ public interface IMetadataLog : IAsyncDisposable
     /// <exception cref="Storage.LogIOException">The disk failed: nothing was decided, and the node must give up leading.</exception>
     long Append(int epoch, IReadOnlyList<IMessage> records);
 
-    /// <summary>Writes an image of committed records down as a snapshot, then deletes history that retention no longer wants.</summary>
-    /// <remarks>Waits for the disk, so it is not for the log's thread or an actor's; beside <see cref="Append"/>, one call at a time.</remarks>
-    /// <exception cref="IOException">The disk refused; the snapshots and the log are what they were.</exception>
+    /// <summary>Writes an image of committed records as a snapshot, then deletes the history that is beyond retention.</summary>
+    /// <remarks>
+    /// Blocks on the disk: do not call it on the log's thread or from an actor. One call at a time, which may run concurrently
+    /// with <see cref="Append"/>.
+    /// </remarks>
+    /// <exception cref="IOException">The write failed; the snapshots and the log are unchanged.</exception>
     void WriteSnapshot(MetadataImage image);
 }
 
 public interface IMetadataLogListener
 {
-    /// <summary>Records that are committed; <paramref name="lastOffset"/> is the last one's. None where the quorum's own records stand.</summary>
+    /// <summary>Committed records, up to and including <paramref name="lastOffset"/>. The list is empty for the quorum's control batches.</summary>
     /// <param name="isSnapshot">The records are a whole image, which replaces what was there.</param>
     void Committed(IReadOnlyList<IMessage> records, long lastOffset, int epoch, bool isSnapshot);
 

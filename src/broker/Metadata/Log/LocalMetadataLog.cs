@@ -18,7 +18,7 @@ public sealed class LocalMetadataLog : IMetadataLog
     private readonly MetadataHistory _history;
     private readonly BlockingCollection<Appended> _appended = [];
 
-    // The log has one writer at a time, and a snapshot rolls and shortens it beside the controller.
+    // The log allows one writer at a time, but a snapshot rolls and trims it while the controller appends.
     private readonly Lock _writing = new();
     private readonly Lock _ending = new();
 
@@ -30,7 +30,7 @@ public sealed class LocalMetadataLog : IMetadataLog
     private LocalMetadataLog(Storage.Log log, LogEnvironment environment, MetadataHistory history) =>
         (_log, _environment, _history) = (log, environment, history);
 
-    /// <summary>What opening it repaired.</summary>
+    /// <summary>What recovery repaired when the log was opened.</summary>
     public RecoveryReport Recovery => _log.Recovery;
 
     public long EndOffset => _log.LogEndOffset;
@@ -40,7 +40,7 @@ public sealed class LocalMetadataLog : IMetadataLog
 
     public long BytesSinceSnapshot => Interlocked.Read(ref _bytesSinceSnapshot);
 
-    /// <param name="directory">The log directory that holds <c>__cluster_metadata-0</c>, made where it is missing.</param>
+    /// <param name="directory">The log directory that holds <c>__cluster_metadata-0</c>. The folder is created if missing.</param>
     /// <exception cref="LogIOException">The disk refused.</exception>
     public static LocalMetadataLog Open(LogDirectory directory, LogEnvironment environment, MetadataLogSettings settings)
     {
@@ -49,7 +49,9 @@ public sealed class LocalMetadataLog : IMetadataLog
     }
 
     /// <exception cref="LogIOException">The disk refused.</exception>
-    /// <exception cref="InvalidDataException">What is there cannot be read to the end, or a piece of the history is missing: one sentence says what.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The log cannot be read to its end, or part of the history is missing. The message says which.
+    /// </exception>
     public void Start(IMetadataLogListener listener)
     {
         var restored = _history.Restore();
@@ -93,7 +95,7 @@ public sealed class LocalMetadataLog : IMetadataLog
         _history.Write(image);
         lock (_writing)
         {
-            // A segment that ends here can go as a whole when the next snapshot has made it superfluous.
+            // Roll here, so that the whole segment can be deleted once a later snapshot covers it.
             _log.Roll();
             _history.Retain();
         }
@@ -122,7 +124,7 @@ public sealed class LocalMetadataLog : IMetadataLog
         }
     }
 
-    /// <summary>What is queued is still committed where the disk allows it; nothing is queued any more.</summary>
+    /// <summary>Stops accepting appends. Queued ones are still committed if the disk allows it.</summary>
     private void End()
     {
         lock (_ending)
@@ -142,7 +144,7 @@ public sealed class LocalMetadataLog : IMetadataLog
         }
         catch (LogIOException e)
         {
-            // The committing thread may be idle, and has to tell that nothing will be decided any more.
+            // Wake the committing thread, which may be idle: it must report the loss of leadership.
             _failure = e;
             End();
             throw;
@@ -157,12 +159,12 @@ public sealed class LocalMetadataLog : IMetadataLog
         }
         catch (LogIOException)
         {
-            // The disk failed before, and the error sink was told; what was committed is on it.
+            // The disk failed earlier, which was reported to the error sink. The committed records are on disk.
             _log.Dispose();
         }
     }
 
-    /// <summary>A disk error, or a record that cannot be applied here: either way this node's image stands still, so it must not lead.</summary>
+    /// <summary>After a disk error or a record that cannot be applied, this node's image no longer advances, so the node must not lead.</summary>
     private void Resign(IMetadataLogListener listener, Exception cause)
     {
         End();
@@ -196,7 +198,7 @@ public sealed class LocalMetadataLog : IMetadataLog
         }
     }
 
-    /// <summary>Tells the listener batch by batch, as the records were decided.</summary>
+    /// <summary>Passes the records to the listener in their original batches.</summary>
     private void Replay(IMetadataLogListener listener, long from)
     {
         var decided = new List<IMessage>();
@@ -220,7 +222,8 @@ public sealed class LocalMetadataLog : IMetadataLog
             current = header;
             decided.Add(MetadataRecords.TryDecode(record.Value.ToArray(), out var decoded)
                 ? decoded
-                : throw new InvalidDataException($"The metadata log holds a record at offset {header.BaseOffset + record.OffsetDelta} that this version cannot read."));
+                : throw new InvalidDataException(
+                    $"The metadata log holds a record at offset {header.BaseOffset + record.OffsetDelta} that this version cannot read."));
         });
         Tell();
         _epoch = Math.Max(_epoch, _log.LeaderEpochs.Latest ?? 0);

@@ -6,8 +6,12 @@ using Milena.Storage;
 
 namespace Milena.Metadata.Log;
 
-/// <summary>Keeps a metadata log and its snapshots one history: at any time some snapshot, or offset 0, and the log above it give the image.</summary>
-/// <remarks>Whoever appends to the log is the one to call what changes it: <see cref="Restore"/>, <see cref="GoOnFrom"/>, <see cref="TryDropOldest"/>.</remarks>
+/// <summary>
+/// Keeps a metadata log and its snapshots consistent: the image can always be rebuilt from a snapshot, or offset 0, and the log after it.
+/// </summary>
+/// <remarks>
+/// Only the log's writer may call the methods that change the log: <see cref="Restore"/>, <see cref="GoOnFrom"/>, <see cref="TryDropOldest"/>.
+/// </remarks>
 internal sealed class MetadataHistory
 {
     private readonly SnapshotFolder _snapshots;
@@ -21,11 +25,11 @@ internal sealed class MetadataHistory
 
     public SnapshotFolder Snapshots => _snapshots;
 
-    /// <param name="directory">The log directory that holds <c>__cluster_metadata-0</c>, made where it is missing.</param>
+    /// <param name="directory">The log directory that holds <c>__cluster_metadata-0</c>. The folder is created if missing.</param>
     /// <exception cref="LogIOException">The disk refused.</exception>
     public static MetadataHistory Open(string directory, bool wasCleanShutdown, LogEnvironment environment, MetadataLogSettings settings)
     {
-        // Only a snapshot lets go of records, so the log's own retention is off; nobody reads a file that was deleted, so none is kept.
+        // Records may be deleted only below a snapshot, so the log's own retention is off. Deleted files have no readers, so they need no delay.
         var logSettings = new LogSettings
         {
             SegmentBytes = settings.SegmentBytes,
@@ -39,9 +43,13 @@ internal sealed class MetadataHistory
         return new MetadataHistory(log, new SnapshotFolder(environment.Disk, folder), environment, settings);
     }
 
-    /// <summary>The newest intact snapshot, and a log that goes on from it; null when there is none and the log is the whole history.</summary>
+    /// <summary>
+    /// Returns the newest intact snapshot and makes the log continue from it. Null if there is none and the log is the whole history.
+    /// </summary>
     /// <exception cref="LogIOException">The disk refused.</exception>
-    /// <exception cref="InvalidDataException">What lies between the snapshot and the log's start is gone, or a later version wrote the snapshot.</exception>
+    /// <exception cref="InvalidDataException">
+    /// Records between the snapshot and the log's start are missing, or a later version wrote the snapshot.
+    /// </exception>
     public Snapshot? Restore() => Guarded(() =>
     {
         _snapshots.DeleteParts();
@@ -56,8 +64,8 @@ internal sealed class MetadataHistory
 
         if (snapshot is not null && !Holds(snapshot.Id))
         {
-            // Rot or a crash took the log's end, or a crash came before a fetched snapshot replaced a log that differs. The snapshot holds only
-            // what was committed, so nothing decided is lost up to it; what a log that differs has above it never can be.
+            // Corruption or a crash cut off the log's end, or a crash came before a fetched snapshot replaced a diverged log. Discarding the log is
+            // safe: the snapshot holds all committed records up to its end, and the later records of a diverged log can never be committed.
             MetadataEvents.LogIsNotTheSnapshots(_environment.Logger, Log.LogEndOffset, endOffset);
             GoOnFrom(snapshot.Id);
         }
@@ -65,12 +73,12 @@ internal sealed class MetadataHistory
         return snapshot;
     });
 
-    /// <summary>Empties the log, which goes on from a snapshot that is durable; what it and older snapshots said is in that one.</summary>
+    /// <summary>Empties the log and restarts it at the end of a durable snapshot, which replaces the log and all older snapshots.</summary>
     public void GoOnFrom(SnapshotId snapshot)
     {
         if (Log.LogEndOffset > snapshot.EndOffset)
         {
-            // First and durably what lies above, or a crash could leave it alone, and with it a hole in the history.
+            // First delete the records above the snapshot, durably. Otherwise a crash could leave only them, with a gap in the history.
             Log.TruncateTo(snapshot.EndOffset);
             Log.DeleteFilesDue();
             SyncDropped();
@@ -84,7 +92,7 @@ internal sealed class MetadataHistory
         }
     }
 
-    /// <param name="voters">Who voted when the image's last record was decided; null where there is no quorum to speak of.</param>
+    /// <param name="voters">The voters at the image's last record; null without a replicated quorum.</param>
     /// <returns>The snapshot that was written; null where the image is in a snapshot already.</returns>
     public SnapshotId? Write(MetadataImage image, VotersRecord? voters = null)
     {
@@ -101,7 +109,9 @@ internal sealed class MetadataHistory
         return id;
     }
 
-    /// <summary>Drops the oldest beginning of the history as long as it is too large or too old, and another one follows it.</summary>
+    /// <summary>
+    /// Deletes the oldest part of the history while the history is too large or too old and a later snapshot can replace that part.
+    /// </summary>
     public void Retain()
     {
         while (TryDropOldest())
@@ -110,7 +120,7 @@ internal sealed class MetadataHistory
         }
     }
 
-    /// <summary>One step of <see cref="Retain"/>; <see cref="SyncDropped"/> belongs between it and the next.</summary>
+    /// <summary>One step of <see cref="Retain"/>. Call <see cref="SyncDropped"/> before the next step.</summary>
     /// <returns>False where nothing is to be dropped.</returns>
     public bool TryDropOldest()
     {
@@ -132,15 +142,18 @@ internal sealed class MetadataHistory
         return true;
     }
 
-    /// <summary>The names of the deleted go to the disk before those of the next ones, lest a crash leave a hole in the middle.</summary>
+    /// <summary>Makes the deletions durable before the next ones, so that a crash cannot leave a gap in the middle of the history.</summary>
     public void SyncDropped() => _environment.Disk.SyncFolder(Log.Folder);
 
-    /// <summary>True where the log has what the snapshot says: two logs with a record of the same epoch at an offset are the same up to there.</summary>
+    /// <summary>
+    /// Whether the log matches the snapshot. Two logs with a record of the same epoch at the same offset are equal up to that offset.
+    /// </summary>
     private bool Holds(SnapshotId snapshot)
     {
         if (Log.LogStartOffset == snapshot.EndOffset)
         {
-            // Its first record tells as well: no leader that has the snapshot's last record writes in an earlier epoch.
+            // The log starts at the snapshot's end, so check its first record: a leader that has the snapshot's last record never
+            // writes in an earlier epoch.
             return Log.LogEndOffset == snapshot.EndOffset || HeaderAt(snapshot.EndOffset)?.LeaderEpoch >= snapshot.Epoch;
         }
 

@@ -32,7 +32,7 @@ public static class MetadataRecords
         return buffer.Written.ToArray();
     }
 
-    /// <returns>False for a record that this version does not know, or whose bytes are not what they say.</returns>
+    /// <returns>False for a record that this version does not know, or that is malformed.</returns>
     public static bool TryDecode(ReadOnlyMemory<byte> value, [NotNullWhen(true)] out IMessage? record)
     {
         record = null;

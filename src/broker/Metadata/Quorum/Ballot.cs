@@ -23,15 +23,17 @@ internal sealed class Ballot
 
     public void Record(ReplicaKey voter, bool granted) => _votes[voter] = granted;
 
-    /// <summary>The voter was not reached, this time.</summary>
+    /// <summary>The last request did not reach the voter.</summary>
     public void RecordSilence(ReplicaKey voter) => _silent.Add(voter);
 
-    /// <summary>Only the votes of those who are voters count, whoever was asked.</summary>
+    /// <summary>Counts only the votes of current voters, even if other replicas were asked.</summary>
     public bool IsWon(VoterSet voters) => Count(voters, granted: true) >= voters.Majority;
 
     public bool IsLost(VoterSet voters) => Count(voters, granted: false) > voters.Count - voters.Majority;
 
-    /// <summary>Somebody refused, and nobody is left who could be expected to answer: two candidates met, and the rest is down.</summary>
+    /// <summary>
+    /// A voter refused, and all others have voted or are unreachable: two candidates split the vote while the remaining voters are down.
+    /// </summary>
     public bool IsStuck(VoterSet voters) =>
         Count(voters, granted: false) > 0 && voters.All.All(voter => HasVoted(voter.Key) || _silent.Contains(voter.Key));
 

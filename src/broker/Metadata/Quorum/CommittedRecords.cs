@@ -4,10 +4,10 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>The metadata records of decided batches. A control batch has none, but moves the offset all the same.</summary>
+/// <summary>Decodes the metadata records of committed batches. A control batch has none, but still advances the offset.</summary>
 internal static class CommittedRecords
 {
-    /// <exception cref="InvalidDataException">A record that this version cannot read: the node must not go on without it.</exception>
+    /// <exception cref="InvalidDataException">This version cannot read a record. The node must not continue without it.</exception>
     public static List<IMessage> Of(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
     {
         List<IMessage> records = [];
@@ -26,7 +26,8 @@ internal static class CommittedRecords
         {
             records.Add(MetadataRecords.TryDecode(record.Value.ToArray(), out var decoded)
                 ? decoded
-                : throw new InvalidDataException($"The metadata log holds a record at offset {header.BaseOffset + record.OffsetDelta} that this version cannot read."));
+                : throw new InvalidDataException(
+                    $"The metadata log holds a record at offset {header.BaseOffset + record.OffsetDelta} that this version cannot read."));
         }
 
         return reader.Failed ? throw new InvalidDataException($"The batch at offset {header.BaseOffset} holds a malformed record.") : records;

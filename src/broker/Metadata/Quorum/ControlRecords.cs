@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>The quorum's own records in the metadata log, in control batches: who leads from here on, and who votes.</summary>
+/// <summary>The quorum's control records in the metadata log: leader changes and voter sets.</summary>
 /// <remarks>Key: int16 version, int16 type. Value: the message, whose first field is the version it is written in.</remarks>
 public static class ControlRecords
 {
@@ -28,7 +28,7 @@ public static class ControlRecords
     }
 
     /// <summary>The last voter set that a control batch declares, and its offset; null when it declares none.</summary>
-    /// <exception cref="InvalidDataException">The batch holds a voters record that cannot be read: the log is not what it says.</exception>
+    /// <exception cref="InvalidDataException">The batch holds a voters record that cannot be read: the log is corrupt.</exception>
     public static (long Offset, VoterSet Voters)? VotersIn(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
     {
         (long, VoterSet)? found = null;

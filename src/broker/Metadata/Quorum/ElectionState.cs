@@ -1,7 +1,7 @@
 namespace Milena.Metadata.Quorum;
 
-/// <summary>What a replica must not forget: the epoch it has reached, its vote in it, and whom it knew as leader.</summary>
-/// <param name="LeaderId">Null when unknown. Only a help for tools: a replica that starts asks who leads.</param>
+/// <summary>The durable election state of a replica: its epoch, its vote in that epoch, and the leader it knew.</summary>
+/// <param name="LeaderId">Null when unknown. Stored only for tools: a starting replica always discovers the leader again.</param>
 /// <param name="Voted">Null while it has not voted in the epoch.</param>
 public sealed record ElectionState(int Epoch, int? LeaderId, ReplicaKey? Voted)
 {

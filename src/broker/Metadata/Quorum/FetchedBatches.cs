@@ -5,9 +5,11 @@ namespace Milena.Metadata.Quorum;
 /// <summary>Checks what a leader sent before it becomes part of the log.</summary>
 public static class FetchedBatches
 {
-    /// <summary>Bytes of the whole batches that follow on <paramref name="endOffset"/> without a gap; a batch that is cut off is left out.</summary>
+    /// <summary>
+    /// Counts the bytes of the whole batches that continue from <paramref name="endOffset"/> without a gap. A partial last batch is left out.
+    /// </summary>
     /// <param name="leaderEpoch">No batch can be of a later epoch than its leader's.</param>
-    /// <returns>False when the bytes are not what a leader's log holds; then nothing of them is to be used.</returns>
+    /// <returns>False if the bytes cannot come from a valid leader's log. None of them may be used then.</returns>
     public static bool TryCheck(ReadOnlySpan<byte> bytes, long endOffset, int lastEpoch, int leaderEpoch, out int wholeBytes)
     {
         wholeBytes = 0;

@@ -1,12 +1,12 @@
 namespace Milena.Metadata.Quorum;
 
-/// <summary>How far one replica has come, as the leader knows; times are UTC, in ms since 1970.</summary>
-/// <param name="LogEndOffset">What it has on its disk, exclusive; -1 while unknown.</param>
-/// <param name="LastFetchTimestampMs">-1 while it has not fetched from this leader.</param>
-/// <param name="LastCaughtUpTimestampMs">When it last had all that the leader had; -1 while it never did.</param>
+/// <summary>A replica's progress as the leader knows it. Times are UTC milliseconds since 1970.</summary>
+/// <param name="LogEndOffset">The end of the replica's flushed log, exclusive; -1 while unknown.</param>
+/// <param name="LastFetchTimestampMs">-1 until the replica has fetched from this leader.</param>
+/// <param name="LastCaughtUpTimestampMs">When the replica last had all of the leader's records; -1 if never.</param>
 public sealed record ReplicaStatus(ReplicaKey Key, bool IsVoter, long LogEndOffset, long LastFetchTimestampMs, long LastCaughtUpTimestampMs);
 
-/// <summary>A leader's account of its replicas: what each has on its disk, and when it last asked.</summary>
+/// <summary>A leader's state for each replica: how much it has flushed, and when it last fetched.</summary>
 internal sealed class Leadership(int epoch, long epochStart, long sinceMs)
 {
     private readonly Dictionary<ReplicaKey, Replica> _replicas = [];
@@ -20,12 +20,12 @@ internal sealed class Leadership(int epoch, long epochStart, long sinceMs)
 
         public long? LastCaughtUpMs { get; set; }
 
-        /// <summary>This leader's end offset when the replica last fetched: who reaches it has caught up with that moment.</summary>
+        /// <summary>The leader's end offset at the replica's last fetch. A replica that reaches it was caught up as of that fetch.</summary>
         public long EndOffsetAtLastFetch { get; set; } = long.MaxValue;
 
         public RequestSlot Begin { get; } = new();
 
-        /// <summary>It knows who leads, though perhaps not yet what its log has in common with the leader's.</summary>
+        /// <summary>The replica knows the leader, although its log may still diverge from the leader's.</summary>
         public bool HasFetched { get; set; }
 
         public bool HasAcknowledged => EndOffsetAtLastFetch != long.MaxValue;
@@ -33,10 +33,10 @@ internal sealed class Leadership(int epoch, long epochStart, long sinceMs)
 
     public int Epoch => epoch;
 
-    /// <summary>The offset of the epoch's first record. What earlier leaders appended is decided once a record from here on is.</summary>
+    /// <summary>The offset of the epoch's first record. Records of earlier leaders are committed once a record from here on is.</summary>
     public long EpochStart => epochStart;
 
-    /// <summary>All that earlier leaders decided is below the high watermark, and the node was told that it leads.</summary>
+    /// <summary>The high watermark covers all that earlier leaders committed, and the node was notified that it leads.</summary>
     public bool IsEstablished { get; set; }
 
     public IEnumerable<KeyValuePair<ReplicaKey, Replica>> Replicas => _replicas;
@@ -53,7 +53,7 @@ internal sealed class Leadership(int epoch, long epochStart, long sinceMs)
         return replica;
     }
 
-    /// <returns>False for an observer too many, which is not kept account of.</returns>
+    /// <returns>False for a new observer beyond the limit, which is not tracked.</returns>
     public bool Fetched(ReplicaKey key, bool isVoter, long? ackedOffset, long endOffset, long nowMs, int maxReplicas)
     {
         if (!isVoter && !_replicas.ContainsKey(key) && _replicas.Count >= maxReplicas)
@@ -85,7 +85,7 @@ internal sealed class Leadership(int epoch, long epochStart, long sinceMs)
     public long MajorityOffset(VoterSet voters, ReplicaKey self, long selfFlushed) => Majority(
         voters, voter => voter == self ? selfFlushed : Find(voter)?.FetchOffset ?? 0);
 
-    /// <summary>Since when no majority has been heard from; the leader itself counts as heard.</summary>
+    /// <summary>The latest time since which a majority of the voters has fetched. The leader itself counts as fetching now.</summary>
     public long MajorityHeardMs(VoterSet voters, ReplicaKey self, long nowMs) => Majority(
         voters, voter => voter == self ? nowMs : Find(voter)?.LastFetchMs ?? sinceMs);
 

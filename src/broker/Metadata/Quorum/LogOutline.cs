@@ -4,7 +4,9 @@ using Milena.Storage;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>What the quorum has to know of its log without reading it: offsets, epochs, the voter sets that it declares, and the newest snapshot.</summary>
+/// <summary>
+/// What the quorum has to know of its log without reading it: offsets, epochs, the voter sets that it declares, and the newest snapshot.
+/// </summary>
 /// <remarks>Follows every append and truncation at once; <see cref="FlushedOffset"/> follows the disk.</remarks>
 public sealed class LogOutline
 {
@@ -12,10 +14,10 @@ public sealed class LogOutline
     private readonly List<EpochStart> _epochs = [];
     private readonly List<(long Offset, VoterSet Voters)> _voterSets = [];
 
-    /// <param name="configured">Who votes until the log says so itself: the first voters of a cluster that begins; else empty.</param>
+    /// <param name="configured">The voters until the log declares some: the initial voters of a new cluster, otherwise empty.</param>
     public LogOutline(VoterSet configured) => _configured = configured;
 
-    /// <summary>What is below is in a snapshot, and no longer here; 0 when the log is whole.</summary>
+    /// <summary>Records below this offset are only in a snapshot; 0 if the log is complete.</summary>
     public long StartOffset { get; private set; }
 
     /// <summary>The epoch of the last record below <see cref="StartOffset"/>; 0 when there is none.</summary>
@@ -29,7 +31,7 @@ public sealed class LogOutline
     /// <summary>The epoch of the last record below <see cref="FlushedOffset"/>; 0 when there is none.</summary>
     public int FlushedEpoch => FlushedOffset == EndOffset ? LastEpoch : EpochAt(FlushedOffset - 1);
 
-    /// <summary>The newest one on this replica's disk; null when there is none.</summary>
+    /// <summary>The newest snapshot on this replica's disk; null when there is none.</summary>
     public SnapshotId? Snapshot { get; private set; }
 
     /// <summary>Counts truncations, so that a flush that began before one does not vouch for what was written after it.</summary>
@@ -38,13 +40,15 @@ public sealed class LogOutline
     /// <summary>The epoch of the last record, be it in the log or just below its start; 0 for an empty log.</summary>
     public int LastEpoch => _epochs is [.., var last] ? last.Epoch : StartEpoch;
 
-    /// <summary>The latest in log and snapshot, committed or not: a change is in force at once (KIP-853).</summary>
+    /// <summary>The latest voter set in log or snapshot, committed or not: a change takes effect when it is appended (KIP-853).</summary>
     public VoterSet Voters => _voterSets is [.., var last] ? last.Voters : _configured;
 
-    /// <summary>Where <see cref="Voters"/> stands in the log, at the latest; -1 when it is the configured set.</summary>
+    /// <summary>
+    /// The offset of the record that declares <see cref="Voters"/>, or the last offset of the snapshot that does; -1 for the configured set.
+    /// </summary>
     public long VotersOffset => _voterSets is [.., var last] ? last.Offset : -1;
 
-    /// <summary>Takes account of whole batches at the log's end.</summary>
+    /// <summary>Records that whole batches were appended to the log.</summary>
     public void Appended(ReadOnlySpan<byte> batches)
     {
         while (RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None)
@@ -81,8 +85,8 @@ public sealed class LogOutline
         }
     }
 
-    /// <summary>The log is empty and begins behind a snapshot, which is on the disk.</summary>
-    /// <param name="voters">The ones that the snapshot names; null when it names none.</param>
+    /// <summary>Resets the outline to an empty log that starts at the end of a durable snapshot.</summary>
+    /// <param name="voters">The snapshot's voters; null if it names none.</param>
     public void StartAt(SnapshotId snapshot, VoterSet? voters)
     {
         TruncateTo(0);
@@ -98,7 +102,7 @@ public sealed class LogOutline
 
     public void SnapshotWritten(SnapshotId snapshot) => Snapshot = Snapshot is { } newest && newest >= snapshot ? newest : snapshot;
 
-    /// <summary>The log no longer has what is below a snapshot that is still there.</summary>
+    /// <summary>Records that the log was deleted below a snapshot that still exists.</summary>
     public void CutBelow(SnapshotId snapshot)
     {
         if (snapshot.EndOffset <= StartOffset)
@@ -115,14 +119,17 @@ public sealed class LogOutline
         }
     }
 
-    /// <summary>True when a snapshot says nothing that the log does not: two logs with a record of the same epoch at an offset are the same up to there.</summary>
+    /// <summary>
+    /// Whether the log contains all that the snapshot does. Two logs with a record of the same epoch at the same offset are equal up to that offset.
+    /// </summary>
     public bool Holds(SnapshotId snapshot) => EndOffset >= snapshot.EndOffset && EpochAt(snapshot.EndOffset - 1) == snapshot.Epoch;
 
-    /// <summary>Who voted when the record at an offset was written; null when neither log nor snapshot says so.</summary>
+    /// <summary>The voter set in force at an offset; null if neither log nor snapshot declares one.</summary>
     public VoterSet? VotersAt(long offset) => _voterSets.FindLast(declared => declared.Offset <= offset).Voters;
 
-    /// <summary>Whether a set that is declared below an offset, as far as log and snapshot go back, has the replica; or the configured one.</summary>
-    public bool WasVoter(ReplicaKey key, long endOffset) => _configured.Contains(key) || _voterSets.Exists(declared => declared.Offset < endOffset && declared.Voters.Contains(key));
+    /// <summary>Whether the replica is in the configured set, or in a set declared below the offset, as far as log and snapshot go back.</summary>
+    public bool WasVoter(ReplicaKey key, long endOffset) =>
+        _configured.Contains(key) || _voterSets.Exists(declared => declared.Offset < endOffset && declared.Voters.Contains(key));
 
     /// <summary>The largest epoch of this log that is not above <paramref name="epoch"/>, and where it ends.</summary>
     public EpochEnd EndOf(int epoch)
@@ -135,19 +142,22 @@ public sealed class LogOutline
             }
         }
 
-        // Nothing as old is here: it ends where this log begins.
+        // The log has no epoch that old, so the epoch ends where this log begins.
         return new EpochEnd(Math.Min(epoch, StartEpoch), _epochs is [var first, ..] ? first.StartOffset : EndOffset);
     }
 
-    /// <summary>True when a replica whose log ends at (epoch, offset) can go on only from a snapshot of this one.</summary>
+    /// <summary>Whether a replica whose log ends at (epoch, offset) needs a snapshot, because this log no longer reaches back that far.</summary>
     public bool IsOutOfReach(int epoch, long endOffset) =>
         StartOffset > 0 && (endOffset < StartOffset || epoch < StartEpoch || (endOffset == StartOffset && epoch != StartEpoch));
 
-    /// <summary>True when a log that ends at (epoch, offset) holds all that a majority may have taken from this one.</summary>
+    /// <summary>
+    /// Whether a log that ends at (epoch, offset) is at least as up to date as this one, and so holds all of its committed records.
+    /// </summary>
     public bool IsCoveredBy(int epoch, long endOffset) => epoch > LastEpoch || (epoch == LastEpoch && endOffset >= EndOffset);
 
-    private int EpochAt(long offset) => _epochs.FindLastIndex(epoch => epoch.StartOffset <= offset) is >= 0 and var at ? _epochs[at].Epoch : StartEpoch;
+    private int EpochAt(long offset) =>
+        _epochs.FindLastIndex(epoch => epoch.StartOffset <= offset) is >= 0 and var at ? _epochs[at].Epoch : StartEpoch;
 
-    /// <summary>How many of the first entries another one replaces at or below the log's start.</summary>
+    /// <summary>How many leading entries are superseded by a later entry at or below the log's start.</summary>
     private int CountBefore(List<long> offsets) => Math.Max(0, offsets.FindLastIndex(offset => offset <= StartOffset));
 }

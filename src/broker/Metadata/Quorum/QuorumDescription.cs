@@ -3,17 +3,21 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>A leader's status as DescribeQuorum has it.</summary>
+/// <summary>Converts a leader's status to and from a DescribeQuorum response.</summary>
 internal static class QuorumDescription
 {
     public static DescribeQuorumResponse Of(QuorumStatus status, DescribeQuorumRequest request)
     {
         if (status.Role != QuorumRole.Leader)
         {
-            return new DescribeQuorumResponse { ErrorCode = ErrorCode.NotLeaderOrFollower, ErrorMessage = "This replica does not lead the metadata quorum." };
+            return new DescribeQuorumResponse
+            {
+                ErrorCode = ErrorCode.NotLeaderOrFollower,
+                ErrorMessage = "This replica does not lead the metadata quorum."
+            };
         }
 
-        // As with Kafka: who asks for anything else beside the one partition is told nothing of it either.
+        // As in Kafka, a request that names anything besides the metadata partition gets an error for that partition too.
         var isForMetadata = request.Topics is [{ TopicName: QuorumMessages.Topic, Partitions: [{ PartitionIndex: 0 }] }];
         return new DescribeQuorumResponse
         {
@@ -27,16 +31,18 @@ internal static class QuorumDescription
         };
     }
 
-    public static DescribeQuorumRequest Request() => new() { Topics = [new() { TopicName = QuorumMessages.Topic, Partitions = [new() { PartitionIndex = 0 }] }] };
+    public static DescribeQuorumRequest Request() =>
+        new() { Topics = [new() { TopicName = QuorumMessages.Topic, Partitions = [new() { PartitionIndex = 0 }] }] };
 
-    /// <summary>What a leader has told of its replicas; null where the response is an error.</summary>
+    /// <summary>The replicas in a leader's response; null if the response is an error.</summary>
     public static IReadOnlyList<ReplicaStatus>? ReplicasOf(DescribeQuorumResponse response) =>
         response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [{ ErrorCode: ErrorCode.None } partition] }] }
             ? [.. partition.CurrentVoters.Select(one => Of(one, isVoter: true)), .. partition.Observers.Select(one => Of(one, isVoter: false))]
             : null;
 
     private static ReplicaStatus Of(DescribeQuorumResponse.ReplicaState replica, bool isVoter) => new(
-        new ReplicaKey(replica.ReplicaId, replica.ReplicaDirectoryId), isVoter, replica.LogEndOffset, replica.LastFetchTimestamp, replica.LastCaughtUpTimestamp);
+        new ReplicaKey(replica.ReplicaId, replica.ReplicaDirectoryId), isVoter, replica.LogEndOffset,
+        replica.LastFetchTimestamp, replica.LastCaughtUpTimestamp);
 
     private static DescribeQuorumResponse.Node Of(Voter voter) => new()
     {

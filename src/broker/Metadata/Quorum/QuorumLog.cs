@@ -7,10 +7,12 @@ using Milena.Storage;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>The quorum's log and its snapshots on disk: the folder <c>__cluster_metadata-0</c>, as a quorum of one wrote it, and <c>quorum-state</c> in it.</summary>
+/// <summary>
+/// The quorum's files: log, snapshots and <c>quorum-state</c> in the folder <c>__cluster_metadata-0</c>. A quorum of one writes the same layout.
+/// </summary>
 /// <remarks>
-/// One writer; beside it any thread may <see cref="Flush"/>, read, and write or freeze a snapshot. A failed disk throws
-/// <see cref="LogIOException"/> from then on.
+/// One writer. Concurrently, any thread may <see cref="Flush"/>, read, and write or freeze a snapshot. After a disk failure,
+/// calls throw <see cref="LogIOException"/>.
 /// </remarks>
 public sealed class QuorumLog : IDisposable
 {
@@ -28,7 +30,7 @@ public sealed class QuorumLog : IDisposable
         _restored = history.Restore();
     }
 
-    /// <summary>What opening it repaired.</summary>
+    /// <summary>What recovery repaired when the log was opened.</summary>
     public RecoveryReport Recovery => _log.Recovery;
 
     /// <summary>The first offset that is still in the log; what was below it is in a snapshot.</summary>
@@ -51,17 +53,19 @@ public sealed class QuorumLog : IDisposable
         }
     }
 
-    /// <summary>The newest snapshot as it was when the log was opened, to be applied before the log above it; given out once, because it is large.</summary>
+    /// <summary>The snapshot found when the log was opened; apply it before the log. Returned only once, because it is large.</summary>
     public Snapshot? TakeRestored() => Interlocked.Exchange(ref _restored, null);
 
-    /// <summary>Reads the log through, before <see cref="TakeRestored"/>. What was opened is durable: recovery flushed what it kept.</summary>
-    /// <param name="configured">Who votes while neither log nor snapshot says so.</param>
+    /// <summary>
+    /// Scans the whole log; call it before <see cref="TakeRestored"/>. All of the log counts as flushed, because recovery flushed what it kept.
+    /// </summary>
+    /// <param name="configured">The voters to use while neither log nor snapshot declares any.</param>
     public LogOutline Outline(VoterSet configured)
     {
         var outline = new LogOutline(configured);
         if (_restored is { } newest)
         {
-            // Where the snapshot that the log begins behind has been damaged since, it counts from the newest on.
+            // If the snapshot at the log's start has been damaged, the outline starts at the newest snapshot instead.
             var start = _history.Snapshots.All().LastOrDefault(one => one.EndOffset == _log.LogStartOffset, newest.Id);
             if (_log.LogStartOffset > 0)
             {
@@ -80,8 +84,10 @@ public sealed class QuorumLog : IDisposable
         return outline;
     }
 
-    /// <summary>Looks whether this version knows every record, before the node takes part in the quorum: another version, or Kafka, may have written the log.</summary>
-    /// <exception cref="InvalidDataException">It does not.</exception>
+    /// <summary>
+    /// Checks that this version can read every record, before the node joins the quorum: another version, or Kafka, may have written the log.
+    /// </summary>
+    /// <exception cref="InvalidDataException">A record cannot be read.</exception>
     public void CheckRecords()
     {
         for (var next = _log.LogStartOffset; next < _log.LogEndOffset;)
@@ -96,11 +102,11 @@ public sealed class QuorumLog : IDisposable
         }
     }
 
-    /// <exception cref="InvalidDataException">They are no voters: one without an address, or twice the same.</exception>
+    /// <exception cref="InvalidDataException">The voter set is invalid: a voter has no address or appears twice.</exception>
     public static VoterSet? VotersOf(Snapshot snapshot) => snapshot.Voters is not { } record ? null
         : VoterSet.FromRecord(record) ?? throw new InvalidDataException($"The voters in the metadata snapshot {snapshot.Id.FileName} cannot be.");
 
-    /// <summary>The epoch and the vote. A log that a quorum of one wrote has no such file, but knows the epochs in which that one led.</summary>
+    /// <summary>The epoch and the vote. A quorum of one writes no state file, so the epoch then comes from its log.</summary>
     /// <exception cref="InvalidDataException">The file is damaged.</exception>
     public ElectionState ReadElectionState()
     {
@@ -134,17 +140,17 @@ public sealed class QuorumLog : IDisposable
 
     public void TruncateTo(long offset) => _log.TruncateTo(offset);
 
-    /// <summary>Empties the log, which goes on from a snapshot that is frozen.</summary>
+    /// <summary>Empties the log and restarts it at the end of a frozen snapshot.</summary>
     public void GoOnFrom(SnapshotId snapshot) => _history.GoOnFrom(snapshot);
 
     /// <inheritdoc cref="MetadataHistory.Write"/>
-    /// <remarks>Waits for the disk, beside the writer.</remarks>
+    /// <remarks>Blocks on the disk. May run concurrently with the writer.</remarks>
     public SnapshotId? WriteSnapshot(MetadataImage image, VotersRecord? voters) => _history.Write(image, voters);
 
-    /// <summary>Begins a snapshot of which the bytes come from the leader.</summary>
+    /// <summary>Begins a snapshot that is fetched from the leader.</summary>
     public SnapshotPart BeginSnapshot(SnapshotId snapshot) => _history.Snapshots.Begin(snapshot);
 
-    /// <summary>A piece of a snapshot: fewer bytes than asked for only at its end. No size where there is no such snapshot.</summary>
+    /// <summary>Reads a piece of a snapshot, shorter than requested only at its end. The size is null if the snapshot does not exist.</summary>
     public (long? Size, byte[] Piece) ReadSnapshot(SnapshotId snapshot, long position, int maxBytes)
     {
         if (!_history.Snapshots.Exists(snapshot))
@@ -158,20 +164,20 @@ public sealed class QuorumLog : IDisposable
         return (size, piece[..read]);
     }
 
-    /// <summary>Ends the segment, so that it can go as a whole when the next snapshot has made it superfluous.</summary>
+    /// <summary>Ends the segment, so that all of it can be deleted once a later snapshot covers it.</summary>
     public void Roll() => _log.Roll();
 
-    /// <summary>Drops the oldest piece of the history that retention no longer wants; <see cref="SyncDropped"/> is due before the next one.</summary>
+    /// <summary>Deletes the oldest part of the history if it is beyond retention. Call <see cref="SyncDropped"/> before the next call.</summary>
     /// <returns>The snapshot with which the history begins now; null where nothing was dropped.</returns>
     public SnapshotId? TryDropOldest() =>
         _history.TryDropOldest() ? _history.Snapshots.All().First(one => one.EndOffset == _log.LogStartOffset) : null;
 
-    /// <summary>Waits for the disk, beside the writer.</summary>
+    /// <summary>Blocks on the disk. May run concurrently with the writer.</summary>
     public void SyncDropped() => _history.SyncDropped();
 
     public long BytesBetween(long from, long toExclusive) => _log.BytesBetween(from, toExclusive);
 
-    /// <summary>Waits for the disk: on a thread of its own.</summary>
+    /// <summary>Blocks on the disk: call it on a dedicated thread.</summary>
     public void Flush() => _log.Flush();
 
     /// <summary>Whole batches from <paramref name="from"/> on, below <paramref name="toExclusive"/>: at least one, however large.</summary>
@@ -180,7 +186,9 @@ public sealed class QuorumLog : IDisposable
         using var slice = _log.Read(from, toExclusive, maxBytes, atLeastOneBatch: true, out var info);
         if (slice is null)
         {
-            return info.Error == ErrorCode.None ? [] : throw new InvalidDataException($"The metadata log cannot be read from offset {from}: {info.Error}");
+            return info.Error == ErrorCode.None
+                ? []
+                : throw new InvalidDataException($"The metadata log cannot be read from offset {from}: {info.Error}");
         }
 
         var bytes = slice.ToArray();
@@ -201,7 +209,7 @@ public sealed class QuorumLog : IDisposable
         }
         catch (LogIOException)
         {
-            // The disk failed before, and the error sink was told; what was promised is on it.
+            // The disk failed earlier, which was reported to the error sink. The acknowledged records are on disk.
             _log.Dispose();
         }
     }

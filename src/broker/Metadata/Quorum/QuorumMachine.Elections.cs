@@ -9,8 +9,8 @@ public sealed partial class QuorumMachine
     private Ballot _ballot = new();
     private RequestSlot _discovery = new();
 
-    /// <summary>Takes over what a message says of epoch and leader, where it is news.</summary>
-    /// <param name="leader">Null when the message names none, or not where it is reached.</param>
+    /// <summary>Adopts the epoch and leader that a message reports, if they are new.</summary>
+    /// <param name="leader">Null if the message names no leader, or its address is unknown.</param>
     private void Learn(int epoch, QuorumPeer? leader)
     {
         if (epoch < Epoch || (leader?.Id == _self.Key.Id && epoch == Epoch))
@@ -18,7 +18,7 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        // A leader by this replica's own id in a later epoch is its predecessor on a disk that is gone.
+        // A leader of a later epoch with this replica's own id is this node with a former, lost disk. It cannot be followed.
         var other = leader is { } named && named.Id != _self.Key.Id ? leader : null;
         if (epoch > Epoch)
         {
@@ -40,7 +40,7 @@ public sealed partial class QuorumMachine
         }
     }
 
-    /// <summary>Where a leader is reached: as the message says, else as the log's voters do.</summary>
+    /// <summary>The leader's address: from the message, or else from the voter set in the log.</summary>
     private QuorumPeer? PeerOf(int leaderId, QuorumPeer? said) =>
         leaderId < 0 ? null : said ?? _log.Voters.Find(leaderId)?.Peer;
 
@@ -73,7 +73,8 @@ public sealed partial class QuorumMachine
 
         if (DiscoveryPeers() is { Count: > 0 } peers)
         {
-            Send(_discovery, peers[_random.Next(peers.Count)], QuorumMessages.Fetch(_self.ClusterId, _self.Key, Epoch, _log, HighWatermark, _settings));
+            Send(_discovery, peers[_random.Next(peers.Count)],
+                QuorumMessages.Fetch(_self.ClusterId, _self.Key, Epoch, _log, HighWatermark, _settings));
         }
         else
         {
@@ -120,7 +121,7 @@ public sealed partial class QuorumMachine
 
     private void ProceedCampaign()
     {
-        // A candidate's own vote counts when it is on the disk, as anybody's does.
+        // A candidate's own vote, like any other, counts only once it is on disk.
         if (!IsVoter)
         {
             EnterUnattached();
@@ -131,7 +132,7 @@ public sealed partial class QuorumMachine
         }
         else if (_now >= _roleEndsMs)
         {
-            // A prospective replica looks around for a leader before it asks again.
+            // A prospective replica searches for a leader before it starts another pre-vote.
             if (Role == QuorumRole.Prospective)
             {
                 EnterUnattached();
@@ -191,7 +192,7 @@ public sealed partial class QuorumMachine
         Answer(requestId, VoteResponseOf(error, granted));
     }
 
-    /// <summary>A request for another cluster, or for the replica that was on this node's disk before it was emptied, is not this one's.</summary>
+    /// <summary>Refuses a request meant for another cluster, or for the replica that this node had before its disk was emptied.</summary>
     private ErrorCode CheckSender(string? clusterId, int voterId, Guid voterDirectoryId)
     {
         if (clusterId is not null && clusterId != _self.ClusterId)
@@ -213,7 +214,7 @@ public sealed partial class QuorumMachine
 
         if (asked.PreVote)
         {
-            // Who hears from a leader sees no reason for an election.
+            // A replica that leads, or whose leader answers it, refuses pre-votes: no election is needed.
             return Role != QuorumRole.Leader && !(Role == QuorumRole.Follower && _hasFetchedFromLeader);
         }
 
@@ -254,7 +255,7 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        // Who grants does not hear from the leader that it names; to go back to that one would end every election.
+        // Ignore the leader named by a granting voter, which has lost contact with it. Following that leader again would abort every election.
         var said = response.NodeEndpoints.Find(one => one.NodeId == answer.LeaderId);
         var leader = answer.VoteGranted ? null : PeerOf(answer.LeaderId, said is null ? null : new QuorumPeer(said.NodeId, said.Host, said.Port));
         Learn(answer.LeaderEpoch, leader);
@@ -268,7 +269,7 @@ public sealed partial class QuorumMachine
         ShortenIfHopeless();
     }
 
-    /// <summary>There is no use in waiting for the election's end; chance decides which of two that met tries again first.</summary>
+    /// <summary>Ends a hopeless election early. A random backoff decides which of two competing candidates tries again first.</summary>
     private void ShortenIfHopeless()
     {
         if (_ballot.IsLost(_log.Voters) || (Role == QuorumRole.Candidate && _ballot.IsStuck(_log.Voters)))

@@ -33,14 +33,15 @@ public sealed partial class QuorumMachine
         _roleEndsMs = _now + RandomFetchTimeout();
     }
 
-    /// <summary>A little apart from the others': the leader's last answer reached them all at once, and two that stand at once may both fail.</summary>
+    /// <summary>Adds jitter: all followers got the leader's last answer at the same time, and two simultaneous candidates may both lose.</summary>
     private long RandomFetchTimeout() => _settings.FetchTimeoutMs + _random.Next(_settings.FetchTimeoutMs / 4);
 
     private bool LogIsFlushed => _log.FlushedOffset == _log.EndOffset;
 
     /// <summary>
-    /// A fetch says that all below its offset is here to stay, so the next one waits for the disk. A disk that has much to write may take seconds for that: then a fetch from
-    /// where it has come to keeps leader and follower from taking each other for gone. It brings again what is here already.
+    /// A fetch acknowledges all records below its offset, so the next fetch waits for the flush. A busy disk may take seconds. In
+    /// that case the follower fetches from its flushed offset, so that neither it nor the leader times out. Such a fetch returns
+    /// records that the follower already has.
     /// </summary>
     private long? FetchDueMs => LogIsFlushed ? _fetch.DueMs : _fetch.DueMs is { } due ? Math.Max(due, _heardMs + _settings.FetchMaxWaitMs) : null;
 
@@ -56,8 +57,8 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>
-    /// Nobody listens any more where the peer did, so its process has ended. If it is the leader, there is nothing to wait for. Should it be
-    /// there after all, the others hear from it and elect nobody.
+    /// The peer's address refuses connections, so its process has ended. If the peer is the leader, the follower does not wait for the fetch timeout.
+    /// If the leader is alive after all, the other voters still reach it and refuse the election.
     /// </summary>
     public void PeerGone(QuorumPeer peer, long nowMs)
     {
@@ -65,7 +66,7 @@ public sealed partial class QuorumMachine
         if (Role == QuorumRole.Follower && _leader == peer)
         {
             _hasFetchedFromLeader = false;
-            // All followers learn of it at the same moment.
+            // Add jitter, because all followers notice at the same moment.
             _roleEndsMs = Math.Min(_roleEndsMs, _now + _random.Next(_settings.ElectionBackoffMaxMs / 2));
         }
 
@@ -106,7 +107,7 @@ public sealed partial class QuorumMachine
 
     private void OnFetchAnswered(QuorumOutput.Send sent, FetchResponse? response)
     {
-        // A fetch that found a leader is only good for that: what it brought, the next one brings again.
+        // A discovery fetch only finds the leader. Its records are ignored; the next fetch returns them again.
         var isDiscovery = _discovery.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
         var isCurrent = !isDiscovery && _fetch.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
         if (response is null || response.ErrorCode != ErrorCode.None || QuorumMessages.Partition(response) is not { } answer)
@@ -149,7 +150,7 @@ public sealed partial class QuorumMachine
         }
 
         HeardLeader();
-        // An offer again, while the disk is still busy with what was fetched, only tells that the leader is there.
+        // Pause after a snapshot offer: while the fetched snapshot is being stored, a repeated offer only shows that the leader is alive.
         _fetch.NotBefore(isOffer ? _now + _settings.FetchMaxWaitMs : _now);
         if (isOffer)
         {
@@ -163,7 +164,7 @@ public sealed partial class QuorumMachine
         }
     }
 
-    /// <summary>Cuts what no log that the leader can have shares with this one (KIP-595, KIP-320).</summary>
+    /// <summary>Truncates the records that cannot be in the leader's log (KIP-595, KIP-320).</summary>
     private void TruncateToCommonPoint(FetchResponse.EpochEndOffset diverging)
     {
         var own = _log.EndOf(diverging.Epoch);
@@ -233,7 +234,7 @@ public sealed partial class QuorumMachine
         });
     }
 
-    /// <summary>The leader gave up. Who is first in its list stands soon, the others give those before them a while.</summary>
+    /// <summary>The leader resigned. Its first preferred successor starts an election soon; each later one waits longer.</summary>
     private void OnEnd(long requestId, EndQuorumEpochRequest request)
     {
         if (QuorumMessages.Partition(request) is not { } ended)
@@ -251,10 +252,11 @@ public sealed partial class QuorumMachine
 
         if (error == ErrorCode.None && Role == QuorumRole.Follower && ended.LeaderId == LeaderId)
         {
-            var rank = ended.PreferredCandidates.FindIndex(one => one.CandidateId == _self.Key.Id && one.CandidateDirectoryId == _self.Key.DirectoryId);
+            var rank = ended.PreferredCandidates.FindIndex(
+                one => one.CandidateId == _self.Key.Id && one.CandidateDirectoryId == _self.Key.DirectoryId);
             var place = rank < 0 ? ended.PreferredCandidates.Count : rank;
             _hasFetchedFromLeader = false;
-            // Not before the others have heard it too: they would say that there is a leader.
+            // Wait until the other voters know of the resignation too. Before that they would refuse the pre-vote.
             _roleEndsMs = Math.Min(_roleEndsMs, _now + _settings.RetryBackoffMs + (place * (long)_settings.ElectionBackoffMaxMs));
         }
 
@@ -269,7 +271,7 @@ public sealed partial class QuorumMachine
         });
     }
 
-    /// <summary>The leader as others may be told of it; this replica itself when it leads.</summary>
+    /// <summary>The leader's address to report to other replicas; this replica's own if it leads.</summary>
     private QuorumPeer? LeaderAddress() => Role == QuorumRole.Leader
         ? new QuorumPeer(_self.Key.Id, _self.Endpoints[0].Host, _self.Endpoints[0].Port)
         : _leader;

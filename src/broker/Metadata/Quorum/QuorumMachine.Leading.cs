@@ -5,7 +5,7 @@ using Milena.Storage;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>Leading: serving fetches, deciding what is committed, and knowing when to give up.</summary>
+/// <summary>Leading: serving fetches, advancing the high watermark, and resigning.</summary>
 public sealed partial class QuorumMachine
 {
     private sealed record ParkedFetch(long RequestId, ReplicaKey Replica, FetchRequest.FetchPartition Asked, int MaxBytes, long DeadlineMs);
@@ -16,7 +16,7 @@ public sealed partial class QuorumMachine
     /// <summary>Null unless this replica leads.</summary>
     private Leadership? _leadership;
 
-    /// <summary>What this leader knows of its voters, in the order of their ids, and then of its observers; nothing where it does not lead.</summary>
+    /// <summary>The status of the voters, ordered by id, followed by the observers. Empty unless this replica leads.</summary>
     public IReadOnlyList<ReplicaStatus> Replicas(long nowMs)
     {
         if (Role != QuorumRole.Leader)
@@ -53,14 +53,18 @@ public sealed partial class QuorumMachine
         AdvanceHighWatermark();
     }
 
-    /// <summary>Who leads; and, where the log does not say it yet, who votes. A sole voter that moved says where it is now.</summary>
+    /// <summary>
+    /// The leader change record, and the voter set if the log does not declare one yet. That set carries this replica's current
+    /// address, which may have changed.
+    /// </summary>
     private byte[] FirstBatchOfEpoch(List<ReplicaKey> granting)
     {
         var change = new LeaderChangeMessage
         {
             Version = LeaderChangeMessage.HighestVersion,
             LeaderId = _self.Key.Id,
-            Voters = [.. _log.Voters.All.Select(voter => new LeaderChangeMessage.Voter { VoterId = voter.Key.Id, VoterDirectoryId = voter.Key.DirectoryId })],
+            Voters = [.. _log.Voters.All.Select(
+                voter => new LeaderChangeMessage.Voter { VoterId = voter.Key.Id, VoterDirectoryId = voter.Key.DirectoryId })],
             GrantingVoters = [.. granting.Select(key => new LeaderChangeMessage.Voter { VoterId = key.Id, VoterDirectoryId = key.DirectoryId })],
         };
         IMessage[] voters = _log.VotersOffset < 0
@@ -85,7 +89,7 @@ public sealed partial class QuorumMachine
         return Math.Min(deadline, _voterChange?.DeadlineMs ?? long.MaxValue);
     }
 
-    /// <summary>A voter that does not fetch may not know who leads: it is told, and told again.</summary>
+    /// <summary>When to send BeginQuorumEpoch. It is repeated while a voter does not fetch, because that voter may not know the leader.</summary>
     private long BeginDueMs(Leadership.Replica replica)
     {
         var quietUntil = replica.HasFetched ? replica.LastFetchMs + (_settings.FetchTimeoutMs / 2) : 0;
@@ -98,7 +102,7 @@ public sealed partial class QuorumMachine
     {
         if (CheckQuorumDeadline() <= _now)
         {
-            // A majority may follow another leader by now: nothing that this one takes would ever be decided.
+            // A majority may follow another leader by now, so this leader could never commit another record.
             Resign();
             return;
         }
@@ -189,7 +193,7 @@ public sealed partial class QuorumMachine
             return ErrorCode.InconsistentClusterId;
         }
 
-        // A predecessor of this very node, on a disk that is gone, cannot fetch from it.
+        // A fetch with this replica's own id is refused: it can only come from this node with a former, lost disk.
         return leaderEpoch > Epoch ? ErrorCode.UnknownLeaderEpoch
             : Role != QuorumRole.Leader || replicaId == _self.Key.Id ? ErrorCode.NotLeaderOrFollower
             : leaderEpoch >= 0 && leaderEpoch < Epoch ? ErrorCode.FencedLeaderEpoch
@@ -198,7 +202,7 @@ public sealed partial class QuorumMachine
 
     private void ServeOrPark(ParkedFetch fetch)
     {
-        // A replica that asks anew has given up on its earlier fetch, which otherwise would pile up here.
+        // A new fetch means that the replica has abandoned its earlier one. Answer that one, so that fetches do not pile up.
         if (_parkedFetches.Find(one => one.Replica == fetch.Replica) is { } earlier)
         {
             _parkedFetches.Remove(earlier);
@@ -236,7 +240,7 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        // No promise of a leader waits for the disk: it became one when its vote was there.
+        // A leader's answers need not wait for the election state: its vote was on disk before it became leader.
         var response = FetchResponseOf(ErrorCode.None);
         _outputs.Add(fetch.Asked.FetchOffset < _log.EndOffset
             ? new QuorumOutput.AnswerWithRecords(fetch.RequestId, response, fetch.Asked.FetchOffset, fetch.MaxBytes)
@@ -261,8 +265,10 @@ public sealed partial class QuorumMachine
         NodeEndpoints = LeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
     };
 
-    /// <summary>Decides what a majority of the voters has on its disk, once a record of the leader's own epoch is among it.</summary>
-    /// <remarks>An earlier epoch's record on a majority is not decided by that alone: a leader of an epoch between may yet replace it (Raft, 5.4.2).</remarks>
+    /// <summary>Commits the records that a majority of the voters has flushed, once they include a record of the leader's own epoch.</summary>
+    /// <remarks>
+    /// A majority alone does not commit a record of an earlier epoch: a leader of an epoch in between may still replace it (Raft, 5.4.2).
+    /// </remarks>
     private void AdvanceHighWatermark()
     {
         if (Role != QuorumRole.Leader)
@@ -287,7 +293,7 @@ public sealed partial class QuorumMachine
         EndVoterChange();
     }
 
-    /// <summary>What a leader must not take into its next role: fetches and changes that wait for it.</summary>
+    /// <summary>Ends leadership: fails the parked fetches and the pending voter change.</summary>
     private void LeaveRole()
     {
         if (Role != QuorumRole.Leader)
@@ -319,7 +325,8 @@ public sealed partial class QuorumMachine
         _endings.Clear();
         foreach (var voter in voters)
         {
-            Send(_endings[voter.Key] = new RequestSlot(), voter.Peer, QuorumMessages.End(_self.ClusterId, _self.Key.Id, Epoch, successors, _self.Endpoints));
+            Send(_endings[voter.Key] = new RequestSlot(), voter.Peer,
+                QuorumMessages.End(_self.ClusterId, _self.Key.Id, Epoch, successors, _self.Endpoints));
         }
     }
 
@@ -335,7 +342,7 @@ public sealed partial class QuorumMachine
 
     private void OnEndAnswered(QuorumOutput.Send sent, EndQuorumEpochResponse? response)
     {
-        // Told once: who did not hear it finds out by its fetch timeout.
+        // EndQuorumEpoch is not retried: a voter that missed it notices by its fetch timeout.
         foreach (var slot in _endings.Values)
         {
             slot.TryEnd(sent.Token, _now);

@@ -4,10 +4,12 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>Snapshots: a leader serves its own in pieces, a follower whose log ends below its leader's begins again from one (KIP-630).</summary>
+/// <summary>
+/// Snapshots: a leader serves its snapshot in pieces; a follower whose log ends below the leader's log start restarts from it (KIP-630).
+/// </summary>
 /// <remarks>
-/// A snapshot takes the log's place when it is durable under its name, and only where the log does not hold what it says: what this replica
-/// has acknowledged above a snapshot that it holds is here to stay. A crash between the two is for whoever opens the log to mend, by the same rule.
+/// A snapshot replaces the log only once it is durable under its final name, and only if the log does not already contain it: otherwise acknowledged
+/// records above the snapshot would be lost. After a crash between the two steps, opening the log applies the same rule.
 /// </remarks>
 public sealed partial class QuorumMachine
 {
@@ -22,7 +24,7 @@ public sealed partial class QuorumMachine
 
         public bool IsComplete => Position == _size;
 
-        /// <summary>False for a piece that does not go on where the last one ended, or that is of another file.</summary>
+        /// <summary>False for a piece that does not continue the previous one, or that belongs to another file.</summary>
         public bool TryTake(long position, int bytes, long size)
         {
             if (position != Position || bytes <= 0 || bytes > size - position || (_size is { } known && known != size))
@@ -38,20 +40,22 @@ public sealed partial class QuorumMachine
     private IncomingSnapshot? _incoming;
     private RequestSlot _pieces = new();
 
-    /// <summary>The leader of now has offered what is being fetched; another one may have other snapshots, or a log that reaches far enough back.</summary>
+    /// <summary>
+    /// Whether the current leader offered the incoming snapshot. Another leader may have other snapshots, or a log that reaches back far enough.
+    /// </summary>
     private bool _isOffered;
 
-    /// <summary>False too while the disk freezes what came: then there are plain fetches.</summary>
+    /// <summary>Also false while a complete snapshot is being frozen; the follower sends ordinary fetches meanwhile.</summary>
     private bool WantsPieces => _isOffered && _incoming is { IsComplete: false };
 
-    /// <summary>A snapshot of decided records is on this replica's disk, written here.</summary>
+    /// <summary>This replica has written a snapshot of committed records to its disk.</summary>
     public void SnapshotWritten(SnapshotId snapshot) => _log.SnapshotWritten(snapshot);
 
     /// <summary>The log was cut below one of the snapshots.</summary>
     public void LogCut(SnapshotId snapshot) => _log.CutBelow(snapshot);
 
     /// <summary>What <see cref="QuorumOutput.FreezeSnapshot"/> asked for is done: the snapshot is whole, and durable under its name.</summary>
-    /// <param name="voters">The ones that it names; null when it names none.</param>
+    /// <param name="voters">The snapshot's voters; null if it names none.</param>
     public void SnapshotFrozen(SnapshotId snapshot, VoterSet? voters, long nowMs)
     {
         _now = Math.Max(_now, nowMs);
@@ -70,7 +74,7 @@ public sealed partial class QuorumMachine
         Proceed();
     }
 
-    /// <summary>What was fetched is no whole snapshot, and is gone.</summary>
+    /// <summary>The fetched snapshot was invalid and has been deleted.</summary>
     public void SnapshotRefused(long nowMs)
     {
         _now = Math.Max(_now, nowMs);
@@ -88,7 +92,7 @@ public sealed partial class QuorumMachine
 
         _log.StartAt(snapshot, voters);
         _outputs.Add(new QuorumOutput.ReplaceLog(snapshot));
-        // What is under way was asked of the old log, and its answer would be taken for one about the new.
+        // Discard a fetch in flight: it describes the old log, and its answer would be applied to the new one.
         _fetch = new RequestSlot();
     }
 
@@ -97,7 +101,8 @@ public sealed partial class QuorumMachine
         if (offered.EndOffset <= HighWatermark)
         {
             throw new InvalidDataException(
-                $"The leader {LeaderId} of epoch {Epoch} has nothing but a snapshot up to offset {offered.EndOffset}, where {HighWatermark} is decided.");
+                $"The leader {LeaderId} of epoch {Epoch} has nothing but a snapshot up to offset {offered.EndOffset}, "
+                + $"where {HighWatermark} is decided.");
         }
 
         if (_incoming is not { IsComplete: true } && _incoming?.Id != offered)
@@ -110,7 +115,9 @@ public sealed partial class QuorumMachine
         _isOffered = true;
     }
 
-    /// <summary>Gives up what is not whole yet. What is being frozen comes back by <see cref="SnapshotFrozen"/>, which judges it by the log as it then is.</summary>
+    /// <summary>
+    /// Drops an incomplete snapshot. A snapshot that is being frozen is kept; <see cref="SnapshotFrozen"/> later compares it with the log.
+    /// </summary>
     private void DropIncoming()
     {
         if (_incoming is { IsComplete: false } incoming)
@@ -124,7 +131,8 @@ public sealed partial class QuorumMachine
     {
         if (MayPromise && _pieces.IsDue(_now))
         {
-            Send(_pieces, _leader!.Value, QuorumMessages.FetchSnapshot(_self.ClusterId, _self.Key, Epoch, _incoming!.Id, _incoming.Position, _settings));
+            Send(_pieces, _leader!.Value,
+                QuorumMessages.FetchSnapshot(_self.ClusterId, _self.Key, Epoch, _incoming!.Id, _incoming.Position, _settings));
         }
     }
 

@@ -4,20 +4,21 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>Who votes, changed while the quorum works: one change at a time, in force from its append (KIP-853).</summary>
+/// <summary>Changes of the voter set in a running quorum: one at a time, each in force as soon as it is appended (KIP-853).</summary>
 /// <remarks>
-/// Any two voter sets that follow each other differ in one voter, so majorities of both share one. A change is refused until the leader has
-/// decided a record of its own epoch: before, it might not know of a change that an earlier leader decided.
+/// Consecutive voter sets differ in one voter, so their majorities overlap. A change is refused until the leader has committed a record of its own
+/// epoch: before that, it might not know of a change that an earlier leader committed.
 /// </remarks>
 public sealed partial class QuorumMachine
 {
-    /// <summary>The one change that waits: for the newcomer to catch up, then for its record to be decided.</summary>
-    private sealed record VoterChange(long RequestId, Voter? Newcomer, long DeadlineMs, bool AckWhenCommitted, Func<ErrorCode, string?, IResponseMessage> Answer)
+    /// <summary>The pending change. It waits for a new voter to catch up, then for its record to be committed.</summary>
+    private sealed record VoterChange(
+        long RequestId, Voter? Newcomer, long DeadlineMs, bool AckWhenCommitted, Func<ErrorCode, string?, IResponseMessage> Answer)
     {
-        /// <summary>Asks the newcomer, at the address that it is to have as a voter, what it serves.</summary>
+        /// <summary>The ApiVersions request to the new voter, at the address that it will have as a voter.</summary>
         public RequestSlot Probe { get; } = new();
 
-        /// <summary>It answered there, and can be a voter.</summary>
+        /// <summary>The new voter answered at that address and supports the quorum's kraft.version.</summary>
         public bool IsReached { get; set; }
 
         /// <summary>Null until the record is appended.</summary>
@@ -52,7 +53,7 @@ public sealed partial class QuorumMachine
         _voterChange = new VoterChange(requestId, newcomer, _now + waitMs, request.AckWhenCommitted, AddResponseOf);
     }
 
-    /// <summary>Who is to be added, reached under the name that this replica's own address has; null where the request does not say that.</summary>
+    /// <summary>The voter to add. Null if the request is incomplete, or has no endpoint with the same listener name as this replica's.</summary>
     private Voter? NewcomerOf(AddRaftVoterRequest request)
     {
         var name = _self.Endpoints[0].Name;
@@ -131,7 +132,7 @@ public sealed partial class QuorumMachine
 
     private void OnUpdateVoterAnswered(QuorumOutput.Send sent, UpdateRaftVoterResponse? response)
     {
-        // A success shows in the log, and until it does there is no need to ask again soon.
+        // A successful update arrives through the log, so wait longer before asking again.
         var wait = response is { ErrorCode: ErrorCode.None } ? _settings.FetchTimeoutMs : _settings.ElectionTimeoutMs;
         _update.TryEnd(sent.Token, _now + wait);
     }
@@ -140,17 +141,21 @@ public sealed partial class QuorumMachine
     {
         if (_voterChange is not { Newcomer: { } newcomer } change || !change.Probe.TryEnd(sent.Token, long.MaxValue))
         {
-            // The change that it was asked for is over.
+            // The voter change that sent this probe has ended.
             return;
         }
 
         if (response is not { ErrorCode: ErrorCode.None })
         {
-            FailVoterChange(ErrorCode.RequestTimedOut, $"Nobody answers at {newcomer.Peer.Host}:{newcomer.Peer.Port}, where voter {newcomer.Key} is to be reached.");
+            FailVoterChange(
+                ErrorCode.RequestTimedOut,
+                $"Nobody answers at {newcomer.Peer.Host}:{newcomer.Peer.Port}, where voter {newcomer.Key} is to be reached.");
         }
         else if (!QuorumApis.CanVote(response))
         {
-            FailVoterChange(ErrorCode.InvalidRequest, $"Who answers at {newcomer.Peer.Host}:{newcomer.Peer.Port} does not know kraft.version {VoterSet.KRaftVersion}.");
+            FailVoterChange(
+                ErrorCode.InvalidRequest,
+                $"Who answers at {newcomer.Peer.Host}:{newcomer.Peer.Port} does not know kraft.version {VoterSet.KRaftVersion}.");
         }
         else
         {
@@ -158,16 +163,18 @@ public sealed partial class QuorumMachine
         }
     }
 
-    private static AddRaftVoterResponse AddResponseOf(ErrorCode error, string? message) => new() { ErrorCode = error, ErrorMessage = message ?? Say(error) };
+    private static AddRaftVoterResponse AddResponseOf(ErrorCode error, string? message) =>
+        new() { ErrorCode = error, ErrorMessage = message ?? Say(error) };
 
-    private static RemoveRaftVoterResponse RemoveResponseOf(ErrorCode error, string? message) => new() { ErrorCode = error, ErrorMessage = message ?? Say(error) };
+    private static RemoveRaftVoterResponse RemoveResponseOf(ErrorCode error, string? message) =>
+        new() { ErrorCode = error, ErrorMessage = message ?? Say(error) };
 
     private ErrorCode RequestError(string? clusterId) =>
         clusterId is not null && clusterId != _self.ClusterId ? ErrorCode.InconsistentClusterId
         : Role != QuorumRole.Leader ? ErrorCode.NotLeaderOrFollower
         : ErrorCode.None;
 
-    /// <summary>Whether this leader knows of every change before, and none is under way.</summary>
+    /// <summary>Whether this leader knows all earlier voter changes, and none is pending.</summary>
     private bool MayChange => HighWatermark > _leadership!.EpochStart && _log.VotersOffset < HighWatermark && _voterChange is null;
 
     private static string? Say(ErrorCode error) => error switch
@@ -194,7 +201,7 @@ public sealed partial class QuorumMachine
             }
         }
 
-        // A smaller set may be content with what its members have already.
+        // A smaller voter set may already have a majority for more records.
         AdvanceHighWatermark();
     }
 
@@ -207,8 +214,10 @@ public sealed partial class QuorumMachine
                 Send(change.Probe, newcomer.Peer, new ApiVersionsRequest { ClientSoftwareName = "milena", ClientSoftwareVersion = "1" });
             }
 
-            // Caught up with what was there a short while ago: it will not hold up the next decisions as a voter.
-            if (change.IsReached && _leadership!.Find(newcomer.Key) is { LastCaughtUpMs: { } caughtUp } && caughtUp + _settings.FetchTimeoutMs >= _now)
+            // Add the voter only if it was caught up recently, so that it does not delay the next commits.
+            if (change.IsReached
+                && _leadership!.Find(newcomer.Key) is { LastCaughtUpMs: { } caughtUp }
+                && caughtUp + _settings.FetchTimeoutMs >= _now)
             {
                 AppendVoters(_log.Voters.With(newcomer));
                 return;
@@ -235,12 +244,12 @@ public sealed partial class QuorumMachine
 
         if (!IsVoter && _log.VotersOffset < HighWatermark)
         {
-            // It led on until its own removal was decided; the others elect one of themselves.
+            // A removed leader leads until its removal is committed. Then the remaining voters elect a new one.
             Resign();
         }
     }
 
-    /// <summary>Says that it is not known to be decided; an appended record may still be.</summary>
+    /// <summary>Answers the pending change with an error. If its record was appended, it may still be committed.</summary>
     private void FailVoterChange(ErrorCode error, string? message)
     {
         if (_voterChange is { } change)

@@ -8,7 +8,7 @@ public enum QuorumRole
     /// <summary>Knows no leader.</summary>
     Unattached,
 
-    /// <summary>Asks whether it would be elected, before it disturbs anybody with a new epoch.</summary>
+    /// <summary>Runs a pre-vote: asks whether it would be elected, before it disturbs the quorum with a new epoch.</summary>
     Prospective,
     Candidate,
     Leader,
@@ -20,16 +20,16 @@ public enum QuorumRole
     Resigned,
 }
 
-/// <summary>Who a replica is.</summary>
-/// <param name="Endpoints">Where the others reach it; its first is used.</param>
+/// <summary>The identity of a replica.</summary>
+/// <param name="Endpoints">Where other replicas reach it. Only the first endpoint is used.</param>
 public sealed record QuorumIdentity(string ClusterId, ReplicaKey Key, ImmutableArray<QuorumEndpoint> Endpoints);
 
 /// <summary>One replica of the metadata quorum as a pure state machine, in KRaft's shape: no I/O, no clock, no threads.</summary>
 /// <remarks>
-/// Time, requests, responses and the disk's notices go in; <see cref="Drain"/> gives what is to be done, in order. Nothing leaves that
-/// promises what is not on the disk: while a new epoch or vote is being written, no answer and no request goes out; a follower
-/// acknowledges by its next fetch, which it sends when its log is flushed up to the offset that the fetch names; a leader counts itself up to
-/// its own flushed offset. Not safe for several threads. An exception is a bug or a broken log: the replica has to stop.
+/// The inputs are time, requests, responses and disk completions; <see cref="Drain"/> returns the actions to perform, in order. No message promises
+/// anything that is not on disk. While a new epoch or vote is being written, no answer or request is sent. A follower acknowledges records with its
+/// next fetch, sent when the log is flushed up to the fetch offset. A leader counts itself only up to its flushed offset. Not thread-safe. An
+/// exception means a bug or a corrupt log, and the replica must stop.
 /// </remarks>
 public sealed partial class QuorumMachine
 {
@@ -48,19 +48,20 @@ public sealed partial class QuorumMachine
     private long _lastToken;
     private long _now;
 
-    /// <summary>When the role ends by itself: an election is lost, a leader unheard of.</summary>
+    /// <summary>When the current role times out: the election has failed, or the leader has been silent for too long.</summary>
     private long _roleEndsMs;
 
     /// <param name="stored">As last written; <see cref="ElectionState.Initial"/> when there is none.</param>
     /// <param name="bootstrap">Addresses to ask for a leader while the log names no voters.</param>
     public QuorumMachine(
-        QuorumIdentity self, QuorumSettings settings, LogOutline log, ElectionState stored, IEnumerable<QuorumPeer> bootstrap, Random random, long nowMs)
+        QuorumIdentity self, QuorumSettings settings, LogOutline log, ElectionState stored, IEnumerable<QuorumPeer> bootstrap, Random random,
+        long nowMs)
     {
         (_self, _settings, _log, _random, _now) = (self, settings, log, random, nowMs);
         _bootstrap = [.. bootstrap];
-        // A log that was written before there was an election state still says which epochs there were.
+        // A log written without an election state file still contains its epochs.
         _election = stored.Epoch >= log.LastEpoch ? stored with { LeaderId = null } : new ElectionState(log.LastEpoch, null, null);
-        // A snapshot holds only what was decided.
+        // A snapshot holds only committed records.
         HighWatermark = log.Snapshot?.EndOffset ?? 0;
         EnterUnattached();
     }
@@ -77,17 +78,17 @@ public sealed partial class QuorumMachine
 
     public long HighWatermark { get; private set; }
 
-    /// <summary>It leads, or the leader that it follows has answered it. Who only knows from others who leads does not hear from him.</summary>
+    /// <summary>True if this replica leads, or its leader has answered it. False while it knows the leader only from other replicas.</summary>
     public bool HearsLeader => Role == QuorumRole.Leader || (Role == QuorumRole.Follower && _hasFetchedFromLeader);
 
     public bool IsVoter => _log.Voters.Contains(_self.Key);
 
-    /// <summary>By a set that was decided, as far as the log goes back.</summary>
+    /// <summary>Whether this replica is or was in a committed voter set, as far as the log goes back.</summary>
     public bool HasVoted => _log.WasVoter(_self.Key, HighWatermark);
 
     public LogOutline Log => _log;
 
-    /// <summary>When <see cref="Tick"/> has something to do next, if nothing comes in before.</summary>
+    /// <summary>When <see cref="Tick"/> is due next, unless another input arrives first.</summary>
     public long NextDeadlineMs => Math.Max(_now, Role switch
     {
         QuorumRole.Unattached => UnattachedDeadline(),
@@ -98,10 +99,10 @@ public sealed partial class QuorumMachine
         _ => throw new InvalidOperationException($"No such role: {Role}"),
     });
 
-    /// <summary>True when no promise waits for the election state to reach the disk.</summary>
+    /// <summary>True when the current epoch and vote are on disk, so that messages may be sent.</summary>
     private bool MayPromise => _writtenVersion >= _promisedVersion;
 
-    /// <summary>What is to be done since the last call, in order.</summary>
+    /// <summary>The actions that became due since the last call, in order.</summary>
     public IReadOnlyList<QuorumOutput> Drain()
     {
         if (_outputs.Count == 0)
@@ -240,7 +241,9 @@ public sealed partial class QuorumMachine
         return _log.EndOffset - 1;
     }
 
-    /// <summary>Gives leadership up, as before a shutdown: the voters are told, those first who have most of the log.</summary>
+    /// <summary>
+    /// Resigns, for example before a shutdown, and notifies the voters. Voters with the longest logs are named first as successors.
+    /// </summary>
     public void ResignLeadership(long nowMs)
     {
         _now = Math.Max(_now, nowMs);
@@ -252,7 +255,7 @@ public sealed partial class QuorumMachine
         Proceed();
     }
 
-    /// <summary>Does what time and the last event made due. Nothing is sent while a promise waits for the disk.</summary>
+    /// <summary>Performs the steps that the time and the last input made due. Nothing is sent until the epoch and vote are on disk.</summary>
     private void Proceed()
     {
         // A role that ends hands over to the next, which may have to send at once: a few steps, never many.
@@ -283,7 +286,7 @@ public sealed partial class QuorumMachine
         while (Role != before);
     }
 
-    /// <summary>An epoch or a vote is a promise, and everything that leaves waits for it; the leader's id is not.</summary>
+    /// <summary>Changes the election state. Outgoing messages wait until a new epoch or vote is on disk, but not for a new leader id.</summary>
     private void SetElection(ElectionState state)
     {
         if (state == _election)

@@ -63,67 +63,78 @@ internal static class QuorumMessages
         }],
     };
 
-    public static BeginQuorumEpochRequest Begin(string clusterId, int leader, ReplicaKey voter, int epoch, ImmutableArray<QuorumEndpoint> endpoints) => new()
-    {
-        ClusterId = clusterId,
-        VoterId = voter.Id,
-        Topics = [new() { TopicName = Topic, Partitions = [new() { VoterDirectoryId = voter.DirectoryId, LeaderId = leader, LeaderEpoch = epoch }] }],
-        LeaderEndpoints = [.. endpoints.Select(one => new BeginQuorumEpochRequest.LeaderEndpoint { Name = one.Name, Host = one.Host, Port = one.Port })],
-    };
-
-    public static EndQuorumEpochRequest End(string clusterId, int leader, int epoch, IEnumerable<ReplicaKey> successors, ImmutableArray<QuorumEndpoint> endpoints) => new()
-    {
-        ClusterId = clusterId,
-        Topics = [new()
+    public static BeginQuorumEpochRequest Begin(
+        string clusterId, int leader, ReplicaKey voter, int epoch, ImmutableArray<QuorumEndpoint> endpoints) => new()
         {
-            TopicName = Topic,
-            Partitions = [new()
+            ClusterId = clusterId,
+            VoterId = voter.Id,
+            Topics = [new()
             {
-                LeaderId = leader,
-                LeaderEpoch = epoch,
-                PreferredCandidates = [.. successors.Select(key => new EndQuorumEpochRequest.ReplicaInfo { CandidateId = key.Id, CandidateDirectoryId = key.DirectoryId })],
+                TopicName = Topic,
+                Partitions = [new() { VoterDirectoryId = voter.DirectoryId, LeaderId = leader, LeaderEpoch = epoch }]
             }],
-        }],
-        LeaderEndpoints = [.. endpoints.Select(one => new EndQuorumEpochRequest.LeaderEndpoint { Name = one.Name, Host = one.Host, Port = one.Port })],
-    };
+            LeaderEndpoints = [.. endpoints.Select(
+                one => new BeginQuorumEpochRequest.LeaderEndpoint { Name = one.Name, Host = one.Host, Port = one.Port })],
+        };
 
-    public static FetchSnapshotRequest FetchSnapshot(string clusterId, ReplicaKey self, int epoch, SnapshotId snapshot, long position, QuorumSettings settings) => new()
-    {
-        ClusterId = clusterId,
-        ReplicaId = self.Id,
-        MaxBytes = settings.FetchMaxBytes,
-        Topics = [new()
+    public static EndQuorumEpochRequest End(
+        string clusterId, int leader, int epoch, IEnumerable<ReplicaKey> successors, ImmutableArray<QuorumEndpoint> endpoints) => new()
         {
-            Name = Topic,
-            Partitions = [new()
+            ClusterId = clusterId,
+            Topics = [new()
             {
-                CurrentLeaderEpoch = epoch,
-                SnapshotId = new() { EndOffset = snapshot.EndOffset, Epoch = snapshot.Epoch },
-                Position = position,
-                ReplicaDirectoryId = self.DirectoryId,
+                TopicName = Topic,
+                Partitions = [new()
+                {
+                    LeaderId = leader,
+                    LeaderEpoch = epoch,
+                    PreferredCandidates = [.. successors.Select(
+                        key => new EndQuorumEpochRequest.ReplicaInfo { CandidateId = key.Id, CandidateDirectoryId = key.DirectoryId })],
+                }],
             }],
-        }],
-    };
+            LeaderEndpoints = [.. endpoints.Select(
+                one => new EndQuorumEpochRequest.LeaderEndpoint { Name = one.Name, Host = one.Host, Port = one.Port })],
+        };
 
-    public static FetchRequest Fetch(string clusterId, ReplicaKey self, int epoch, LogOutline log, long highWatermark, QuorumSettings settings) => new()
-    {
-        ClusterId = clusterId,
-        ReplicaState = new() { ReplicaId = self.Id },
-        MaxWaitMs = settings.FetchMaxWaitMs,
-        MaxBytes = log.FlushedOffset == log.EndOffset ? settings.FetchMaxBytes : 1,
-        Topics = [new()
+    public static FetchSnapshotRequest FetchSnapshot(
+        string clusterId, ReplicaKey self, int epoch, SnapshotId snapshot, long position, QuorumSettings settings) => new()
         {
-            Topic = Topic,
-            TopicId = TopicId,
-            Partitions = [new()
+            ClusterId = clusterId,
+            ReplicaId = self.Id,
+            MaxBytes = settings.FetchMaxBytes,
+            Topics = [new()
             {
-                CurrentLeaderEpoch = epoch,
-                FetchOffset = log.FlushedOffset,
-                LastFetchedEpoch = log.FlushedEpoch,
-                PartitionMaxBytes = settings.FetchMaxBytes,
-                ReplicaDirectoryId = self.DirectoryId,
-                HighWatermark = highWatermark,
+                Name = Topic,
+                Partitions = [new()
+                {
+                    CurrentLeaderEpoch = epoch,
+                    SnapshotId = new() { EndOffset = snapshot.EndOffset, Epoch = snapshot.Epoch },
+                    Position = position,
+                    ReplicaDirectoryId = self.DirectoryId,
+                }],
             }],
-        }],
-    };
+        };
+
+    public static FetchRequest Fetch(
+        string clusterId, ReplicaKey self, int epoch, LogOutline log, long highWatermark, QuorumSettings settings) => new()
+        {
+            ClusterId = clusterId,
+            ReplicaState = new() { ReplicaId = self.Id },
+            MaxWaitMs = settings.FetchMaxWaitMs,
+            MaxBytes = log.FlushedOffset == log.EndOffset ? settings.FetchMaxBytes : 1,
+            Topics = [new()
+            {
+                Topic = Topic,
+                TopicId = TopicId,
+                Partitions = [new()
+                {
+                    CurrentLeaderEpoch = epoch,
+                    FetchOffset = log.FlushedOffset,
+                    LastFetchedEpoch = log.FlushedEpoch,
+                    PartitionMaxBytes = settings.FetchMaxBytes,
+                    ReplicaDirectoryId = self.DirectoryId,
+                    HighWatermark = highWatermark,
+                }],
+            }],
+        };
 }

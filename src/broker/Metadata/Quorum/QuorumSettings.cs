@@ -1,13 +1,13 @@
 namespace Milena.Metadata.Quorum;
 
-/// <summary>How long the quorum waits for what, and how much it sends at once. Named as Kafka's settings where there are any.</summary>
+/// <summary>The quorum's timeouts and size limits. Named after Kafka's settings where those exist.</summary>
 /// <remarks>
 /// Kafka's defaults are larger, because its controllers are few and its brokers wait 9 s for a session anyway. Ours let a cluster whose
 /// leader died decide again within two seconds; see the room's README.
 /// </remarks>
 public sealed record QuorumSettings
 {
-    /// <summary><c>controller.quorum.election.timeout.ms</c> (Kafka: 1000). Each wait is drawn from it up to its double.</summary>
+    /// <summary><c>controller.quorum.election.timeout.ms</c> (Kafka: 1000). Each wait is random, between this and twice this.</summary>
     public int ElectionTimeoutMs { get; init; } = 500;
 
     /// <summary><c>controller.quorum.fetch.timeout.ms</c> (Kafka: 2000): a follower without an answer this long, or up to a
@@ -38,7 +38,7 @@ public sealed record QuorumSettings
     /// <summary>A leader forgets an observer that was silent for this long.</summary>
     public int ObserverTimeoutMs { get; init; } = 300_000;
 
-    /// <summary>Observers that a leader keeps account of, and so fetches that it parks; further ones are answered at once.</summary>
+    /// <summary>The most replicas that a leader tracks and parks fetches for. Further observers are answered at once.</summary>
     public int MaxReplicas { get; init; } = 1024;
 
     /// <summary>Answers that wait for the election state to reach the disk; further requests are dropped.</summary>

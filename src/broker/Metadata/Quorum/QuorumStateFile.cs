@@ -17,7 +17,7 @@ public sealed class QuorumStateFile(IDisk disk, string folder)
     private readonly string _path = Path.Combine(folder, FileName);
 
     /// <summary><see cref="ElectionState.Initial"/> when there is no file.</summary>
-    /// <exception cref="InvalidDataException">It cannot be read. A vote may be forgotten in it, so the replica must not take part.</exception>
+    /// <exception cref="InvalidDataException">The file cannot be read. It may contain a vote, so the replica must not join the quorum.</exception>
     public ElectionState Read()
     {
         if (!disk.FileExists(_path))

@@ -12,7 +12,7 @@ public readonly record struct ReplicaKey(int Id, Guid DirectoryId)
 /// <summary>An address under which a voter is reached by the others.</summary>
 public sealed record QuorumEndpoint(string Name, string Host, ushort Port);
 
-/// <summary>Where to send a request. The id is -1 for an address from the configuration of which nobody has said whose it is.</summary>
+/// <summary>Where to send a request. The id is -1 for a configured address whose node is not known yet.</summary>
 public readonly record struct QuorumPeer(int Id, string Host, ushort Port);
 
 public sealed record Voter(ReplicaKey Key, ImmutableArray<QuorumEndpoint> Endpoints)
@@ -22,7 +22,7 @@ public sealed record Voter(ReplicaKey Key, ImmutableArray<QuorumEndpoint> Endpoi
     public bool HasEndpoints(ImmutableArray<QuorumEndpoint> endpoints) => Endpoints.AsSpan().SequenceEqual(endpoints.AsSpan());
 }
 
-/// <summary>Who votes, and whose copies count, as a VotersRecord of the log says.</summary>
+/// <summary>The replicas that vote and whose copies count for a commit, as a VotersRecord in the log declares them.</summary>
 public sealed class VoterSet
 {
     /// <summary>The level of kraft.version at which every quorum here works, from its first record on.</summary>

@@ -4,7 +4,7 @@ using Milena.Security.Authentication;
 
 namespace Milena.Metadata.Snapshots;
 
-/// <summary>Users, rules and quotas as the records that rebuild them, in an order that depends on nothing but them.</summary>
+/// <summary>The records that rebuild users, rules and quotas, in a deterministic order.</summary>
 internal static class AccessRecords
 {
     public static IEnumerable<IMessage> Of(AccessImage access) => Quotas(access).Concat(Rules(access)).Concat(Credentials(access));
@@ -29,17 +29,18 @@ internal static class AccessRecords
             Value = quota.Value,
         };
 
-    private static IEnumerable<IMessage> Rules(AccessImage access) => access.Rules.OrderBy(rule => rule.Key).Select(rule => new AccessControlEntryRecord
-    {
-        Id = rule.Key,
-        ResourceType = (sbyte)rule.Value.ResourceType,
-        ResourceName = rule.Value.ResourceName,
-        PatternType = (sbyte)rule.Value.Pattern,
-        Principal = rule.Value.Principal,
-        Host = rule.Value.Host,
-        Operation = (sbyte)rule.Value.Operation,
-        PermissionType = (sbyte)rule.Value.Permission,
-    });
+    private static IEnumerable<IMessage> Rules(AccessImage access) =>
+        access.Rules.OrderBy(rule => rule.Key).Select(rule => new AccessControlEntryRecord
+        {
+            Id = rule.Key,
+            ResourceType = (sbyte)rule.Value.ResourceType,
+            ResourceName = rule.Value.ResourceName,
+            PatternType = (sbyte)rule.Value.Pattern,
+            Principal = rule.Value.Principal,
+            Host = rule.Value.Host,
+            Operation = (sbyte)rule.Value.Operation,
+            PermissionType = (sbyte)rule.Value.Permission,
+        });
 
     private static IEnumerable<IMessage> Credentials(AccessImage access) =>
         from user in access.Users

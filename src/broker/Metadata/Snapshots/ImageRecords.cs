@@ -3,7 +3,10 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Snapshots;
 
-/// <summary>An image as the metadata records that rebuild it from nothing, in Kafka's order: features, brokers, topics, settings, producer ids, users and rules.</summary>
+/// <summary>
+/// An image as the metadata records that rebuild it from nothing, in Kafka's order: features, brokers, topics, settings, producer
+/// ids, users and rules.
+/// </summary>
 /// <remarks>The same image gives the same records on every node, so that two snapshots of it are the same bytes.</remarks>
 public static class ImageRecords
 {
@@ -37,7 +40,7 @@ public static class ImageRecords
 
         if (image.NextProducerId > 0)
         {
-            // Which broker took the last block is of no use to anybody later.
+            // The snapshot need not say which broker took the last block.
             yield return new ProducerIdsRecord { BrokerId = NoBroker, BrokerEpoch = -1, NextProducerId = image.NextProducerId };
         }
 

@@ -5,10 +5,13 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Snapshots;
 
-/// <summary>A snapshot's bytes, batch by batch: a control batch with the header and the quorum's voters, batches of metadata records, a control batch with the footer.</summary>
+/// <summary>
+/// A snapshot's bytes, batch by batch: a control batch with the header and the quorum's voters, batches of metadata records, a
+/// control batch with the footer.
+/// </summary>
 /// <remarks>
-/// Offsets count within the snapshot, from 0 without holes; every batch carries the snapshot's epoch. A control record's key is two int16,
-/// version 0 and its type; its value is the record of KIP-630. What is needed of the records is one pass, and memory for one batch.
+/// Offsets count within the snapshot, from 0 without gaps; every batch carries the snapshot's epoch. A control record's key is two int16, version 0
+/// and its type; its value is the record of KIP-630. The records are enumerated once, and only one batch is held in memory.
 /// </remarks>
 public static class SnapshotBatches
 {
@@ -19,13 +22,14 @@ public static class SnapshotBatches
     private const short KRaftVersion = 1;
 
     /// <param name="lastContainedTimestampMs">When the last record that the snapshot contains was written to the log.</param>
-    /// <param name="voters">The quorum's, where there is one: the log that declared them may be gone (KIP-853).</param>
+    /// <param name="voters">The quorum's voters, if any. They are stored because the log that declared them may be deleted (KIP-853).</param>
     public static IEnumerable<byte[]> Of(SnapshotId id, long lastContainedTimestampMs, IEnumerable<IMessage> records, VotersRecord? voters = null)
     {
         var header = (ControlRecordType.SnapshotHeader, (IMessage)new SnapshotHeaderRecord { LastContainedLogTimestamp = lastContainedTimestampMs });
         (ControlRecordType, IMessage)[] first = voters is null
             ? [header]
-            : [header, (ControlRecordType.KRaftVersion, new KRaftVersionRecord { KRaftVersion = KRaftVersion }), (ControlRecordType.KRaftVoters, voters)];
+            : [header, (ControlRecordType.KRaftVersion, new KRaftVersionRecord { KRaftVersion = KRaftVersion }),
+                (ControlRecordType.KRaftVoters, voters)];
         yield return Control(id, 0, lastContainedTimestampMs, first);
         var next = (long)first.Length;
         RecordBatchBuilder? batch = null;
@@ -56,7 +60,7 @@ public static class SnapshotBatches
         yield return Control(id, next, lastContainedTimestampMs, (ControlRecordType.SnapshotFooter, new SnapshotFooterRecord()));
     }
 
-    /// <summary>What kind of control record a key names; null when it is none that this version knows the shape of.</summary>
+    /// <summary>The type of control record that a key names; null if this version does not know the key's format.</summary>
     internal static ControlRecordType? TypeOf(ReadOnlySpan<byte> key) =>
         key.Length == KeyBytes ? (ControlRecordType)BinaryPrimitives.ReadInt16BigEndian(key[2..]) : null;
 

@@ -4,10 +4,10 @@ using Milena.Storage;
 
 namespace Milena.Metadata.Snapshots;
 
-/// <summary>The snapshots that lie in a metadata log's folder. All calls wait for the disk, and throw what a disk throws.</summary>
+/// <summary>The snapshots in a metadata log's folder. All calls block on the disk and pass its exceptions on.</summary>
 public sealed class SnapshotFolder(IDisk disk, string folder)
 {
-    /// <summary>The mark of a file that was found damaged: kept for whoever wants to look into it, never read again.</summary>
+    /// <summary>The suffix of a damaged file. The file is kept for inspection and never read again.</summary>
     public const string DamagedSuffix = ".damaged";
 
     /// <summary>The oldest first.</summary>
@@ -35,11 +35,11 @@ public sealed class SnapshotFolder(IDisk disk, string folder)
         }
     }
 
-    /// <summary>Begins a snapshot of which the bytes come from elsewhere.</summary>
+    /// <summary>Begins a snapshot whose bytes the caller appends.</summary>
     public SnapshotPart Begin(SnapshotId id) => new(disk, folder, id);
 
     /// <summary>Writes a snapshot; when this returns it is durable under its name.</summary>
-    /// <param name="voters">The quorum's, where there is one.</param>
+    /// <param name="voters">The quorum's voters, if any.</param>
     public void Write(SnapshotId id, long lastContainedTimestampMs, IEnumerable<IMessage> records, VotersRecord? voters = null)
     {
         using var part = Begin(id);

@@ -4,10 +4,12 @@ using Milena.Metadata.Log;
 
 namespace Milena.Metadata.Snapshots;
 
-/// <summary>Writes this node's committed image down when a snapshot is due, on a thread that nobody waits for: the image does not change meanwhile.</summary>
+/// <summary>
+/// Writes this node's committed image as a snapshot when one is due. Runs on a background thread, which is safe because images are immutable.
+/// </summary>
 /// <remarks>
-/// One snapshot at a time. A disk that refuses one is logged and asked again later: the log still holds everything, and its own next write
-/// decides whether the disk is lost.
+/// One snapshot at a time. A failed write is logged and retried later: the log still holds everything, and the log's next write
+/// shows whether the disk has failed.
 /// </remarks>
 public sealed class SnapshotGenerator : IAsyncDisposable
 {
@@ -31,7 +33,9 @@ public sealed class SnapshotGenerator : IAsyncDisposable
         _timer = time.CreateTimer(_ => Check(), null, CheckInterval, CheckInterval);
     }
 
-    /// <summary>Something was committed, or time has passed. Returns at once: the metadata log's thread calls it.</summary>
+    /// <summary>
+    /// Starts a snapshot if one is due; called after a commit and by a timer. Does not block, because the metadata log's thread calls it.
+    /// </summary>
     public void Check()
     {
         lock (_lock)
@@ -43,7 +47,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
         }
     }
 
-    /// <summary>Completes when the snapshot that is being written now, if one is, has ended well or badly.</summary>
+    /// <summary>Completes when the snapshot that is being written, if any, has succeeded or failed.</summary>
     public Task WhenIdleAsync()
     {
         lock (_lock)
@@ -77,7 +81,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // Mostly a disk that is full. A bug ends here too, where it does no harm: a node can live without snapshots.
+            // Usually a full disk. A bug is caught here too, which is safe: a node can run without snapshots.
             MetadataEvents.SnapshotFailed(_logger, image.Offset + 1, SnapshotSchedule.RetryAfter, e);
             lock (_lock)
             {

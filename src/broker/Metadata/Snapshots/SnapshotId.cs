@@ -12,12 +12,14 @@ public readonly record struct SnapshotId(long EndOffset, int Epoch) : IComparabl
 
     public string FileName => string.Create(CultureInfo.InvariantCulture, $"{EndOffset:D20}-{Epoch:D10}{Suffix}");
 
-    /// <summary>The id in a file's name; false for any other file, one that is still being written among them.</summary>
+    /// <summary>Parses the id from a file name. False for any other file, including a snapshot that is still being written.</summary>
     public static bool TryParse(string path, out SnapshotId id)
     {
         id = default;
         var name = Path.GetFileName(path.AsSpan());
-        if (name.Length != OffsetDigits + 1 + EpochDigits + Suffix.Length || name[OffsetDigits] != '-' || !name.EndsWith(Suffix, StringComparison.Ordinal))
+        if (name.Length != OffsetDigits + 1 + EpochDigits + Suffix.Length
+            || name[OffsetDigits] != '-'
+            || !name.EndsWith(Suffix, StringComparison.Ordinal))
         {
             return false;
         }

@@ -3,8 +3,10 @@ using Milena.Storage;
 
 namespace Milena.Metadata.Snapshots;
 
-/// <summary>A snapshot on its way to the disk, from an image or from the quorum's leader: nobody takes it for one before it is whole.</summary>
-/// <remarks>Written under the name <c>….checkpoint.part</c>. One writer; every call may throw what a disk throws, and then the part is given up.</remarks>
+/// <summary>
+/// A snapshot that is being written, from an image or from the quorum's leader. It does not count as a snapshot until it is complete.
+/// </summary>
+/// <remarks>Written under the name <c>….checkpoint.part</c>. One writer. Any call may throw a disk error; the part is then abandoned.</remarks>
 public sealed class SnapshotPart : IDisposable
 {
     public const string Suffix = ".part";
@@ -35,14 +37,16 @@ public sealed class SnapshotPart : IDisposable
         Length += bytes.Length;
     }
 
-    /// <summary>Reads what was appended, as <see cref="SnapshotReader.TryRead"/> does: bytes that came from elsewhere are not to be frozen unread.</summary>
+    /// <summary>
+    /// Reads the appended bytes with <see cref="SnapshotReader.TryRead"/>. Fetched bytes must be checked this way before they are frozen.
+    /// </summary>
     public bool TryRead([NotNullWhen(true)] out Snapshot? snapshot, out string problem)
     {
         ObjectDisposedException.ThrowIf(_file is null, this);
         return SnapshotReader.TryRead(_file, Length, Id, out snapshot, out problem);
     }
 
-    /// <summary>Makes the bytes durable, then gives them their name, then makes the name durable: in this order a crash leaves all of it or none.</summary>
+    /// <summary>Syncs the file, renames it, then syncs the folder. In this order a crash leaves the whole snapshot or none.</summary>
     public void Freeze()
     {
         ObjectDisposedException.ThrowIf(_file is null, this);
@@ -52,7 +56,7 @@ public sealed class SnapshotPart : IDisposable
         _disk.SyncFolder(Path.GetDirectoryName(_target)!);
     }
 
-    /// <summary>Gives the part up, unless it was frozen.</summary>
+    /// <summary>Deletes the part, unless it was frozen.</summary>
     public void Dispose()
     {
         if (_file is not null)

@@ -8,11 +8,11 @@ namespace Milena.Metadata.Snapshots;
 
 /// <summary>A snapshot that was read from its header to its footer.</summary>
 /// <param name="LastContainedTimestampMs">When the last record that it contains was written to the log.</param>
-/// <param name="Voters">Who votes in the quorum; null where the snapshot does not say so.</param>
+/// <param name="Voters">The quorum's voters; null if the snapshot names none.</param>
 public sealed record Snapshot(SnapshotId Id, long LastContainedTimestampMs, IReadOnlyList<IMessage> Records, VotersRecord? Voters);
 
-/// <summary>Reads a snapshot's bytes and believes none of them: CRCs, offsets, header and footer are checked before a record is given out.</summary>
-/// <remarks>Control records other than header, footer and a quorum's voters are passed over. Not for reuse.</remarks>
+/// <summary>Reads and validates a snapshot: CRCs, offsets, header and footer are checked before any record is returned.</summary>
+/// <remarks>Control records other than header, footer and voters are skipped. An instance reads one snapshot.</remarks>
 public sealed class SnapshotReader
 {
     private readonly List<IMessage> _records = [];
@@ -21,7 +21,7 @@ public sealed class SnapshotReader
     private VotersRecord? _voters;
     private bool _finished;
 
-    /// <param name="problem">What is wrong with the bytes, in a sentence, when the answer is false: they were torn or have rotted.</param>
+    /// <param name="problem">If the result is false: one sentence on how the file is torn or corrupt.</param>
     /// <exception cref="InvalidDataException">The bytes are intact, and a record in them is one that this version does not know.</exception>
     public static bool TryRead(IDiskFile file, long length, SnapshotId id, [NotNullWhen(true)] out Snapshot? snapshot, out string problem)
     {
@@ -59,7 +59,9 @@ public sealed class SnapshotReader
     {
         batch = [];
         Span<byte> head = stackalloc byte[RecordBatchHeader.Size];
-        if (file.Read(position, head) < head.Length || RecordBatchHeader.TryRead(head, out header) != ErrorCode.None || header.SizeInBytes > length - position)
+        if (file.Read(position, head) < head.Length
+            || RecordBatchHeader.TryRead(head, out header) != ErrorCode.None
+            || header.SizeInBytes > length - position)
         {
             header = default;
             problem = $"There is no whole batch at byte {position}.";
@@ -72,7 +74,7 @@ public sealed class SnapshotReader
         return intact;
     }
 
-    /// <returns>Null when the batch stands where it may, else what is wrong with it.</returns>
+    /// <returns>Null if the batch is valid at this position, otherwise what is wrong with it.</returns>
     private string? Take(in RecordBatchHeader header, byte[] batch)
     {
         if (_finished)
@@ -91,7 +93,8 @@ public sealed class SnapshotReader
             return TakeRecords(header, batch.AsSpan(RecordBatchHeader.Size));
         }
 
-        if (!Compression.TryDecompress(header.Codec, batch.AsSpan(RecordBatchHeader.Size), Compression.MaxDecompressedBound, out var unpacked, out var reason))
+        if (!Compression.TryDecompress(
+            header.Codec, batch.AsSpan(RecordBatchHeader.Size), Compression.MaxDecompressedBound, out var unpacked, out var reason))
         {
             return $"cannot be unpacked: {reason}";
         }
@@ -153,7 +156,8 @@ public sealed class SnapshotReader
 
         _records.Add(MetadataRecords.TryDecode(record.Value.ToArray(), out var decoded)
             ? decoded
-            : throw new InvalidDataException("The snapshot is intact, and holds a record that this version cannot read: it was written by a later one."));
+            : throw new InvalidDataException(
+                "The snapshot is intact, and holds a record that this version cannot read: it was written by a later one."));
         return null;
     }
 }

@@ -4,15 +4,16 @@ using Milena.Metadata.Image;
 namespace Milena.Metadata.Controller.Balancing;
 
 /// <summary>Since when each broker has been in the cluster without a break, as far as this controller has seen.</summary>
-/// <remarks>A new controller has seen nobody yet. So it waits as if all had just come, rather than begin while brokers come and go.</remarks>
+/// <remarks>A new controller treats all brokers as just joined, so that it does not start balancing while brokers still join and leave.</remarks>
 internal sealed class Attendance
 {
     private readonly Dictionary<int, (long Epoch, TimeSpan Since)> _present = [];
 
-    /// <param name="now">Of a clock that never goes back; where it begins does not matter.</param>
+    /// <param name="now">From a monotonic clock with any origin.</param>
     public void Look(MetadataImage image, TimeSpan now)
     {
-        foreach (var id in _present.Keys.Where(id => !image.Brokers.TryGetValue(id, out var broker) || !IsPresent(broker) || broker.Epoch != _present[id].Epoch).ToList())
+        foreach (var id in _present.Keys
+            .Where(id => !image.Brokers.TryGetValue(id, out var broker) || !IsPresent(broker) || broker.Epoch != _present[id].Epoch).ToList())
         {
             _present.Remove(id);
         }
@@ -23,7 +24,7 @@ internal sealed class Attendance
         }
     }
 
-    /// <summary>Those who have been there for some time, each with the epoch of its registration.</summary>
+    /// <summary>The brokers that have been present since that time or longer, each with its broker epoch.</summary>
     public ImmutableSortedDictionary<int, long> Since(TimeSpan time) =>
         _present.Where(one => one.Value.Since <= time).ToImmutableSortedDictionary(one => one.Key, one => one.Value.Epoch);
 

@@ -2,21 +2,21 @@ using System.Collections.Immutable;
 
 namespace Milena.Metadata.Controller.Balancing;
 
-/// <summary>What a plan is to reach.</summary>
-/// <param name="Leaving">The brokers that are to hold no replica.</param>
-/// <param name="Even">Whether the others are to hold, and to lead, equally much, and to replace brokers that are not registered any more.</param>
+/// <summary>The goal of a balancing plan.</summary>
+/// <param name="Leaving">The brokers that must be emptied.</param>
+/// <param name="Even">Whether to even out replicas and leaders among the other brokers, and to replace brokers that are no longer registered.</param>
 public sealed record BalanceGoal(ImmutableSortedSet<int> Leaving, bool Even)
 {
-    /// <summary>Brokers that are to keep what they have and to get nothing.</summary>
+    /// <summary>Brokers that keep their replicas and receive no new ones.</summary>
     public ImmutableSortedSet<int> Resting { get; init; } = [];
 
-    /// <summary>Whether a partition, by topic id and index, is to stay as it is.</summary>
+    /// <summary>Whether a partition, by topic id and index, must not move.</summary>
     public Func<Guid, int, bool> IsHeld { get; init; } = (_, _) => false;
 }
 
-/// <summary>One partition to be given other replicas, or the same ones in another order.</summary>
-/// <param name="From">What it had when this was planned.</param>
-/// <param name="To">As many as before, the preferred leader first.</param>
+/// <summary>A planned change of one partition: other replicas, or the same replicas in another order.</summary>
+/// <param name="From">The replicas at the time of planning.</param>
+/// <param name="To">The new replicas: as many as before, the preferred leader first.</param>
 public sealed record PartitionMove(Guid TopicId, string Topic, int Partition, ImmutableArray<int> From, ImmutableArray<int> To)
 {
     /// <summary>Whether records have to be copied.</summary>

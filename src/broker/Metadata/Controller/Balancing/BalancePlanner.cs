@@ -3,15 +3,16 @@ using Milena.Metadata.Image;
 
 namespace Milena.Metadata.Controller.Balancing;
 
-/// <summary>Which partitions have to move, and where to, so that brokers are empty and the others hold equally much. Pure, and the same for the same image.</summary>
+/// <summary>Plans the partition moves that empty decommissioned brokers and even out the others. Pure and deterministic.</summary>
 /// <remarks>
-/// In this order: a broker that is to be emptied keeps nothing; no partition lies on fewer racks than before, unless that broker was the last of a rack;
-/// replicas are even among the brokers that can take some, up to <see cref="Tolerance"/>; so are preferred leaders. No partition moves twice, and none that is on
-/// its way already, or has no leader. On the outcome of a plan there is nothing to plan. It knows of numbers alone, not of bytes.
+/// Goals, by priority: a decommissioned broker keeps no replica; no partition spans fewer racks than before, unless that broker
+/// was the last of its rack; replicas are even among the brokers that can take some, within <see cref="Tolerance"/>; so are
+/// preferred leaders. No partition moves twice, and a partition that is being reassigned or has no leader does not move. Planning
+/// again on the result of a plan gives no moves. The planner counts replicas, not bytes.
 /// </remarks>
 public static class BalancePlanner
 {
-    /// <summary>Of the mean: brokers that differ by no more are even. To move data for less is not worth it.</summary>
+    /// <summary>Brokers that differ by at most this fraction of the mean count as even. A smaller difference is not worth moving data.</summary>
     private const double TolerancePart = 0.05;
 
     public static ImmutableArray<PartitionMove> Plan(MetadataImage image, BalanceGoal goal)
@@ -27,7 +28,7 @@ public static class BalancePlanner
             var tolerance = Tolerance(map.Takers.Sum(broker => map.Held[broker]), map.Takers.Length);
             while (EvenReplicas(map, tolerance))
             {
-                // Once more: what moved last may have made room for what could not move before.
+                // Repeat: the last moves may have made room for replicas that could not move before.
             }
 
             var leaders = Tolerance(map.Takers.Sum(broker => map.Preferred[broker]), map.Takers.Length);
@@ -39,10 +40,13 @@ public static class BalancePlanner
         return map.Moves();
     }
 
-    /// <summary>By how many the fullest of so many brokers may exceed the emptiest.</summary>
+    /// <summary>By how many replicas or leaders the fullest broker may exceed the emptiest.</summary>
     public static int Tolerance(int total, int brokers) => Math.Max(1, (int)(total * TolerancePart / brokers));
 
-    /// <summary>All replicas of the partition that have to go, or none if there are not brokers enough: one more could not be emptied by half of it.</summary>
+    /// <summary>
+    /// Moves all of the partition's replicas off leaving brokers. If there are too few other brokers it moves none: a partial
+    /// move would not finish the job.
+    /// </summary>
     private static void Empty(ReplicaMap map, ReplicaMap.Place place)
     {
         var staying = place.Replicas.Where(broker => !map.IsLeaving[broker]).ToList();
@@ -66,14 +70,14 @@ public static class BalancePlanner
 
         if (lostLeader)
         {
-            // One that has the records already, if there is one: the first of those that stayed are the first in the list.
+            // Prefer a replica that already has the records, if there is one. Those replicas are at the start of the list.
             var kept = staying.Count - going;
             var next = staying.Take(kept > 0 ? kept : going).MinBy(broker => map.Preferred[broker] - (broker == place.Replicas[0] ? 1 : 0));
             map.Prefer(place, Array.IndexOf(place.Replicas, next));
         }
     }
 
-    /// <summary>The emptiest broker that may be added, on a further rack while there have to be more.</summary>
+    /// <summary>The emptiest broker that can be added; on a new rack while the partition spans too few racks.</summary>
     private static int Taker(ReplicaMap map, List<int> chosen, int spread)
     {
         var replicas = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(chosen);
@@ -96,11 +100,13 @@ public static class BalancePlanner
         return best;
     }
 
-    /// <summary>From the fullest to the emptiest broker, again and again, as long as a pair differs by more than it may and something can go that way.</summary>
+    /// <summary>
+    /// Moves replicas from the fullest to the emptiest broker, as long as two brokers differ by more than the tolerance and a replica can move.
+    /// </summary>
     private static bool EvenReplicas(ReplicaMap map, int tolerance)
     {
         var lists = ListsOfTakers(map);
-        // How far the list of a giver has been looked through for a taker.
+        // For each giver and taker: how far the giver's partitions have been searched.
         var looked = new Dictionary<(int Giver, int Taker), int>();
         var open = map.Takers.ToList();
         var moved = false;
@@ -182,7 +188,7 @@ public static class BalancePlanner
         return lists;
     }
 
-    /// <summary>Each partition whose preferred leader has too many goes to the replica that has the fewest.</summary>
+    /// <summary>Where a preferred leader has too many partitions, prefers the replica with the fewest instead.</summary>
     private static bool EvenLeaders(ReplicaMap map, int tolerance)
     {
         var moved = false;

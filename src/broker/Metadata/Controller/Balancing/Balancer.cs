@@ -4,19 +4,23 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller.Balancing;
 
-/// <summary>Empties brokers that are to be emptied, and evens out the others when one has come: a few partitions at a time. No I/O, no clock of its own.</summary>
+/// <summary>
+/// Empties decommissioned brokers and evens out the others after a broker has joined, a few partitions at a time. No I/O, no clock of its own.
+/// </summary>
 /// <remarks>
-/// It lives as long as one controller, and remembers what that began. A plan is kept until all of it has begun, or the brokers are not those it was made for;
-/// each of its moves is looked at again before it begins.
+/// Lives as long as one controller, and remembers the moves that this controller started. A plan is kept until all its moves have started or the
+/// brokers change. Each move is checked again before it starts.
 /// </remarks>
-/// <param name="clock">It never goes back; where it begins does not matter.</param>
-/// <param name="log">Told, in a sentence, what an operator wants to know.</param>
+/// <param name="clock">A monotonic clock with any origin.</param>
+/// <param name="log">Receives messages for the operator, one sentence each.</param>
 public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
 {
-    /// <summary>After a plan with nothing in it, unless brokers come, go or are to be emptied: what hinders is seldom over at once.</summary>
+    /// <summary>
+    /// The pause after an empty plan, because an obstacle seldom disappears at once. A broker that joins, leaves or is decommissioned ends the pause.
+    /// </summary>
     private static readonly TimeSpan PlanPause = TimeSpan.FromSeconds(10);
 
-    /// <summary>Leaders, and orders of replicas, that change in one round.</summary>
+    /// <summary>The most leaders and replica orders that change in one round.</summary>
     private const int MaxReordered = 500;
 
     private readonly Attendance _attendance = new();
@@ -29,8 +33,8 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
     private TimeSpan _nextPlan;
     private string? _evened;
 
-    /// <summary>What is due now, as the records of one decision.</summary>
-    /// <param name="image">The controller's latest, with what it decided in the rounds before.</param>
+    /// <summary>The changes that are due now, as the records of one decision.</summary>
+    /// <param name="image">The controller's latest image, including its decisions of earlier rounds.</param>
     public IReadOnlyList<IMessage> Tend(MetadataImage image, ControllerContext context)
     {
         var now = clock();
@@ -52,12 +56,16 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         return records.Count == 0 ? Begin(image, changes, Goal(image, leaving, now), progress, now) : records;
     }
 
-    /// <summary>Even only when everybody has been there for a while, and until it has been so once: a broker that is down is not to cost a move, nor is a new topic.</summary>
+    /// <summary>
+    /// Evens out only when all brokers have been present for a while, and only once per change of brokers. Neither a broker that
+    /// is down nor a new topic should cause a move.
+    /// </summary>
     private BalanceGoal Goal(MetadataImage image, ImmutableSortedSet<int> leaving, TimeSpan now)
     {
         var settled = _attendance.Since(now - BalancerSettings.Settle(image));
         var staying = image.Brokers.Keys.Where(id => !leaving.Contains(id)).ToList();
-        _cluster = string.Join(' ', staying.Select(id => $"{id}@{settled.GetValueOrDefault(id, -1)}{(image.Brokers[id].IsCordoned ? " cordoned" : "")}"));
+        _cluster = string.Join(' ',
+            staying.Select(id => $"{id}@{settled.GetValueOrDefault(id, -1)}{(image.Brokers[id].IsCordoned ? " cordoned" : "")}"));
         var isEnabled = BalancerSettings.IsEnabled(image);
         if (!isEnabled)
         {
@@ -78,7 +86,8 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         return goal;
     }
 
-    private List<IMessage> Begin(MetadataImage image, PartitionChanges changes, BalanceGoal goal, ImmutableArray<DecommissionProgress> progress, TimeSpan now)
+    private List<IMessage> Begin(
+        MetadataImage image, PartitionChanges changes, BalanceGoal goal, ImmutableArray<DecommissionProgress> progress, TimeSpan now)
     {
         if (!goal.Even && progress.All(one => one.IsEmpty))
         {
@@ -119,7 +128,7 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         }
     }
 
-    /// <returns>Null where the partition is not any more as it was when the move was planned.</returns>
+    /// <returns>Null if the partition has changed since the move was planned.</returns>
     private PartitionChangeRecord? TryBegin(MetadataImage image, PartitionChanges changes, BalanceGoal goal, PartitionMove move)
     {
         if (image.FindTopic(move.TopicId) is not { } topic
@@ -143,8 +152,8 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
     }
 
     /// <summary>
-    /// Partitions on their way, whoever asked for it: they share the same network. What waits for a broker that is away uses none of it, and may wait for ever; of that
-    /// only this controller's own counts, which it calls off in time.
+    /// Counts the running reassignments, including an operator's, because they share the network. A reassignment that waits for an absent broker uses
+    /// no network and may wait forever. It counts only if this controller started it, because the controller cancels its own in time.
     /// </summary>
     private int UnderWay(MetadataImage image)
     {
@@ -154,7 +163,8 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
                 var adding = topic.Partitions[index].AddingReplicas;
-                count += !adding.IsEmpty && (adding.All(id => image.Brokers.TryGetValue(id, out var broker) && !broker.Fenced) || _own.Has(topic.Id, index)) ? 1 : 0;
+                count += !adding.IsEmpty
+                    && (adding.All(id => image.Brokers.TryGetValue(id, out var broker) && !broker.Fenced) || _own.Has(topic.Id, index)) ? 1 : 0;
             }
         }
 
@@ -171,7 +181,7 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         _waitsFor = brokers;
     }
 
-    /// <summary>Each broker's state once, and again when it is another one.</summary>
+    /// <summary>Reports each decommissioned broker's state once, and again when it changes.</summary>
     private IEnumerable<string> Tell(ImmutableArray<DecommissionProgress> progress)
     {
         foreach (var id in _told.Keys.Where(id => progress.All(one => one.BrokerId != id)).ToList())
@@ -185,7 +195,8 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
             var (state, sentence) = one switch
             {
                 { IsEmpty: true } => ("empty", $"Broker {one.BrokerId} holds no replica any more: it can be stopped and unregistered"),
-                { IsStuck: true } => ("stuck", $"Broker {one.BrokerId} cannot be emptied of its last {one.Replicas} replicas: {string.Join("; ", one.Reasons)}"),
+                { IsStuck: true } =>
+                    ("stuck", $"Broker {one.BrokerId} cannot be emptied of its last {one.Replicas} replicas: {string.Join("; ", one.Reasons)}"),
                 _ => ("leaving", $"Broker {one.BrokerId} is to be emptied, of {one.Replicas} replicas"),
             };
             if (_told.GetValueOrDefault(one.BrokerId) != state)

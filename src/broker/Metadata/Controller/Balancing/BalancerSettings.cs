@@ -5,18 +5,20 @@ using Milena.Settings;
 
 namespace Milena.Metadata.Controller.Balancing;
 
-/// <summary>What an image says of balancing: whether it is wanted, how fast, and which brokers are to be emptied.</summary>
+/// <summary>The balancer's settings in an image: whether it is enabled, its pace, and which brokers are decommissioned.</summary>
 public static class BalancerSettings
 {
     public static bool IsEnabled(MetadataImage image) => bool.Parse(Of(image, OwnBrokerSettings.BalancerEnable));
 
-    public static int PartitionsInFlight(MetadataImage image) => int.Parse(Of(image, OwnBrokerSettings.PartitionsInFlight), CultureInfo.InvariantCulture);
+    public static int PartitionsInFlight(MetadataImage image) =>
+        int.Parse(Of(image, OwnBrokerSettings.PartitionsInFlight), CultureInfo.InvariantCulture);
 
     public static TimeSpan Settle(MetadataImage image) =>
         TimeSpan.FromMilliseconds(Math.Min(long.Parse(Of(image, OwnBrokerSettings.SettleMs), CultureInfo.InvariantCulture), int.MaxValue));
 
-    /// <summary>For how long a broker that comes leads nothing that others lead; negative: until the next round.</summary>
-    public static TimeSpan LeaderReturn(MetadataImage image) => TimeSpan.FromMilliseconds(int.Parse(Of(image, OwnBrokerSettings.LeaderReturnMs), CultureInfo.InvariantCulture));
+    /// <summary>How long a returning broker waits before it takes its leaderships back. Negative: until the next periodic rebalance.</summary>
+    public static TimeSpan LeaderReturn(MetadataImage image) =>
+        TimeSpan.FromMilliseconds(int.Parse(Of(image, OwnBrokerSettings.LeaderReturnMs), CultureInfo.InvariantCulture));
 
     /// <summary>Whether the broker is to be emptied.</summary>
     public static bool IsLeaving(MetadataImage image, int brokerId) =>

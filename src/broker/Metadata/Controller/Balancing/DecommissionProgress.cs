@@ -3,32 +3,38 @@ using Milena.Metadata.Image;
 
 namespace Milena.Metadata.Controller.Balancing;
 
-/// <summary>How far a broker that is to be emptied has come, as an image says.</summary>
-/// <param name="Replicas">Those that it holds still.</param>
-/// <param name="Moving">Of those, the ones whose partition is on its way, whoever asked for that.</param>
-/// <param name="Homeless">Of those, the ones for which there are not brokers enough.</param>
-/// <param name="Leaderless">Of those, the ones that nobody leads, so that there is nobody to copy from.</param>
+/// <summary>How far the decommissioning of one broker has come in an image.</summary>
+/// <param name="Replicas">The replicas that the broker still holds.</param>
+/// <param name="Moving">Of those, the replicas whose partition is being reassigned, by the balancer or by an operator.</param>
+/// <param name="Homeless">Of those, the replicas that no other broker can take.</param>
+/// <param name="Leaderless">Of those, the replicas whose partition has no leader to copy from.</param>
 /// <param name="Takers">How many brokers can take replicas.</param>
 /// <param name="AtOnce">How many partitions the controller moves at a time.</param>
 public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving, int Homeless, int Leaderless, int Takers, int AtOnce)
 {
     public bool IsEmpty => Replicas == 0;
 
-    /// <summary>Whether nothing is left that could go as things are.</summary>
+    /// <summary>Whether none of the remaining replicas can move at present.</summary>
     public bool IsStuck => !IsEmpty && Homeless + Leaderless == Replicas;
 
     private int Waiting => Replicas - Moving - Homeless - Leaderless;
 
-    /// <summary>Why replicas are still there, a sentence each; none only where it is empty.</summary>
+    /// <summary>Why replicas remain, one sentence per reason. Empty only if the broker is empty.</summary>
     public ImmutableArray<string> Reasons =>
     [
         .. Moving > 0 ? [$"{Moving} partitions are on their way to other brokers"] : Array.Empty<string>(),
-        .. Waiting > 0 ? [$"{Waiting} partitions wait until the controller moves them: {AtOnce} at a time, and not for {OwnMoves.Respect.TotalMinutes} minutes after somebody called their move off"] : Array.Empty<string>(),
-        .. Homeless > 0 ? [$"{Homeless} partitions have a replica on each of the {Takers} brokers that can take one: add a broker, or lower their replication factor"] : Array.Empty<string>(),
+        .. Waiting > 0
+            ? [$"{Waiting} partitions wait until the controller moves them: {AtOnce} at a time, "
+            + $"and not for {OwnMoves.Respect.TotalMinutes} minutes after somebody called their move off"]
+            : Array.Empty<string>(),
+        .. Homeless > 0
+            ? [$"{Homeless} partitions have a replica on each of the {Takers} brokers that can take one: "
+            + "add a broker, or lower their replication factor"]
+            : Array.Empty<string>(),
         .. Leaderless > 0 ? [$"{Leaderless} partitions have no leader to copy from"] : Array.Empty<string>(),
     ];
 
-    /// <summary>Of each broker that is to be emptied, in the order of their ids.</summary>
+    /// <summary>The progress of each decommissioned broker, ordered by broker id.</summary>
     public static ImmutableArray<DecommissionProgress> Of(MetadataImage image)
     {
         var leaving = BalancerSettings.Leaving(image);
@@ -38,7 +44,8 @@ public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving
         }
 
         var takers = image.Brokers.Values.Where(broker => PartitionAssignment.TakesReplicas(image, broker)).Select(broker => broker.Id).ToHashSet();
-        var found = leaving.ToDictionary(id => id, id => new DecommissionProgress(id, 0, 0, 0, 0, takers.Count, BalancerSettings.PartitionsInFlight(image)));
+        var found = leaving.ToDictionary(
+            id => id, id => new DecommissionProgress(id, 0, 0, 0, 0, takers.Count, BalancerSettings.PartitionsInFlight(image)));
         foreach (var topic in image.TopicsById.Values)
         {
             foreach (var partition in topic.Partitions)
@@ -61,7 +68,8 @@ public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving
         var counted = this with { Replicas = Replicas + 1 };
         return Reassignment.IsUnderWay(partition) ? counted with { Moving = Moving + 1 }
             : partition.Leader == PartitionRegistration.NoLeader ? counted with { Leaderless = Leaderless + 1 }
-            : partition.Replicas.Count(leaving.Contains) > takers.Count - partition.Replicas.Count(takers.Contains) ? counted with { Homeless = Homeless + 1 }
+            : partition.Replicas.Count(leaving.Contains) > takers.Count - partition.Replicas.Count(takers.Contains)
+                ? counted with { Homeless = Homeless + 1 }
             : counted;
     }
 }

@@ -4,26 +4,27 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller.Balancing;
 
 /// <summary>
-/// Gives a broker that has come back the leaders again that it is the preferred replica of, as soon as it is in sync everywhere. Until then others lead in its
-/// place, and where one of them leads everything, its next fault stops every client at once.
+/// Gives a returning broker the leadership of its preferred partitions back as soon as it is in sync everywhere. Until then other brokers lead in its
+/// place, and if one of them leads everything, its next failure stops all clients at once.
 /// </summary>
 /// <remarks>
-/// Under <c>auto.leader.rebalance.enable</c>, beside the round of every <c>leader.imbalance.check.interval.seconds</c>, which is left what does not get in sync in that
-/// time. A broker that does not stay for long waits twice as long the next time, since each of its ends costs what it leads. It lives as long as one controller. No clock of its own.
+/// Governed by <c>auto.leader.rebalance.enable</c>. A broker that is not in sync within <c>leader.imbalance.check.interval.seconds</c> is left to the
+/// periodic rebalance. A broker that leaves again soon waits twice as long the next time, because each failure interrupts the partitions that it
+/// leads. Lives as long as one controller. No clock of its own.
 /// </remarks>
-/// <param name="clock">It never goes back; where it begins does not matter.</param>
+/// <param name="clock">A monotonic clock with any origin.</param>
 public sealed class LeaderReturns(Func<TimeSpan> clock)
 {
-    /// <summary>Leaders that change in one round.</summary>
+    /// <summary>The most leaders that change in one round.</summary>
     private const int MaxReturned = 500;
 
-    /// <summary>Who stays longer has not come to go again.</summary>
+    /// <summary>A broker that stays longer than this is not flapping.</summary>
     private static readonly TimeSpan ShortStay = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<int, Stay> _stays = [];
     private bool _hasLooked;
 
-    /// <summary>Leaders whose time has come, as the records of one decision.</summary>
+    /// <summary>The leader changes that are due, as the records of one decision.</summary>
     public IReadOnlyList<IMessage> Tend(MetadataImage image, ControllerContext context)
     {
         var now = clock();
@@ -35,14 +36,16 @@ public sealed class LeaderReturns(Func<TimeSpan> clock)
             return [];
         }
 
-        var due = _stays.Values.Where(stay => stay is { IsHere: true, IsSettled: false } && now - stay.Since >= stay.Wait).ToDictionary(stay => stay.BrokerId);
+        var due = _stays.Values.Where(stay => stay is { IsHere: true, IsSettled: false } && now - stay.Since >= stay.Wait)
+            .ToDictionary(stay => stay.BrokerId);
         if (due.Count == 0)
         {
             return [];
         }
 
         var records = Return(image, context.Changes(image, _ => true), due);
-        foreach (var stay in _stays.Values.Where(stay => now - stay.Since >= longest || (records.Count <= MaxReturned && due.ContainsKey(stay.BrokerId))))
+        foreach (var stay in _stays.Values.Where(
+            stay => now - stay.Since >= longest || (records.Count <= MaxReturned && due.ContainsKey(stay.BrokerId))))
         {
             stay.IsSettled = true;
         }
@@ -50,7 +53,7 @@ public sealed class LeaderReturns(Func<TimeSpan> clock)
         return [.. records.Take(MaxReturned)];
     }
 
-    /// <summary>Takes those out of <paramref name="due"/> that are not in sync everywhere yet.</summary>
+    /// <summary>Finds the leader changes. Removes brokers that are not yet in sync everywhere from <paramref name="due"/>.</summary>
     private static List<IMessage> Return(MetadataImage image, PartitionChanges changes, Dictionary<int, Stay> due)
     {
         var found = new List<(int BrokerId, IMessage Record)>();
@@ -91,7 +94,10 @@ public sealed class LeaderReturns(Func<TimeSpan> clock)
             var earlier = _stays.GetValueOrDefault(broker.Id);
             if (earlier is not { IsHere: true })
             {
-                _stays[broker.Id] = new Stay(broker.Id, broker.Epoch, now, earlier is { WasShort: true } ? Shorter(earlier.Wait * 2, longest) : wait) { IsSeenToCome = _hasLooked };
+                _stays[broker.Id] = new Stay(broker.Id, broker.Epoch, now, earlier is { WasShort: true } ? Shorter(earlier.Wait * 2, longest) : wait)
+                {
+                    IsSeenToCome = _hasLooked
+                };
             }
         }
 
@@ -108,7 +114,7 @@ public sealed class LeaderReturns(Func<TimeSpan> clock)
     private static bool IsHere(MetadataImage image, Stay stay) =>
         image.Brokers.TryGetValue(stay.BrokerId, out var broker) && broker.Epoch == stay.Epoch && Attendance.IsPresent(broker);
 
-    /// <summary>From when a broker came until it went.</summary>
+    /// <summary>One uninterrupted presence of a broker.</summary>
     private sealed class Stay(int brokerId, long epoch, TimeSpan since, TimeSpan wait)
     {
         public int BrokerId { get; } = brokerId;
@@ -117,17 +123,17 @@ public sealed class LeaderReturns(Func<TimeSpan> clock)
 
         public TimeSpan Since { get; } = since;
 
-        /// <summary>For how long it leads nothing that others lead.</summary>
+        /// <summary>How long the broker waits before it takes its leaderships back.</summary>
         public TimeSpan Wait { get; } = wait;
 
         public bool IsHere { get; set; } = true;
 
-        /// <summary>Else it was there before this controller, nobody knows for how long.</summary>
+        /// <summary>False if the broker was present before this controller started, so that the length of its stay is unknown.</summary>
         public required bool IsSeenToCome { get; init; }
 
         public bool WasShort { get; set; }
 
-        /// <summary>It leads again what it could, or is left to the next round of balancing.</summary>
+        /// <summary>The broker has taken back the leaderships that it could, or is left to the periodic rebalance.</summary>
         public bool IsSettled { get; set; }
     }
 }

@@ -4,11 +4,14 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller.Balancing;
 
-/// <summary>Leaders leave a broker that is to be emptied before its replicas do: that costs nothing, and the broker has less to do from then on.</summary>
+/// <summary>Moves leaders off a decommissioned broker before its replicas: this copies no data and relieves the broker at once.</summary>
 internal static class LeadersFirst
 {
-    /// <summary>Gives each partition that such a broker leads, or is to lead, to a replica that is in sync and stays. The others come last in the list.</summary>
-    /// <param name="max">Of one round, so that not every leader moves at once.</param>
+    /// <summary>
+    /// Where a leaving broker is the leader or preferred leader, hands the partition to an in-sync replica that stays. Leaving
+    /// brokers move to the end of the replica list.
+    /// </summary>
+    /// <param name="max">The most changes in one round, so that not all leaders move at once.</param>
     public static List<IMessage> Leave(MetadataImage image, ControllerContext context, ImmutableSortedSet<int> leaving, int max)
     {
         var changes = context.Changes(image, id => !leaving.Contains(id));

@@ -4,17 +4,17 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller.Balancing;
 
-/// <summary>The moves that this controller began of its own accord, and what becomes of them. All others belong to somebody else and are left alone.</summary>
+/// <summary>Tracks the moves that this controller's balancer started. All other moves are an operator's and are left alone.</summary>
 /// <remarks>
-/// One that somebody called off, or sent elsewhere, is forgotten, and its partition is let be for <see cref="Respect"/>. One whose new broker is gone for good, is to be
-/// emptied itself, or has been away for <see cref="Patience"/> is called off here. A controller that comes after this one takes these moves for somebody else's.
+/// If an operator cancels or redirects a move, it is forgotten and its partition is left alone for <see cref="Respect"/>. A move is cancelled here if
+/// its new broker is unregistered, decommissioned, or absent for <see cref="Patience"/>. The next controller treats these moves as an operator's.
 /// </remarks>
 internal sealed class OwnMoves
 {
-    /// <summary>For how long a partition stays as somebody else wanted it.</summary>
+    /// <summary>How long a partition is left alone after an operator changed its move.</summary>
     public static readonly TimeSpan Respect = TimeSpan.FromMinutes(15);
 
-    /// <summary>For how long a move waits for a broker that is away. A restart takes less.</summary>
+    /// <summary>How long a move waits for an absent broker. Longer than a restart takes.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     private readonly Dictionary<(Guid TopicId, int Partition), Own> _moves = [];
@@ -22,16 +22,17 @@ internal sealed class OwnMoves
 
     private sealed record Own(PartitionMove Move, ImmutableArray<int> Adding, TimeSpan? AwaySince);
 
-    /// <param name="begun">The partition on its way.</param>
-    public void Add(PartitionMove move, PartitionRegistration begun) => _moves[(move.TopicId, move.Partition)] = new Own(move, begun.AddingReplicas, null);
+    /// <param name="begun">The partition with the reassignment started.</param>
+    public void Add(PartitionMove move, PartitionRegistration begun) =>
+        _moves[(move.TopicId, move.Partition)] = new Own(move, begun.AddingReplicas, null);
 
     public bool Has(Guid topicId, int partition) => _moves.ContainsKey((topicId, partition));
 
-    /// <summary>Whether somebody wanted the partition to be otherwise, a short time ago.</summary>
+    /// <summary>Whether an operator recently cancelled or redirected this partition's move.</summary>
     public bool IsHeld(Guid topicId, int partition) => _heldUntil.ContainsKey((topicId, partition));
 
-    /// <summary>Looks what has become of each.</summary>
-    /// <returns>What calls off those that cannot end, and a sentence for each that is not going on.</returns>
+    /// <summary>Checks the state of each move.</summary>
+    /// <returns>The records that cancel moves that cannot finish, and a log message for each move that was cancelled or redirected.</returns>
     public (List<IMessage> Records, List<string> Notes) Look(MetadataImage image, PartitionChanges changes, TimeSpan now)
     {
         var (records, notes) = (new List<IMessage>(), new List<string>());
@@ -52,13 +53,17 @@ internal sealed class OwnMoves
             {
                 _moves.Remove(key);
                 _heldUntil[key] = now + Respect;
-                notes.Add($"{own.Move.Topic}-{own.Move.Partition}: somebody else called the move off, or sent it elsewhere; it stays so for {Respect.TotalMinutes} minutes");
+                notes.Add($"{own.Move.Topic}-{own.Move.Partition}: somebody else called the move off, or sent it elsewhere; "
+                    + $"it stays so for {Respect.TotalMinutes} minutes");
             }
-            else if (IsHopeless(image, key, own, now) && Reassignment.Cancel(partition) is { } before && changes.Move(topic!, key.Partition, partition, before) is { } record)
+            else if (IsHopeless(image, key, own, now)
+                && Reassignment.Cancel(partition) is { } before
+                && changes.Move(topic!, key.Partition, partition, before) is { } record)
             {
                 _moves.Remove(key);
                 records.Add(record);
-                notes.Add($"{own.Move.Topic}-{own.Move.Partition}: called off, since one of the brokers {string.Join(',', own.Adding)} is gone, or has been away for too long");
+                notes.Add($"{own.Move.Topic}-{own.Move.Partition}: called off, since one of the brokers {string.Join(',', own.Adding)} "
+                    + "is gone, or has been away for too long");
             }
         }
 
@@ -77,11 +82,14 @@ internal sealed class OwnMoves
         return now - since >= Patience;
     }
 
-    private static bool IsGoingOn(PartitionRegistration partition, Own own) => SameBrokers(partition.AddingReplicas, own.Adding) && Goes(partition, own);
+    private static bool IsGoingOn(PartitionRegistration partition, Own own) =>
+        SameBrokers(partition.AddingReplicas, own.Adding) && Goes(partition, own);
 
-    private static bool HasEnded(PartitionRegistration partition, Own own) => !Reassignment.IsUnderWay(partition) && SameBrokers(partition.Replicas, own.Move.To);
+    private static bool HasEnded(PartitionRegistration partition, Own own) =>
+        !Reassignment.IsUnderWay(partition) && SameBrokers(partition.Replicas, own.Move.To);
 
-    private static bool Goes(PartitionRegistration partition, Own own) => SameBrokers([.. partition.Replicas.Except(partition.RemovingReplicas)], own.Move.To);
+    private static bool Goes(PartitionRegistration partition, Own own) =>
+        SameBrokers([.. partition.Replicas.Except(partition.RemovingReplicas)], own.Move.To);
 
     private static bool SameBrokers(ImmutableArray<int> one, ImmutableArray<int> other) => one.Length == other.Length && one.All(other.Contains);
 }

@@ -3,8 +3,8 @@ using Milena.Metadata.Image;
 
 namespace Milena.Metadata.Controller.Balancing;
 
-/// <summary>Which broker holds what, in numbers, for a planner to change. Brokers are counted from 0 in the order of their ids.</summary>
-/// <remarks>A partition that is on its way counts where it will be. It is not among <see cref="Partitions"/>, as it is not to be touched.</remarks>
+/// <summary>The planner's mutable model of which broker holds which replicas. Brokers are numbered from 0 in the order of their ids.</summary>
+/// <remarks>A partition that is being reassigned counts at its target. It must not move again, so it is not among <see cref="Partitions"/>.</remarks>
 internal sealed class ReplicaMap
 {
     private readonly ImmutableArray<int> _ids;
@@ -14,7 +14,8 @@ internal sealed class ReplicaMap
     {
         _ids = [.. image.Brokers.Keys.Union(Holders(image)).Order()];
         var racks = image.Brokers.Values.Select(broker => broker.Rack ?? "").Distinct().Order(StringComparer.Ordinal).ToList();
-        _racks = [.. _ids.Select(id => image.Brokers.TryGetValue(id, out var broker) ? racks.BinarySearch(broker.Rack ?? "", StringComparer.Ordinal) : NoRack)];
+        _racks = [.. _ids.Select(id =>
+            image.Brokers.TryGetValue(id, out var broker) ? racks.BinarySearch(broker.Rack ?? "", StringComparer.Ordinal) : NoRack)];
         IsLeaving = [.. _ids.Select(id => goal.Leaving.Contains(id) || (goal.Even && !image.Brokers.ContainsKey(id)))];
         Takers = [.. Enumerable.Range(0, _ids.Length).Where(broker => Takes(image, goal, _ids[broker]))];
         IsTaker = [.. Enumerable.Range(0, _ids.Length).Select(Takers.Contains)];
@@ -27,7 +28,7 @@ internal sealed class ReplicaMap
 
     public int Brokers => _ids.Length;
 
-    /// <summary>Whether a broker is to keep nothing. One that is not registered any more is not down: it was forgotten for good.</summary>
+    /// <summary>Whether a broker must be emptied. An unregistered broker is not merely down: it was removed for good.</summary>
     public ImmutableArray<bool> IsLeaving { get; }
 
     /// <summary>The brokers that replicas may move to.</summary>
@@ -41,7 +42,7 @@ internal sealed class ReplicaMap
     /// <summary>Of how many partitions each broker is the preferred leader.</summary>
     public int[] Preferred { get; }
 
-    /// <summary>The partitions that may move, mixed so that each stretch of the list has something of each topic, as much as the topic is large.</summary>
+    /// <summary>The partitions that may move, interleaved so that each part of the list holds every topic in proportion to its size.</summary>
     public IReadOnlyList<Place> Partitions { get; }
 
     /// <summary>A partition and the brokers that it has in the plan, the preferred leader first.</summary>
@@ -59,7 +60,7 @@ internal sealed class ReplicaMap
 
         public (string, int) Name => (topic.Name, index);
 
-        /// <summary>A topic's partitions at equal distances round a circle, each topic's beginning elsewhere.</summary>
+        /// <summary>Spaces a topic's partitions evenly around a circle; each topic starts at a different point.</summary>
         private static ulong OrderOf(TopicImage topic, int index)
         {
             Span<byte> id = stackalloc byte[16];
@@ -119,7 +120,7 @@ internal sealed class ReplicaMap
         Preferred[next]++;
     }
 
-    /// <summary>What has changed, those first that leave a broker that is to be empty, and those last that only change their order.</summary>
+    /// <summary>The changed partitions: first those that move off a leaving broker, last those whose replicas are only reordered.</summary>
     public ImmutableArray<PartitionMove> Moves()
     {
         var changed = Partitions
@@ -146,7 +147,10 @@ internal sealed class ReplicaMap
     }
 
     private static bool Takes(MetadataImage image, BalanceGoal goal, int id) =>
-        image.Brokers.TryGetValue(id, out var broker) && PartitionAssignment.TakesReplicas(image, broker) && !goal.Leaving.Contains(id) && !goal.Resting.Contains(id);
+        image.Brokers.TryGetValue(id, out var broker)
+            && PartitionAssignment.TakesReplicas(image, broker)
+            && !goal.Leaving.Contains(id)
+            && !goal.Resting.Contains(id);
 
     private List<Place> Load(MetadataImage image, BalanceGoal goal)
     {
@@ -165,7 +169,7 @@ internal sealed class ReplicaMap
                 }
 
                 Preferred[replicas[0]]++;
-                // Without a leader there is nobody to copy from.
+                // A partition without a leader cannot move: new replicas copy from the leader.
                 if (!Reassignment.IsUnderWay(partition) && partition.Leader != PartitionRegistration.NoLeader && !goal.IsHeld(topic.Id, index))
                 {
                     places.Add(new Place(topic, index, replicas));

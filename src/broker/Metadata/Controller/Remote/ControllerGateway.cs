@@ -6,8 +6,8 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller.Remote;
 
-/// <summary>Takes other nodes' questions to the controller, while it runs on this node.</summary>
-/// <remarks>A question's bytes come from a node, and nodes are of different versions: one that cannot be read is answered, not thrown over.</remarks>
+/// <summary>Passes other nodes' requests to the controller while it runs on this node.</summary>
+/// <remarks>The sender may run another version, so a request that cannot be decoded gets an error answer instead of an exception.</remarks>
 public sealed class ControllerGateway : ReceiveActor
 {
     /// <summary>Its name below <c>/user</c>, the same on every node.</summary>
@@ -34,7 +34,9 @@ public sealed class ControllerGateway : ReceiveActor
             || !ApiCatalog.TryReadRequest(question.ApiKey, question.ApiVersion, question.Body, out var request))
         {
             _logger.Warning("{0} sent a request of key {1} in version {2} that cannot be read here", Sender, question.ApiKey, question.ApiVersion);
-            Sender.Tell(Refusal(question, ControllerOutcome.Failed, $"The controller cannot read a request of key {question.ApiKey} in version {question.ApiVersion}."));
+            Sender.Tell(Refusal(
+                question, ControllerOutcome.Failed,
+                $"The controller cannot read a request of key {question.ApiKey} in version {question.ApiVersion}."));
             return;
         }
 
@@ -61,10 +63,11 @@ public sealed class ControllerGateway : ReceiveActor
         }
         catch (Exception e)
         {
-            // The controller has logged it; the asker is told, for it waits.
+            // The controller has logged the error. The sender is waiting and needs an answer.
             return Refusal(question, ControllerOutcome.Failed, e.Message);
         }
     }
 
-    private static ControllerAnswer Refusal(ControllerQuestion question, ControllerOutcome outcome, string reason) => new(question.Id, outcome, -1, default, reason);
+    private static ControllerAnswer Refusal(ControllerQuestion question, ControllerOutcome outcome, string reason) =>
+        new(question.Id, outcome, -1, default, reason);
 }

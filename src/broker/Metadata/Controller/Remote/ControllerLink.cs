@@ -5,14 +5,14 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller.Remote;
 
-/// <summary>Puts this node's questions to the controller on another node, and hands the answers back once this node has applied what they speak of.</summary>
+/// <summary>Sends this node's requests to the controller on another node, and returns each answer once this node has applied the decision.</summary>
 /// <remarks>
-/// A question whose answer is lost may have been decided. It is not asked again here: the caller knows whether twice does harm. When the
-/// controller changes, all that wait are told so at once.
+/// A request whose answer is lost may have been carried out. It is not retried here: only the caller knows whether that is safe. When the controller
+/// changes, all waiting requests fail at once.
 /// </remarks>
 public sealed class ControllerLink : ReceiveActor, IWithTimers
 {
-    /// <summary>A question for whoever is controller now.</summary>
+    /// <summary>A request for the current controller.</summary>
     public sealed record Ask(IRequestMessage Request, TaskCompletionSource<IResponseMessage> Reply) : INoSerializationVerificationNeeded;
 
     /// <summary>The controller is at this address now; null where it is not known.</summary>
@@ -22,7 +22,7 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
 
     private sealed record Waiting(short ApiKey, short ApiVersion, TaskCompletionSource<IResponseMessage> Reply, long AskedAt);
 
-    /// <summary>Larger ones do not fit a frame of the remoting; clients that need more split it.</summary>
+    /// <summary>A larger request does not fit an Akka remoting frame; the client must split it.</summary>
     public const int MaxBodyBytes = 3 << 20;
 
     private const int MaxWaiting = 10_000;
@@ -59,7 +59,8 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
     {
         if (_gateway is null || _waiting.Count >= MaxWaiting)
         {
-            ask.Reply.SetException(new NotControllerException(_gateway is null ? "No controller is known." : "Too many questions wait for the controller."));
+            ask.Reply.SetException(new NotControllerException(
+                _gateway is null ? "No controller is known." : "Too many questions wait for the controller."));
             return;
         }
 
@@ -70,7 +71,7 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
         }
         catch (Exception e)
         {
-            // A restart would fail the other questions, and give their numbers to new ones.
+            // Do not throw: a restart of this actor would fail the other requests and reuse their ids.
             ask.Reply.SetException(new InvalidOperationException($"The request cannot be sent to the controller: {e.Message}", e));
             return;
         }
@@ -107,7 +108,7 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>Who hears of a decision must be able to see it on this node.</summary>
+    /// <summary>Delays the answer until the decision is visible in this node's image.</summary>
     private async Task CompleteAsync(TaskCompletionSource<IResponseMessage> reply, IResponseMessage response, long offset)
     {
         await _metadata.WhenAppliedAsync(offset);

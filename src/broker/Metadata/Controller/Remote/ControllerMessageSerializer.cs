@@ -4,8 +4,8 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller.Remote;
 
-/// <summary>The form in which <see cref="ControllerQuestion"/> and <see cref="ControllerAnswer"/> cross nodes: Kafka's primitive types, one after the other.</summary>
-/// <remarks>A field that a later version adds goes to the end and is read where it is there; what is behind the known fields is passed over.</remarks>
+/// <summary>Serializes <see cref="ControllerQuestion"/> and <see cref="ControllerAnswer"/> as a sequence of Kafka's primitive types.</summary>
+/// <remarks>Add new fields at the end and read them only if present. Readers ignore bytes after the fields that they know.</remarks>
 public sealed class ControllerMessageSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     private const string Question = "cq";
@@ -53,9 +53,12 @@ public sealed class ControllerMessageSerializer(ExtendedActorSystem system) : Se
         {
             Question => new ControllerQuestion(reader.ReadInt64(), reader.ReadInt16(), reader.ReadInt16(), reader.ReadBytes(compact: false)),
             Answer => new ControllerAnswer(
-                reader.ReadInt64(), (ControllerOutcome)reader.ReadInt8(), reader.ReadInt64(), reader.ReadBytes(compact: false), reader.ReadString(compact: false)),
+                reader.ReadInt64(), (ControllerOutcome)reader.ReadInt8(), reader.ReadInt64(), reader.ReadBytes(compact: false),
+                reader.ReadString(compact: false)),
             _ => throw new System.Runtime.Serialization.SerializationException($"Unknown manifest '{manifest}'."),
         };
-        return reader.Failed ? throw new System.Runtime.Serialization.SerializationException($"A message '{manifest}' of {bytes.Length} bytes is too short.") : message;
+        return reader.Failed
+            ? throw new System.Runtime.Serialization.SerializationException($"A message '{manifest}' of {bytes.Length} bytes is too short.")
+            : message;
     }
 }

@@ -2,8 +2,8 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller.Remote;
 
-/// <summary>What one node asks the controller on another: a request in Kafka's form.</summary>
-/// <param name="Id">The asker's own number of it, which the answer bears.</param>
+/// <summary>A request in Kafka's format from one node to the controller on another.</summary>
+/// <param name="Id">Chosen by the sender and repeated in the answer.</param>
 public sealed record ControllerQuestion(long Id, short ApiKey, short ApiVersion, ReadOnlyMemory<byte> Body)
 {
     public static ControllerQuestion Of(long id, IRequestMessage request)
@@ -27,14 +27,14 @@ public enum ControllerOutcome : byte
     /// <summary>Decided, committed, and applied where the controller runs.</summary>
     Decided = 0,
 
-    /// <summary>The node asked does not lead the quorum, or lost its place: the question may be put to another.</summary>
+    /// <summary>The node does not lead the quorum, or has lost leadership. The request may be sent to another node.</summary>
     NotController = 1,
 
     /// <summary>The node asked cannot read the question, or its decision failed.</summary>
     Failed = 2,
 }
 
-/// <param name="Offset">The metadata offset that holds the decision; below it lies all that the answer speaks of.</param>
+/// <param name="Offset">The metadata offset up to which the sender must apply the log to see the decision.</param>
 /// <param name="Body">The response in the question's version; empty unless decided.</param>
-/// <param name="Reason">Why there is none, in a sentence; empty when decided.</param>
+/// <param name="Reason">Why there is no response, in one sentence; empty when decided.</param>
 public sealed record ControllerAnswer(long Id, ControllerOutcome Outcome, long Offset, ReadOnlyMemory<byte> Body, string Reason);

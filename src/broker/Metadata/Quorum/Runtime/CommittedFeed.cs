@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>The one thread that the listener hears from: decided batches in order, and, in its place among them, who leads.</summary>
+/// <summary>The only thread that calls the listener. It delivers committed batches and leadership changes in order.</summary>
 internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener, Action<Exception> failed)
 {
     private const int ChunkBytes = 1 << 20;
@@ -34,10 +34,10 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
 
     public void Decided(long highWatermark) => Add(new Event.Decided(highWatermark));
 
-    /// <summary>Bytes of what was told and is in no snapshot of this replica's.</summary>
+    /// <summary>Bytes of delivered records that no snapshot of this replica contains.</summary>
     public long BytesSinceSnapshot => Interlocked.Read(ref _bytesSinceSnapshot);
 
-    /// <summary>The log will not have what is below the snapshot's end; the snapshot does. To be called before the log loses it.</summary>
+    /// <summary>A snapshot replaces the log below its end. Call this before those records are deleted from the log.</summary>
     public void Replaced(Snapshot snapshot)
     {
         Add(new Event.Replaced(snapshot));
@@ -51,7 +51,7 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
 
     public void LostLeadership(Exception? cause) => Add(new Event.LostLeadership(cause));
 
-    /// <summary>Ends when all that was added before has been told.</summary>
+    /// <summary>Completes when all earlier events have been delivered.</summary>
     public Task StopAsync()
     {
         Add(new Event.Stop());
@@ -62,7 +62,7 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
     {
         lock (_lock)
         {
-            // A slow listener does not make a long queue: one high watermark stands for those before it.
+            // Merge consecutive high watermarks, so that a slow listener does not cause a long queue.
             if (next is Event.Decided && _events.Last is { Value: Event.Decided } last)
             {
                 last.Value = next;
@@ -75,7 +75,7 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
         _wanted.Release();
     }
 
-    /// <summary>The image must not go on without what could not be read, or what the listener could not apply.</summary>
+    /// <summary>Stops the replica: the image must not skip a record that could not be read or applied.</summary>
     private void Fail(Exception cause)
     {
         failed(cause);
@@ -131,7 +131,7 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
 
     private void Apply(long highWatermark)
     {
-        // A snapshot that waits in the queue will tell the rest, which the log may not have any more.
+        // Stop if a queued snapshot covers the rest, because the log may no longer have those records.
         while (_applied < highWatermark && _applied >= Volatile.Read(ref _replacedBelow))
         {
             byte[] read;
@@ -157,7 +157,8 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
 
             while (RecordBatchHeader.TryRead(chunk, out var header) == ErrorCode.None)
             {
-                listener.Committed(CommittedRecords.Of(chunk[..header.SizeInBytes], header), header.LastOffset, header.LeaderEpoch, isSnapshot: false);
+                listener.Committed(
+                    CommittedRecords.Of(chunk[..header.SizeInBytes], header), header.LastOffset, header.LeaderEpoch, isSnapshot: false);
                 Volatile.Write(ref _applied, header.NextOffset);
                 Interlocked.Add(ref _bytesSinceSnapshot, header.SizeInBytes);
                 chunk = chunk[header.SizeInBytes..];

@@ -2,8 +2,8 @@ using Milena.Model;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>The one thread that waits for the disk: it writes the election state and flushes the log, and says when that is done.</summary>
-/// <remarks>Several requests that come while it waits become one. Any failure ends it.</remarks>
+/// <summary>The only thread that waits for the disk: it writes the election state, flushes the log, and reports each completion.</summary>
+/// <remarks>Requests that arrive during a wait are merged. Any failure ends the thread.</remarks>
 internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Action<int, long> flushed, Action<Exception> failed)
 {
     private readonly Lock _lock = new();
@@ -26,7 +26,7 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
         _wanted.Release();
     }
 
-    /// <param name="endOffset">What was appended by now, in that generation of the log.</param>
+    /// <param name="endOffset">The current end of the log in that generation.</param>
     public void Flush(int generation, long endOffset)
     {
         lock (_lock)
@@ -42,7 +42,7 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
         _wanted.Release();
     }
 
-    /// <summary>Ends after what it is doing, and does nothing more.</summary>
+    /// <summary>Stops after the current operation. Pending requests are dropped.</summary>
     public Task StopAsync()
     {
         lock (_lock)

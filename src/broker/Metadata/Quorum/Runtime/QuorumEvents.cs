@@ -8,10 +8,13 @@ internal static partial class QuorumEvents
     [LoggerMessage(1, LogLevel.Debug, "Metadata quorum: {Replica} is {Role} in epoch {Epoch}, leader {Leader}, end offset {EndOffset}")]
     public static partial void RoleChanged(ILogger logger, ReplicaKey replica, QuorumRole role, int epoch, int? leader, long endOffset);
 
-    [LoggerMessage(2, LogLevel.Warning, "Metadata quorum: {Replica} cuts its log at offset {Offset} in epoch {Epoch}, where it differs from the leader's")]
+    [LoggerMessage(2, LogLevel.Warning,
+        "Metadata quorum: {Replica} cuts its log at offset {Offset} in epoch {Epoch}, where it differs from the leader's")]
     public static partial void Truncated(ILogger logger, ReplicaKey replica, long offset, int epoch);
 
-    [LoggerMessage(4, LogLevel.Information, "Metadata quorum: {Replica} fetches the snapshot {File} in epoch {Epoch}, because its leader's log begins above this one's end")]
+    [LoggerMessage(4, LogLevel.Information,
+        "Metadata quorum: {Replica} fetches the snapshot {File} in epoch {Epoch}, "
+        + "because its leader's log begins above this one's end")]
     public static partial void FetchingSnapshot(ILogger logger, ReplicaKey replica, string file, int epoch);
 
     [LoggerMessage(5, LogLevel.Information, "Metadata quorum: {Replica} goes on from the snapshot {File} in epoch {Epoch}")]

@@ -1,9 +1,9 @@
 namespace Milena.Metadata.Quorum;
 
-/// <summary>A moment of the quorum as one replica sees it.</summary>
-/// <param name="HasVoted">It is a voter, or was one as far as its log goes back.</param>
-/// <param name="AtMs">The moment, on the clock that the times of the replicas are of.</param>
-/// <param name="Replicas">What a leader knows of each voter and each observer, itself among them; empty at the others.</param>
+/// <summary>The quorum's state at one moment, as one replica sees it.</summary>
+/// <param name="HasVoted">The replica is a voter, or was one as far as its log goes back.</param>
+/// <param name="AtMs">The time of this status, on the same clock as the replicas' times.</param>
+/// <param name="Replicas">On the leader: all voters and observers, including itself. Empty on other replicas.</param>
 public sealed record QuorumStatus(
     QuorumRole Role,
     int Epoch,
@@ -19,20 +19,30 @@ public sealed record QuorumStatus(
     long AtMs,
     IReadOnlyList<ReplicaStatus> Replicas)
 {
-    /// <summary>How long a voter has to be silent while another directory of its node fetches. Two nodes that were given the same id both fetch more often.</summary>
+    /// <summary>
+    /// How long a voter must be silent, while its node id fetches with another directory id, to count as replaced. Two live nodes that share an id by
+    /// mistake both fetch more often.
+    /// </summary>
     private const long SilentMs = 1000;
 
-    /// <summary>Voters whose node runs with another directory now, as after a change of its disk: they will not vote. A follower knows it from the leader.</summary>
+    /// <summary>
+    /// Voters whose node now runs with another directory id, for example after a disk change. They will never vote. Followers
+    /// learn this from the leader.
+    /// </summary>
     public IReadOnlyList<ReplicaKey> Replaced { get; init; } = [];
 
     /// <summary>The voters among a leader's replicas that have not fetched since an observer of the same node id did.</summary>
     public static IReadOnlyList<ReplicaKey> ReplacedAmong(IReadOnlyList<ReplicaStatus> replicas) =>
     [
-        .. replicas.Where(voter => voter.IsVoter && replicas.Any(one => !one.IsVoter && one.Key.Id == voter.Key.Id && one.LastFetchTimestampMs > voter.LastFetchTimestampMs + SilentMs))
+        .. replicas.Where(voter => voter.IsVoter && replicas.Any(
+            one => !one.IsVoter && one.Key.Id == voter.Key.Id && one.LastFetchTimestampMs > voter.LastFetchTimestampMs + SilentMs))
             .Select(voter => voter.Key),
     ];
 
-    /// <summary>Whether this replica leads, and a node has asked it for records that lately. A node that asks again has the answer before: both ways work.</summary>
+    /// <summary>
+    /// Whether this replica leads and the node has fetched within that time. A new fetch shows that the previous answer arrived,
+    /// so both directions work.
+    /// </summary>
     public bool Hears(int nodeId, TimeSpan within) =>
         Replicas.Any(one => one.Key.Id == nodeId && one.LastFetchTimestampMs >= 0 && AtMs - one.LastFetchTimestampMs <= within.TotalMilliseconds);
 }

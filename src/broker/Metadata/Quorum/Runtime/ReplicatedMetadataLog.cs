@@ -8,17 +8,18 @@ using Milena.Storage;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>What a replica begins with.</summary>
-/// <param name="FirstVoters">Who votes while the log does not say so: the same set at each of them. Empty where a replica joins others.</param>
+/// <summary>The configuration with which a replica starts.</summary>
+/// <param name="FirstVoters">
+/// The voters until the log declares some; the same set on each of them. Empty for a replica that joins an existing quorum.
+/// </param>
 /// <param name="Bootstrap">Addresses to ask for the leader while no voters are known.</param>
 public sealed record QuorumConfiguration(QuorumIdentity Self, VoterSet FirstVoters, ImmutableArray<QuorumPeer> Bootstrap, QuorumSettings Settings);
 
 /// <summary>The metadata log of a quorum of any size: drives a <see cref="QuorumMachine"/> with a real disk, clock and network.</summary>
 /// <remarks>
-/// A lock guards machine and log. What is done under it never waits: appends go to the page cache, while <see cref="QuorumDisk"/>'s thread
-/// waits for the disk, <see cref="CommittedFeed"/>'s tells the listener, and requests travel as tasks; each comes back with a notice. So an
-/// append may come from an actor's handler. After a disk error, or a log that is not what it says, the replica stops: it answers
-/// nobody, and its process has to open it anew.
+/// A lock guards the machine and the log, and nothing blocks under it: appends go to the page cache, <see cref="QuorumDisk"/>'s thread waits for the
+/// disk, <see cref="CommittedFeed"/>'s thread calls the listener, and requests run as tasks. Each reports back when it is done. An actor's handler
+/// may therefore append. After a disk error or a corrupt log the replica stops and answers no requests; its process must open it again.
 /// </remarks>
 public sealed class ReplicatedMetadataLog : IMetadataLog
 {
@@ -45,13 +46,15 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     private Exception? _failure;
     private bool _stopped;
 
-    private ReplicatedMetadataLog(QuorumConfiguration configuration, QuorumLog log, IQuorumTransport transport, LogEnvironment environment, Random random)
+    private ReplicatedMetadataLog(
+        QuorumConfiguration configuration, QuorumLog log, IQuorumTransport transport, LogEnvironment environment, Random random)
     {
         (_configuration, _log, _transport, _environment) = (configuration, log, transport, environment);
         _startedMs = environment.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         _startedAt = environment.Clock.GetTimestamp();
         _machine = new QuorumMachine(
-            configuration.Self, configuration.Settings, log.Outline(configuration.FirstVoters), log.ReadElectionState(), configuration.Bootstrap, random, NowMs);
+            configuration.Self, configuration.Settings, log.Outline(configuration.FirstVoters), log.ReadElectionState(),
+            configuration.Bootstrap, random, NowMs);
         _disk = new QuorumDisk(
             log,
             version => Do(machine => machine.ElectionStateWritten(version, NowMs)),
@@ -97,13 +100,15 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                     now,
                     replicas)
                 {
-                    Replaced = machine.Role == QuorumRole.Leader ? QuorumStatus.ReplacedAmong(replicas) : [.. _toldReplaced.Where(machine.Log.Voters.Contains)],
+                    Replaced = machine.Role == QuorumRole.Leader
+                        ? QuorumStatus.ReplacedAmong(replicas)
+                        : [.. _toldReplaced.Where(machine.Log.Voters.Contains)],
                 };
             }
         }
     }
 
-    /// <summary>What ended this replica; null while it works.</summary>
+    /// <summary>The error that stopped this replica; null while it runs.</summary>
     public Exception? Failure
     {
         get
@@ -115,7 +120,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         }
     }
 
-    /// <summary>Wall-clock time at the start, and from there on a clock that nobody sets: an election must not follow from one.</summary>
+    /// <summary>The wall-clock time at the start plus monotonic time since, so that setting the system clock cannot cause an election.</summary>
     private long NowMs => _startedMs + (long)_environment.Clock.GetElapsedTime(_startedAt).TotalMilliseconds;
 
     /// <param name="log">Owned from here on, as is the transport.</param>
@@ -147,7 +152,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             Do(machine => offset = machine.Append(epoch, batch, NowMs));
             return _failure switch
             {
-                null => offset ?? throw new NotControllerException($"This replica does not lead the metadata quorum in epoch {epoch}; it is {_machine.Role} in epoch {_machine.Epoch}."),
+                null => offset ?? throw new NotControllerException(
+                    $"This replica does not lead the metadata quorum in epoch {epoch}; it is {_machine.Role} in epoch {_machine.Epoch}."),
                 LogIOException failure => throw failure,
                 var failure => throw new NotControllerException($"This replica of the metadata quorum has stopped: {failure.Message}"),
             };
@@ -185,8 +191,10 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         _feed!.SnapshotWritten(image.Offset + 1);
     }
 
-    /// <summary>Puts a request to this replica: another replica's, or an administrator's who describes the quorum, or changes its voters.</summary>
-    /// <returns>Null where there is no answer: the request is none of the quorum's, or the replica stopped.</returns>
+    /// <summary>
+    /// Handles a request to this replica: from another replica, or from an administrator to describe the quorum or change its voters.
+    /// </summary>
+    /// <returns>Null if there is no answer: the quorum does not serve this request, or the replica has stopped.</returns>
     public async Task<IResponseMessage?> AskAsync(IRequestMessage request, CancellationToken stopping)
     {
         var reply = new TaskCompletionSource<IResponseMessage?>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -210,9 +218,9 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         return await reply.Task.WaitAsync(stopping);
     }
 
-    /// <summary>Puts an administrator's request to the quorum's leader, wherever that is.</summary>
-    /// <exception cref="NotControllerException">No leader is known, or the one that was is none any more: nothing was done.</exception>
-    /// <exception cref="TimeoutException">There is no answer; what was asked for may still come to pass.</exception>
+    /// <summary>Sends an administrator's request to the quorum's leader, on this node or another.</summary>
+    /// <exception cref="NotControllerException">No leader is known, or the known one no longer leads. Nothing was done.</exception>
+    /// <exception cref="TimeoutException">No answer arrived. The request may still take effect.</exception>
     public async Task<TResponse> AskLeaderAsync<TResponse>(IRequestMessage request, TimeSpan timeout)
         where TResponse : class, IResponseMessage
     {
@@ -226,7 +234,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         return answer as TResponse ?? throw new TimeoutException($"The leader of the metadata quorum, {status.LeaderId}, does not answer.");
     }
 
-    /// <summary>Asks the leader for what <see cref="QuorumStatus.Replaced"/> says at a replica that does not lead. Without an answer it stays as it is.</summary>
+    /// <summary>Updates <see cref="QuorumStatus.Replaced"/> on a follower by asking the leader. Without an answer the old value stays.</summary>
     public async Task AskForReplacedAsync(TimeSpan timeout)
     {
         try
@@ -246,7 +254,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         }
     }
 
-    /// <summary>Hands leadership over if it has it, and closes the log with everything flushed.</summary>
+    /// <summary>Hands over leadership if this replica leads, then flushes and closes the log.</summary>
     public async ValueTask DisposeAsync()
     {
         Do(machine => machine.ResignLeadership(NowMs));
@@ -256,13 +264,13 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             farewells = [.. _farewells];
         }
 
-        // Each ends by its request's timeout.
+        // This wait is bounded: each request has a timeout.
         await Task.WhenAll(farewells);
         await StopAsync();
         _log.Close();
     }
 
-    /// <summary>Stops as a crash would: nothing more is written, flushed or told to anybody.</summary>
+    /// <summary>Stops as a crash would: nothing more is written, flushed or sent.</summary>
     public async ValueTask AbandonAsync()
     {
         await StopAsync();
@@ -312,7 +320,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         }
     }
 
-    /// <summary>The only way into the machine: its input, and at once what it wants done.</summary>
+    /// <summary>The only way into the machine: applies one input, then performs the resulting actions.</summary>
     private void Do(Action<QuorumMachine> input)
     {
         lock (_lock)
@@ -332,7 +340,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             }
             catch (Exception e)
             {
-                // A bug as well as a broken disk: a replica in an unknown state must not promise anything.
+                // Stop after a bug as after a disk failure: a replica in an unknown state must not vote or acknowledge.
                 Fail(e);
                 return;
             }
@@ -349,14 +357,16 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     }
 
     private void WakeAt(long deadlineMs) => _timer.Change(
-        deadlineMs == long.MaxValue ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(Math.Max(0, deadlineMs - NowMs)), Timeout.InfiniteTimeSpan);
+        deadlineMs == long.MaxValue ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(Math.Max(0, deadlineMs - NowMs)),
+        Timeout.InfiniteTimeSpan);
 
     private void SayRole()
     {
         if ((_saidRole, _saidEpoch) != (_machine.Role, _machine.Epoch))
         {
             (_saidRole, _saidEpoch) = (_machine.Role, _machine.Epoch);
-            QuorumEvents.RoleChanged(_environment.Logger, _configuration.Self.Key, _machine.Role, _machine.Epoch, _machine.LeaderId, _machine.Log.EndOffset);
+            QuorumEvents.RoleChanged(
+                _environment.Logger, _configuration.Self.Key, _machine.Role, _machine.Epoch, _machine.LeaderId, _machine.Log.EndOffset);
         }
     }
 
@@ -425,7 +435,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         }
     }
 
-    /// <summary>Reads what was fetched before it believes it. On a thread of its own, which waits for the disk.</summary>
+    /// <summary>Validates a fetched snapshot, then makes it durable. Runs on its own thread, because it waits for the disk.</summary>
     private void Freeze(SnapshotPart part)
     {
         using (part)
@@ -450,7 +460,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             }
             catch (Exception e)
             {
-                // A disk that fails, or an image that this version cannot read: without it the replica cannot go on.
+                // The disk failed, or this version cannot read the image. The replica cannot continue without the snapshot.
                 Fail(e);
             }
         }

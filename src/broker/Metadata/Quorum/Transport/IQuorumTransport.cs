@@ -5,13 +5,13 @@ namespace Milena.Metadata.Quorum;
 /// <summary>Answers a request of another replica. Null: it gets no answer, and its connection is closed.</summary>
 public delegate Task<IResponseMessage?> QuorumRequestHandler(IRequestMessage request, CancellationToken stopping);
 
-/// <summary>Carries requests between replicas. What is lost on the way is no error here: the quorum repeats what matters.</summary>
+/// <summary>Carries requests between replicas. A lost message is no error here: the quorum retries what it needs.</summary>
 public interface IQuorumTransport : IAsyncDisposable
 {
     /// <summary>Begins to take requests, any number at a time.</summary>
     void Serve(QuorumRequestHandler handler);
 
-    /// <summary>A peer's machine answers that nobody listens there: its process has ended. Told on any thread, with each attempt.</summary>
+    /// <summary>A peer refused a connection, so its process has ended. Raised on any thread, for each attempt.</summary>
     event Action<QuorumPeer>? Refused;
 
     /// <summary>Never throws.</summary>

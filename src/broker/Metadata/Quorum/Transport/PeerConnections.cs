@@ -5,7 +5,7 @@ using Milena.Protocol;
 namespace Milena.Metadata.Quorum;
 
 /// <summary>Connections to one peer. Each carries one request at a time, so that a fetch that waits holds up no vote.</summary>
-/// <remarks>A connection that failed is thrown away, with the idle ones beside it; after a failed attempt there is a growing pause.</remarks>
+/// <remarks>A failed connection is closed together with the idle ones. After a failed attempt to connect there is a growing pause.</remarks>
 internal sealed class PeerConnections(string host, int port, StreamFactory secure, TimeProvider time) : IDisposable
 {
     private const int MaxIdle = 4;
@@ -21,7 +21,7 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
     private int _correlation;
     private volatile bool _disposed;
 
-    /// <param name="refused">Called when the peer's machine says that nobody listens.</param>
+    /// <param name="refused">Called when the peer refuses the connection.</param>
     public async Task<IResponseMessage?> SendAsync(IRequestMessage request, Action refused, CancellationToken cancel)
     {
         Stream? stream = null;
@@ -54,7 +54,7 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException or ObjectDisposedException)
         {
-            // Lost on the way, which the quorum expects. Others to the same peer are as good as lost.
+            // The quorum expects lost requests. The idle connections to this peer are probably broken too.
             DropIdle();
             return null;
         }

@@ -3,13 +3,13 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>What the quorum's own port serves, as ApiVersions tells it.</summary>
+/// <summary>The APIs that the quorum's port serves and reports in ApiVersions.</summary>
 internal static class QuorumApis
 {
     /// <summary>The feature that says how voters are changed; level 1 is KIP-853's.</summary>
     public const string KRaftVersion = "kraft.version";
 
-    // From the version on that names a replica by its directory too: an older one would be another replica to us (KIP-853).
+    // The first versions that carry a replica's directory id. Without it the sender would look like a different replica (KIP-853).
     private static readonly Dictionary<short, short> LowestVersions = new()
     {
         [FetchRequest.ApiKey] = 17,
@@ -27,9 +27,10 @@ internal static class QuorumApis
     public static bool Serves(short key, short version) =>
         LowestVersions.TryGetValue(key, out var lowest) && version >= lowest && version <= ApiCatalog.Find(key)!.MaxVersion;
 
-    /// <summary>Whether who answers so knows the level at which this quorum works.</summary>
+    /// <summary>Whether the node that sent this response supports the quorum's kraft.version.</summary>
     public static bool CanVote(ApiVersionsResponse answer) =>
-        answer.SupportedFeatures.Exists(one => one.Name == KRaftVersion && one.MinVersion <= VoterSet.KRaftVersion && one.MaxVersion >= VoterSet.KRaftVersion);
+        answer.SupportedFeatures.Exists(
+            one => one.Name == KRaftVersion && one.MinVersion <= VoterSet.KRaftVersion && one.MaxVersion >= VoterSet.KRaftVersion);
 
     public static ApiVersionsResponse Versions(ErrorCode error = ErrorCode.None) => new()
     {

@@ -40,14 +40,17 @@ internal static class QuorumFrames
         using var buffer = new MessageBuffer();
         var writer = new ProtocolWriter(buffer);
         writer.WriteInt32(0);
-        new ResponseHeader { CorrelationId = to.CorrelationId }.Write(ref writer, ApiCatalog.ResponseHeaderVersion(to.RequestApiKey, to.RequestApiVersion));
+        new ResponseHeader { CorrelationId = to.CorrelationId }
+            .Write(ref writer, ApiCatalog.ResponseHeaderVersion(to.RequestApiKey, to.RequestApiVersion));
         response.Write(ref writer, to.RequestApiVersion);
         var frame = buffer.ToArray();
         BinaryPrimitives.WriteInt32BigEndian(frame, frame.Length - sizeof(int));
         return frame;
     }
 
-    /// <summary>An ApiVersions request of a version that is not known yet: its sender is told the known ones in version 0, and asks again (KIP-511).</summary>
+    /// <summary>
+    /// Detects an ApiVersions request of a newer version. The sender gets the supported versions in a version 0 response and asks again (KIP-511).
+    /// </summary>
     public static bool IsFutureApiVersions(byte[] frame, out RequestHeader header)
     {
         var reader = new ProtocolReader(frame);

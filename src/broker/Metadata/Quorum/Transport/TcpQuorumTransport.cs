@@ -8,13 +8,15 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>Wraps a connection before the first byte, in TLS for example. Throws an <see cref="IOException"/> when the other side is not accepted.</summary>
+/// <summary>
+/// Wraps a connection before the first byte, in TLS for example. Throws an <see cref="IOException"/> when the other side is not accepted.
+/// </summary>
 public delegate ValueTask<Stream> StreamFactory(Stream stream, bool isServer, string host, CancellationToken cancel);
 
 /// <summary>The quorum's own port: Kafka's frames over plain sockets, a request at a time on each connection.</summary>
 /// <remarks>
-/// Apart from the listener for clients, which lives in a room that this one must not know, and which a flood of clients may fill: the
-/// quorum goes on. A request that cannot be read closes its connection.
+/// Separate from the client listener: this project must not depend on Network, and the quorum must keep working when clients flood that listener. A
+/// request that cannot be read closes its connection.
 /// </remarks>
 public sealed partial class TcpQuorumTransport : IQuorumTransport
 {
@@ -113,7 +115,7 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
             }
             catch (SocketException)
             {
-                // The other side gave up before it was accepted, or handles ran out: the next one may fare better.
+                // The peer gave up before it was accepted, or file descriptors ran out. The next attempt may succeed.
                 await Task.Delay(PauseAfterFailure, _time);
                 continue;
             }
@@ -133,7 +135,7 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
 
     private async Task ServeAsync(Socket socket, QuorumRequestHandler handler)
     {
-        // Off the accepting loop at once: what follows may complete without waiting.
+        // Yield first: the calls below may complete synchronously and would block the accept loop.
         await Task.Yield();
         socket.NoDelay = true;
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
