@@ -5,14 +5,18 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Network;
 
-/// <summary>Keeps a quota's limits for single addresses as the setting <c>max.connections.per.ip.overrides</c> has them, <c>HOST:COUNT</c> with commas between.</summary>
-/// <remarks>Addresses count at once. Host names are resolved when the setting changes, and one that has no address is logged and has no effect.</remarks>
+/// <summary>
+/// Applies the setting <c>max.connections.per.ip.overrides</c>, a comma-separated list of <c>HOST:COUNT</c>, to a connection quota.
+/// </summary>
+/// <remarks>
+/// IP addresses take effect at once. Host names are resolved when the setting changes; a name that does not resolve is logged and ignored.
+/// </remarks>
 public sealed class AddressLimits(ConnectionQuota quota, ILoggerFactory logs)
 {
     private readonly ILogger _log = logs.CreateLogger("Milena.Network");
     private string _setting = "";
 
-    /// <summary>Called one at a time.</summary>
+    /// <summary>Must not be called concurrently.</summary>
     /// <returns>Completes when the limits of all names are in force, or a later setting is.</returns>
     public async Task ChangeAsync(string setting)
     {

@@ -1,9 +1,9 @@
 namespace Milena.Network;
 
-/// <summary>Memory that many requests share. A request takes it bit by bit, as its bytes arrive, and waits where none is left, first come first served.</summary>
+/// <summary>Memory that many requests share. A request acquires it in steps as its bytes arrive, and waits in FIFO order when none is left.</summary>
 /// <remarks>
-/// Requests that have begun to arrive go before new ones. Were all memory held by unfinished requests, none could ever end: so one of them at a
-/// time may take more than there is. What is held is therefore at most the capacity and one request.
+/// Partly received requests go before new ones. If they held all memory, none could ever finish, so one of them at a time may exceed the capacity.
+/// Memory in use is therefore at most the capacity plus one request.
 /// </remarks>
 public sealed class ByteBudget(long capacity)
 {
@@ -42,7 +42,7 @@ public sealed class ByteBudget(long capacity)
         }
     }
 
-    /// <summary>Takes the bytes whether there are any or not; for what must not wait.</summary>
+    /// <summary>Takes the bytes even beyond the capacity; for requests that must not wait.</summary>
     public void Take(long bytes)
     {
         lock (_gate)
@@ -68,8 +68,10 @@ public sealed class ByteBudget(long capacity)
         }
     }
 
-    /// <summary>Completes once further bytes are granted to a request of which a part is here.</summary>
-    /// <returns>True when the request is the one that may take more than there is, from now on with <see cref="Take"/>, until it says so to <see cref="Release"/>.</returns>
+    /// <summary>Completes once more bytes are granted to a partly received request.</summary>
+    /// <returns>
+    /// True if this request is now the one that may exceed the capacity. It then uses <see cref="Take"/>, and passes true to <see cref="Release"/>.
+    /// </returns>
     public ValueTask<bool> AcquireMoreAsync(long bytes)
     {
         lock (_gate)
@@ -105,7 +107,7 @@ public sealed class ByteBudget(long capacity)
         }
     }
 
-    // One that is larger than all there is must not wait for ever.
+    // A request larger than the capacity is admitted when nothing is held; otherwise it would wait forever.
     private bool IsRoomForNew(long bytes) => _held == 0 || _held + bytes <= capacity;
 
     private bool TryGrantMore(long bytes, out bool overdraws)

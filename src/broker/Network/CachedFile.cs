@@ -4,19 +4,20 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Milena.Network;
 
-/// <summary>Reads what the system holds of a file in memory, and never waits for the disk. On systems that do not tell what is in memory, it reads nothing.</summary>
+/// <summary>Reads a file from the page cache only, and never waits for the disk. Reads nothing on systems that cannot do this.</summary>
 internal static unsafe partial class CachedFile
 {
     /// <summary>The flag RWF_NOWAIT of preadv2.</summary>
     private const int NoWait = 8;
 
-    /// <summary>The system reads ahead in stretches of this size, and drops what is old in larger ones.</summary>
+    /// <summary>The kernel reads ahead in blocks of this size, and evicts in larger ones.</summary>
     private const int StretchBytes = 128 * 1024;
 
     private static readonly bool IsAvailable = LinuxSocket.IsAvailable
-        && NativeLibrary.TryLoad("libc", Assembly.GetExecutingAssembly(), null, out var library) && NativeLibrary.TryGetExport(library, "preadv2", out _);
+        && NativeLibrary.TryLoad("libc", Assembly.GetExecutingAssembly(), null, out var library)
+        && NativeLibrary.TryGetExport(library, "preadv2", out _);
 
-    /// <returns>Bytes read; fewer than asked, and perhaps 0, where the rest is on the disk alone or behind the file's end.</returns>
+    /// <returns>Bytes read. Fewer than requested, perhaps 0, if the rest is not cached or is past the file's end.</returns>
     public static int Read(SafeFileHandle file, long position, Span<byte> destination)
     {
         if (!IsAvailable)
@@ -31,7 +32,7 @@ internal static unsafe partial class CachedFile
         }
     }
 
-    /// <summary>Whether a stretch can be sent without waiting, as far as a byte of each part tells.</summary>
+    /// <summary>Estimates whether a range is in the page cache, by probing one byte of each block.</summary>
     public static bool Holds(SafeFileHandle file, long position, int length)
     {
         Span<byte> one = stackalloc byte[1];

@@ -4,10 +4,12 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Milena.Network;
 
-/// <summary>The socket of one client: plain receives and sends, and on Linux whole stretches of a file without their passing through this process.</summary>
+/// <summary>The socket of one client: plain receives and sends and, on Linux, zero-copy sends from a file.</summary>
 internal sealed class ClientSocket : IClientSocket
 {
-    /// <summary>Of one call: the system says only at its end that a client has taken bytes.</summary>
+    /// <summary>
+    /// The limit for one send call. Progress shows only when a call completes, so a larger send would make a slow client look blocked.
+    /// </summary>
     private const int MaxSendBytes = 256 * 1024;
 
     private const long NotBlocked = -1;
@@ -17,19 +19,19 @@ internal sealed class ClientSocket : IClientSocket
     private long _blockedSince = NotBlocked;
     private bool _corked;
 
-    /// <exception cref="SocketException">The client is gone already.</exception>
+    /// <exception cref="SocketException">The client has already disconnected.</exception>
     public ClientSocket(Socket socket, TimeProvider time)
     {
         _time = time;
         RemoteAddress = TextOf(((IPEndPoint)socket.RemoteEndPoint!).Address);
         _socket = socket;
-        // Answers are gathered before they are sent: what is sent shall leave at once.
+        // Answers are already batched before they are sent, so Nagle's algorithm would only add delay.
         _socket.NoDelay = true;
-        // A file is sent by a system call of ours, which must return, and not wait, when the client is slow.
+        // Our direct sendfile call must not block when the client is slow.
         _socket.Blocking = false;
     }
 
-    /// <summary>One text for one address, however a client came.</summary>
+    /// <summary>The canonical text of an address: IPv4 looks the same over an IPv4 or a dual-mode socket.</summary>
     public static string TextOf(IPAddress address) => (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
 
     public string RemoteAddress { get; }
@@ -73,7 +75,7 @@ internal sealed class ClientSocket : IClientSocket
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // The client was faster, or the connection has ended: either way there is nothing left to close.
+            // The client closed first, or the socket is already disposed. Nothing is left to close.
             return;
         }
     }
@@ -93,7 +95,7 @@ internal sealed class ClientSocket : IClientSocket
         }
     }
 
-    // A client that is woken by a packet for an answer's first bytes, and by another for its last ones, costs more than the bytes do.
+    // TCP_CORK holds back partial packets. Waking the client for an answer's first bytes and again for its last costs more than the bytes do.
     private void Cork(bool corked)
     {
         if (corked != _corked && LinuxSocket.IsAvailable)

@@ -1,8 +1,10 @@
 namespace Milena.Network;
 
-/// <summary>Counts the connections of all listeners against the limits: in all, per address, and new ones per second.</summary>
-/// <remarks>A listener that only brokers use is held to the limits per address alone: a storm of clients must not cut off followers.</remarks>
-/// <param name="takeOfAddress">Counts a new connection of an address, and says how long it has to wait for the next one; null where addresses have no quotas.</param>
+/// <summary>Enforces the connection limits across all listeners: in total, per address, and new connections per second.</summary>
+/// <remarks>On a listener that only brokers use, only the limits per address apply: a storm of clients must not cut off followers.</remarks>
+/// <param name="takeOfAddress">
+/// Counts a new connection from an address and returns how long the address must wait; null if addresses have no quotas.
+/// </param>
 public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? takeOfAddress = null)
 {
     private static readonly long Second = TimeSpan.TicksPerSecond;
@@ -31,8 +33,8 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
         }
     }
 
-    /// <summary>Takes one of this second's places for new connections.</summary>
-    /// <returns>Zero where there was one, else how long to wait before the next try.</returns>
+    /// <summary>Counts a new connection against the limit for the current second.</summary>
+    /// <returns>Zero if the limit allows it, otherwise how long to wait before the next try.</returns>
     public TimeSpan TakePlaceInSecond()
     {
         var most = Volatile.Read(ref _limits).MaxNewPerSecond;
@@ -48,7 +50,7 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
         }
     }
 
-    /// <param name="isBroker">It came over a listener that only brokers use.</param>
+    /// <param name="isBroker">The connection came in on a listener that only brokers use.</param>
     /// <returns>Null when the connection may come in (and <see cref="Leave"/> must follow), else why not.</returns>
     public string? TryEnter(string address, bool isBroker)
     {

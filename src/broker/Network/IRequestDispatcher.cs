@@ -4,18 +4,20 @@ using Milena.Security.Auditing;
 
 namespace Milena.Network;
 
-/// <summary>What the network hands its decoded requests to.</summary>
+/// <summary>Handles the requests that the network layer has decoded.</summary>
 public interface IRequestDispatcher
 {
     /// <summary>Whether this API and version are served on the listener that the request came in on.</summary>
     bool Serves(short apiKey, short apiVersion);
 
-    /// <summary>Whether a request may start while earlier ones of its connection, all of the other key, have no answers yet. Else it waits for them.</summary>
+    /// <summary>
+    /// Whether a request may start while earlier requests of its connection, all with the earlier key, are unanswered. Otherwise it waits.
+    /// </summary>
     bool MayOverlap(short earlierApiKey, short laterApiKey);
 
     /// <summary>
-    /// Handles one request. Where requests may overlap, everything up to the first incomplete await happens before the connection's next request is
-    /// looked at, so that is where order is fixed. The answer is null for a request that wants none.
+    /// Handles one request. Everything up to the first incomplete await runs before the connection's next request starts, so a handler of overlapping
+    /// requests must fix their order there. Returns null for a request that has no response.
     /// </summary>
     ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request);
 
@@ -23,7 +25,9 @@ public interface IRequestDispatcher
     IResponseMessage UnsupportedApiVersions();
 }
 
-/// <summary>One request as it came in. The bytes that its byte fields point into are held until the answer is sent, or the handler lets go of them.</summary>
+/// <summary>
+/// The context of one request. The buffer that its byte fields point into is held until the answer is sent or the handler releases it.
+/// </summary>
 public sealed class RequestContext
 {
     private readonly RequestFrame? _frame;
@@ -47,26 +51,30 @@ public sealed class RequestContext
     /// <summary>Decides what the client may do. Set by the dispatcher, before any handler sees the request.</summary>
     public IAuthorizer? Authorizer { get; set; }
 
-    /// <summary>Hears what the client may do and may not. Set with <see cref="Authorizer"/>; null where nothing is audited.</summary>
+    /// <summary>Records the authorization results. Set with <see cref="Authorizer"/>; null if auditing is off.</summary>
     public AuditTrail? Audit { get; set; }
 
-    /// <summary>The request itself, for the names that an audit tells. Set with <see cref="Audit"/>.</summary>
+    /// <summary>The request itself, for the names in audit events. Set with <see cref="Audit"/>.</summary>
     public IRequestMessage? Message { get; set; }
 
-    /// <summary>What the audit has heard of this request: a question counts once, however many partitions it is asked for. Null for nothing.</summary>
+    /// <summary>The checks already audited for this request, so that each is audited once and not per partition. Null before the first.</summary>
     public HashSet<(Operation, Resource)>? Audited { get; set; }
 
-    /// <summary>Hears of rights that a service on a node lacks, and tells whether it is time to tell of this one again. Set with <see cref="Authorizer"/>.</summary>
+    /// <summary>
+    /// Called when a service on a node lacks a permission; returns whether it is time to report this refusal again. Set with
+    /// <see cref="Authorizer"/>.
+    /// </summary>
     public Func<Principal, Operation, Resource, bool>? ServiceRefused { get; set; }
 
-    /// <summary>Why the connection ends once this request is answered; null where it goes on. Fixed before the answer is.</summary>
+    /// <summary>Why the connection closes after this request's answer; null if it stays open. Must be set before the answer completes.</summary>
     public string? ClosesBecause { get; set; }
 
-    /// <summary>Holds the request's bytes until what is returned is disposed, also when the handler has let go of them.</summary>
+    /// <summary>Keeps the request's buffer until the result is disposed, even if the handler has released it.</summary>
     public IDisposable? HoldBytes() => _frame?.Hold();
 
     /// <summary>
-    /// The handler looks at none of the request's byte fields any more. A request that waits long for its answer says so: its bytes take memory that others wait for.
+    /// Releases the request's buffer; its byte fields must not be read afterwards. A handler that waits long should call this, because other requests
+    /// may be waiting for the memory.
     /// </summary>
     public void LetGoOfBytes()
     {
@@ -93,24 +101,26 @@ public sealed class ClientConnection(string id, string listenerName, string remo
     /// <summary>The client's address without its port, as Kafka shows it in group descriptions.</summary>
     public string RemoteAddress { get; } = remoteAddress;
 
-    /// <summary>The user or service that the client speaks for.</summary>
+    /// <summary>The user or service that the client acts as.</summary>
     public Principal Principal
     {
         get => _principal;
         init => _principal = value;
     }
 
-    /// <summary>The address that access rules are asked about: that of the connection, or of the user that a service on a node asks for.</summary>
+    /// <summary>
+    /// The address that access rules are checked against: the connection's, or that of the user on whose behalf a node's service acts.
+    /// </summary>
     public string Host
     {
         get => _host;
         init => _host = value;
     }
 
-    /// <summary>How the client makes itself known, on a listener with SASL; null on others.</summary>
+    /// <summary>The SASL login; null on a listener without SASL.</summary>
     public ClientLogin? Login { get; internal set; }
 
-    /// <summary>Fires when the connection is gone: waits on its behalf may end.</summary>
+    /// <summary>Cancelled when the connection closes, so that handlers can stop waiting.</summary>
     public CancellationToken Closed { get; } = closed;
 
     /// <summary>Name and version of the client library as it gave them in ApiVersions (KIP-511), or "unknown".</summary>
@@ -118,27 +128,31 @@ public sealed class ClientConnection(string id, string listenerName, string remo
 
     public string SoftwareVersion { get; set; } = "unknown";
 
-    /// <summary>Until when no further request of the client is looked at, because it has used up a quota; in ticks of UTC.</summary>
+    /// <summary>The time, in UTC ticks, until which the client is throttled for exceeding a quota. No request starts before it.</summary>
     public long PausedUntil => Volatile.Read(ref _pausedUntil);
 
-    /// <summary>How many requests came that are no fetches. Answers go out in order, so a fetch that waits for records is to wait no longer when this grows.</summary>
+    /// <summary>
+    /// Counts the requests other than fetches. Answers are sent in order, so a fetch that waits for records must stop waiting when this grows.
+    /// </summary>
     public int Hurries => Volatile.Read(ref _hurries);
 
-    /// <summary>Looks at no further request before that moment, whatever the client does with what it is told.</summary>
+    /// <summary>Starts no further request before that time, even if the client ignores the throttle time in its answer.</summary>
     public void PauseUntil(DateTimeOffset end) => Volatile.Write(ref _pausedUntil, Math.Max(PausedUntil, end.UtcTicks));
 
-    /// <summary>Wakes a fetch that waits when <see cref="Hurries"/> grows, until what is returned is disposed. The call must be quick.</summary>
+    /// <summary>
+    /// Calls <paramref name="wake"/> whenever <see cref="Hurries"/> grows, until the result is disposed. The callback must be quick.
+    /// </summary>
     public HurryWatch OnHurry(Action wake)
     {
         Hurried += wake;
         return new HurryWatch(this, wake);
     }
 
-    /// <summary>The client has proved which user it is.</summary>
+    /// <summary>The client has authenticated.</summary>
     /// <param name="host">Null for the address of the connection.</param>
     internal void LoggedIn(Principal principal, string? host = null) => (_principal, _host) = (principal, host ?? RemoteAddress);
 
-    /// <summary>A request has come that is no fetch.</summary>
+    /// <summary>A request other than a fetch has arrived.</summary>
     public void Hurry()
     {
         Interlocked.Increment(ref _hurries);

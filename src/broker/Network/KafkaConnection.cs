@@ -53,28 +53,29 @@ internal sealed class KafkaConnection : IDisposable
         _requests = new RequestReader(_socket.ReceiveAsync, NoteActivity);
         _order = new StartOrder(dispatcher);
         _writer = new ResponseWriter(_socket, _client, _order, onDiskThread, _log);
-        _responses = Channel.CreateBounded<PendingResponse>(new BoundedChannelOptions(settings.MaxInFlightRequests) { SingleReader = true, SingleWriter = true });
+        _responses = Channel.CreateBounded<PendingResponse>(
+            new BoundedChannelOptions(settings.MaxInFlightRequests) { SingleReader = true, SingleWriter = true });
         _begun = time.GetTimestamp();
         _isOpen = socket is not TlsSocket;
         NoteActivity();
     }
 
-    /// <summary>For how long the client has been setting up TLS and logging in; zero when it is done, or need not.</summary>
+    /// <summary>How long the client has spent on the TLS handshake and login so far; zero once they are done, or if none is needed.</summary>
     public TimeSpan Unknown => _isOpen && _client.Login is null or { IsDone: true } ? TimeSpan.Zero : _time.GetElapsedTime(_begun);
 
-    /// <summary>How long nothing was asked and nothing was being answered, or the client has taken nothing of an answer.</summary>
+    /// <summary>How long the connection has been silent with no request in progress, or how long the client has read nothing of an answer.</summary>
     public TimeSpan Idle => Volatile.Read(ref _inFlight) > 0 ? _socket.Blocked : _time.GetElapsedTime(Interlocked.Read(ref _lastActivity));
 
-    /// <summary>For how long the client has sent nothing of a request that it has begun.</summary>
+    /// <summary>How long the client has sent nothing in the middle of a request.</summary>
     public TimeSpan Withholding => _arriving is { IsWaiting: false } ? _time.GetElapsedTime(Interlocked.Read(ref _lastActivity)) : TimeSpan.Zero;
 
     /// <summary>Requests that were started and not answered yet.</summary>
     public int Unanswered => Volatile.Read(ref _inFlight);
 
-    /// <summary>Of the first of them: all behind it wait for its answer.</summary>
+    /// <summary>The API of the oldest unanswered request. All later answers wait for it.</summary>
     public ApiKey OldestApiKey => _writer.AwaitedApiKey;
 
-    /// <summary>For a reason that is no fault of the client's, and that no operator has to hear of.</summary>
+    /// <summary>Closes the connection for a routine reason, which is logged only at debug level.</summary>
     public void Close(string reason) => Close(reason, LogLevel.Debug);
 
     /// <summary>Runs until either side closes; returns when every started request is answered or given up.</summary>
@@ -114,7 +115,7 @@ internal sealed class KafkaConnection : IDisposable
         _ending.TrySetResult();
     }
 
-    /// <summary>Keeps a request back whose client has used up a quota.</summary>
+    /// <summary>Delays a request while its client is throttled for exceeding a quota.</summary>
     private async ValueTask WhilePausedAsync()
     {
         if (_client.PausedUntil - _time.GetUtcNow().UtcTicks is > 0 and var left)
@@ -136,7 +137,8 @@ internal sealed class KafkaConnection : IDisposable
                 {
                     if (_settings.Tls!.PrincipalOf(certificate) is not { } principal)
                     {
-                        return CertificateRefused($"no rule in ssl.principal.mapping.rules makes a user's name of its certificate ({certificate.Subject})");
+                        return CertificateRefused(
+                            $"no rule in ssl.principal.mapping.rules makes a user's name of its certificate ({certificate.Subject})");
                     }
 
                     _client.LoggedIn(principal);
@@ -162,7 +164,7 @@ internal sealed class KafkaConnection : IDisposable
         return reason;
     }
 
-    /// <returns>Null when the client closed, or takes no answers any more, else why the connection must be closed.</returns>
+    /// <returns>Null if the client closed the connection or no longer takes answers; otherwise why the connection must be closed.</returns>
     private async Task<string?> ReadRequestsAsync()
     {
         while (await _requests.HasAsync(sizeof(int)))
@@ -179,7 +181,8 @@ internal sealed class KafkaConnection : IDisposable
                 continue;
             }
 
-            if (RequestRules.WhyRefused(size, unknown is null ? _settings.MaxRequestBytes : Math.Min(unknown.MaxRequestBytes, _settings.MaxRequestBytes)) is { } wrongSize)
+            if (RequestRules.WhyRefused(size,
+                unknown is null ? _settings.MaxRequestBytes : Math.Min(unknown.MaxRequestBytes, _settings.MaxRequestBytes)) is { } wrongSize)
             {
                 return wrongSize;
             }
@@ -223,9 +226,11 @@ internal sealed class KafkaConnection : IDisposable
                 }
 
                 await _order.StartAsync(context.ApiKey);
-                // Before it is started, or the connection would be taken for idle while the request begins.
+                // Count the request before it starts, or the connection could be closed as idle meanwhile.
                 Interlocked.Increment(ref _inFlight);
-                var response = request is null ? new ValueTask<IResponseMessage?>(_dispatcher.UnsupportedApiVersions()) : _dispatcher.DispatchAsync(context, request);
+                var response = request is null
+                    ? new ValueTask<IResponseMessage?>(_dispatcher.UnsupportedApiVersions())
+                    : _dispatcher.DispatchAsync(context, request);
                 started = true;
                 if (unknown is null)
                 {
@@ -236,7 +241,7 @@ internal sealed class KafkaConnection : IDisposable
                     await AnswerUnknownAsync(context, response);
                     if (context.ClosesBecause is not null)
                     {
-                        // What has come behind it is not looked at: a connection is good for one wrong password, which the log has.
+                        // Ignore later requests: a connection gets one attempt at a password. The failure is logged with the answer.
                         return null;
                     }
                 }
@@ -253,7 +258,7 @@ internal sealed class KafkaConnection : IDisposable
         return null;
     }
 
-    /// <summary>What the client may send next depends on this answer.</summary>
+    /// <summary>Answers a client that has not logged in, and waits: what the client may send next depends on this answer.</summary>
     private async Task AnswerUnknownAsync(RequestContext context, ValueTask<IResponseMessage?> response)
     {
         var answer = response.AsTask();
@@ -261,8 +266,8 @@ internal sealed class KafkaConnection : IDisposable
         await ((Task)answer).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Takes a message of a login that has no header. Neither has its answer, and there is none to a login that fails.</summary>
-    /// <returns>Why the connection must be closed; null where it goes on.</returns>
+    /// <summary>Handles a SASL token that has no Kafka header. Its answer has no header either, and a failed login gets no answer.</summary>
+    /// <returns>Why the connection must be closed; null if it stays open.</returns>
     private async Task<string?> TakeTokenAsync(int size, ClientLogin login)
     {
         if (size < 0 || size > login.MaxRequestBytes)

@@ -8,14 +8,14 @@ namespace Milena.Network;
 
 /// <summary>One named listener: binds its address, takes connections within the limits, and runs each until it ends.</summary>
 /// <remarks>
-/// It stands on plain sockets. A web server's transport receives into small blocks of its own and sends out of them; here a request is
-/// received into the array that it stays in, and records are sent from the file that they lie in.
+/// Uses plain sockets, because a web server's transport copies all bytes through small blocks of its own. Here a request is received into its final
+/// array, and records are sent straight from their file.
 /// </remarks>
 public sealed class KafkaListener : IAsyncDisposable
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long to let connections end when the system has no room for another one.</summary>
+    /// <summary>How long to wait for connections to close when the system has no resources for another one.</summary>
     private static readonly TimeSpan AcceptRetryInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>How long a client may leave a request unfinished while others wait for the memory that it takes.</summary>
@@ -24,7 +24,10 @@ public sealed class KafkaListener : IAsyncDisposable
     /// <summary>How long a client may take to set up TLS and to log in.</summary>
     private static readonly TimeSpan LoginPatience = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long the last requests may take when the node stops: their clients are gone by then, and a request that nothing answers must not keep it.</summary>
+    /// <summary>
+    /// How long a stopping node waits for running requests. Their clients are disconnected by then, and a request that hangs must
+    /// not block the shutdown.
+    /// </summary>
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
 
     private readonly string _name;
@@ -96,14 +99,19 @@ public sealed class KafkaListener : IAsyncDisposable
             throw;
         }
 
-        return Task.FromResult(new KafkaListener(name, socket, dispatcher, settings, quota, budget, onDiskThread, time, logs.CreateLogger("Milena.Network")));
+        return Task.FromResult(
+            new KafkaListener(name, socket, dispatcher, settings, quota, budget, onDiskThread, time, logs.CreateLogger("Milena.Network")));
     }
 
-    /// <summary>Begins to take connections. Those that came since the address was bound wait in the system's queue, and are not told half a truth.</summary>
+    /// <summary>
+    /// Starts accepting connections. Until then they wait in the listen backlog, so that clients get no answers from a half-started node.
+    /// </summary>
     public void Open() => _accepting = SupervisedLoop.GoesOn((error, pause) => NetworkLog.AcceptFailed(_log, error, _name, pause))
         .Pausing(AcceptRetryInterval, AcceptRetryInterval, _time).RunAsync(AcceptAsync, _stopping.Token);
 
-    /// <summary>Stops taking connections, closes those there are, and returns when the last request is done with; or, after a while, logs which are not.</summary>
+    /// <summary>
+    /// Stops accepting, closes all connections and waits for their requests. After a timeout it logs the unfinished ones and returns.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
@@ -157,13 +165,13 @@ public sealed class KafkaListener : IAsyncDisposable
             }
             catch (SocketException e)
             {
-                // The client was gone before its turn came.
+                // The client disconnected before it was accepted.
                 NetworkLog.Lost(_log, _name, "unknown", e.Message);
             }
         }
     }
 
-    /// <summary>Waits where too many connections are new; those behind wait in the system's queue meanwhile.</summary>
+    /// <summary>Waits while new connections exceed the rate limit. Later ones wait in the listen backlog meanwhile.</summary>
     /// <returns>False when the node stops.</returns>
     private async ValueTask<bool> HasPlaceAsync()
     {
@@ -228,7 +236,7 @@ public sealed class KafkaListener : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // A bug of ours: it costs this connection, is told, and disturbs no other.
+            // A bug in the node: log it and end this connection only.
             NetworkLog.ConnectionFailed(_log, e, id, remote);
         }
         finally
@@ -260,7 +268,9 @@ public sealed class KafkaListener : IAsyncDisposable
             }
             else if (isShort && connection.Withholding > WithholdingPatience)
             {
-                connection.Close($"nothing came of the rest of a request for {WithholdingPatience}, and others wait for the memory that it takes", LogLevel.Warning);
+                connection.Close(
+                    $"nothing came of the rest of a request for {WithholdingPatience}, and others wait for the memory that it takes",
+                    LogLevel.Warning);
             }
         }
     }

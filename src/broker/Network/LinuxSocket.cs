@@ -4,23 +4,25 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Milena.Network;
 
-/// <summary>How an attempt to send a stretch of a file ended.</summary>
+/// <summary>The result of an attempt to send a range of a file.</summary>
 internal enum FileSending
 {
-    /// <summary>Some of it is on its way, perhaps not all.</summary>
+    /// <summary>Some bytes were sent, perhaps not all.</summary>
     Sent,
 
-    /// <summary>The file ends before the stretch begins.</summary>
+    /// <summary>The file ends before the range begins.</summary>
     EndOfFile,
 
-    /// <summary>The socket takes nothing at the moment.</summary>
+    /// <summary>The socket's send buffer is full.</summary>
     WouldBlock,
 
-    /// <summary>The system cannot, for a reason that plain reads and sends will meet again, and name, if it is not the file system's own.</summary>
+    /// <summary>
+    /// sendfile failed. The caller falls back to plain reads and sends, which report the error unless only sendfile is unsupported for this file.
+    /// </summary>
     Refused,
 }
 
-/// <summary>What .NET's sockets do not offer, or only with a task and a file stream for each call. It never waits for the client.</summary>
+/// <summary>Socket calls that .NET lacks, or offers only with a task and a file stream per call. None of them blocks on the client.</summary>
 internal static partial class LinuxSocket
 {
     private const int Interrupted = 4;
@@ -29,10 +31,10 @@ internal static partial class LinuxSocket
     public const int TcpLevel = 6;
     public const int CorkOption = 3;
 
-    /// <summary>The C library's file offsets are 64 bits wide only there.</summary>
+    /// <summary>Only on 64-bit Linux, where the C library's file offsets are 64 bits wide.</summary>
     public static bool IsAvailable { get; } = OperatingSystem.IsLinux() && Environment.Is64BitProcess;
 
-    /// <summary>Hands a stretch of a file to the socket, as far as it takes it now.</summary>
+    /// <summary>Sends as much of a file range as the socket accepts now.</summary>
     /// <param name="sent">Bytes taken.</param>
     public static FileSending SendFile(SafeSocketHandle socket, SafeFileHandle file, long position, int length, out int sent)
     {

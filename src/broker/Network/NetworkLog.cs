@@ -14,10 +14,14 @@ internal static partial class NetworkLog
     [LoggerMessage(Level = LogLevel.Warning, Message = "Listener {Listener} refused a connection from {Address}: {Reason}")]
     public static partial void Refused(ILogger log, string listener, string address, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Listener {Listener} refused {Count} more connections since its last such line, the last one from {Address}: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Listener {Listener} refused {Count} more connections since its last such line, the last one from {Address}: {Reason}")]
     public static partial void RefusedMore(ILogger log, string listener, int count, string address, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Listener {Listener} lets new connections wait: more come in a second than max.connection.creation.rate allows")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Listener {Listener} lets new connections wait: more come in a second than max.connection.creation.rate allows")]
     public static partial void SlowingDown(ILogger log, string listener);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "'{Pair}' in max.connections.per.ip.overrides has no effect: {Reason}")]
@@ -35,7 +39,10 @@ internal static partial class NetworkLog
     [LoggerMessage(Level = LogLevel.Error, Message = "A request of API key {ApiKey}, version {ApiVersion}, failed; its connection is closed")]
     public static partial void HandlerFailed(ILogger log, Exception e, short apiKey, short apiVersion);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The node stops without the answers to {Count} requests of connection {Connection}, for which it waited for {Patience}; the first of them is {Api}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The node stops without the answers to {Count} requests of connection {Connection}, "
+        + "for which it waited for {Patience}; the first of them is {Api}")]
     public static partial void Unanswered(ILogger log, int count, string connection, TimeSpan patience, ApiKey api);
 
     [LoggerMessage(Level = LogLevel.Error, Message = "Connection {Connection} from {Address} failed")]

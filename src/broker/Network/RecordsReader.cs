@@ -2,7 +2,7 @@ using Milena.Protocol;
 
 namespace Milena.Network;
 
-/// <summary>Reads an answer's records: what the system has in memory at once, the rest on a disk thread.</summary>
+/// <summary>Reads an answer's records: from the page cache at once, otherwise on a disk thread.</summary>
 internal static class RecordsReader
 {
     /// <returns>Bytes read, at least one.</returns>

@@ -3,24 +3,28 @@ using Milena.Protocol;
 
 namespace Milena.Network;
 
-/// <summary>Sends an answer's records: straight from their file to the socket, or in chunks. It reads here only what the system has in memory.</summary>
+/// <summary>
+/// Sends an answer's records, straight from their file to the socket or in chunks. On the calling thread it reads only from the page cache.
+/// </summary>
 /// <remarks>
-/// The shared pool has as many threads as the machine has processors. Old records come from the disk, and a few readers that waited for it there
-/// would stop everything else on the node.
+/// The thread pool has one thread per processor. Old records come from the disk, and a few consumers that blocked pool threads on
+/// it would stall the whole node.
 /// </remarks>
 internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Func<Action, Task> onDiskThread)
 {
     /// <summary>Bytes read from a segment at a time: large enough to make few system calls, small enough to keep memory flat.</summary>
     private const int ChunkBytes = 128 * 1024;
 
-    /// <summary>Records from this size on leave without being read. Smaller ones are cheaper to copy into the same call as what surrounds them
-    /// (<c>FetchAnswerBenchmarks</c>: with 64 KiB copying is faster, with 256 KiB it is slower).</summary>
+    /// <summary>
+    /// Records of at least this size are sent with sendfile. Smaller ones are cheaper to copy into the same send as the bytes around them
+    /// (<c>FetchAnswerBenchmarks</c>: with 64 KiB copying is faster, with 256 KiB it is slower).
+    /// </summary>
     private const int MinFileBytes = 128 * 1024;
 
-    /// <summary>Of a file, handed to the socket at once: a reader of old records keeps others from a disk thread for no longer.</summary>
+    /// <summary>The limit for one sendfile call. It bounds how long a consumer of old records occupies a disk thread.</summary>
     private const int MaxFileBytes = 1024 * 1024;
 
-    /// <summary>What is sent by a plain call when a file is not taken any more: it completes when there is room again.</summary>
+    /// <summary>When sendfile would block, this many bytes go through a plain send, which completes when the socket has room again.</summary>
     private const int WaitBytes = 4 * 1024;
 
     /// <exception cref="EndOfStreamException">The file is shorter than the answer has announced.</exception>

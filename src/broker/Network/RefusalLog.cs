@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Network;
 
-/// <summary>Tells of connections that a listener does not take: at once where it begins, and from then on once a minute, however many there are.</summary>
+/// <summary>Logs the connections that a listener refuses: the first at once, then one line a minute, however many there are.</summary>
 /// <remarks>Safe for several threads.</remarks>
 internal sealed class RefusalLog(string listener, TimeProvider time, ILogger log)
 {
@@ -30,7 +30,7 @@ internal sealed class RefusalLog(string listener, TimeProvider time, ILogger log
         }
     }
 
-    /// <summary>Tells how many were refused since it last told, when it is time to. To be called every few seconds.</summary>
+    /// <summary>Logs how many connections were refused since the last line, if a line is due. Call it every few seconds.</summary>
     public void TellRest()
     {
         lock (_gate)
@@ -65,7 +65,7 @@ internal sealed class RefusalLog(string listener, TimeProvider time, ILogger log
         }
     }
 
-    /// <param name="told">When it was last told; now, where the answer is true.</param>
+    /// <param name="told">When this kind of line was last logged. Set to now if the result is true.</param>
     private bool IsDue(ref long? told)
     {
         if (told is { } last && time.GetElapsedTime(last) < Interval)

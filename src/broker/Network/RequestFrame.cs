@@ -2,15 +2,18 @@ using Milena.Model;
 
 namespace Milena.Network;
 
-/// <summary>The bytes of one request, gathered into one pooled array as they arrive, and held until the last of those that need them has let go.</summary>
+/// <summary>The bytes of one request, gathered into one pooled array as they arrive, and kept until their last user releases them.</summary>
 /// <remarks>
-/// A frame announces its size first. While memory is plentiful, up to <see cref="TrustedSize"/> of it is taken at once, since nearly every request is here
-/// in a moment. Else the array begins small and grows with what really arrives, so that announcing much costs the sender as much as it costs us.
+/// A frame starts with its size. While memory is plentiful, up to <see cref="TrustedSize"/> is allocated at once, because nearly
+/// every request arrives quickly. Otherwise the array starts small and grows with the received bytes, so that a client cannot use
+/// up memory just by announcing a large size.
 /// </remarks>
-/// <param name="connection">What the requests of one connection hold; the frame has its whole size of it already.</param>
-/// <param name="memory">What all requests hold.</param>
-/// <param name="isTrusted">Whether the client is known, so that memory is taken for what it announces.</param>
-/// <param name="waits">Where memory is short, the request waits for it. The others are small, and what ends other requests' waits may be among them.</param>
+/// <param name="connection">The connection's budget, from which the frame's whole size is already acquired.</param>
+/// <param name="memory">The budget that all requests share.</param>
+/// <param name="isTrusted">Whether the client has logged in, or need not. Only then is memory allocated for the announced size.</param>
+/// <param name="waits">
+/// Whether the request waits when memory is short. Small requests do not, because they may be what other requests are waiting for.
+/// </param>
 internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget memory, bool waits, bool isTrusted = true) : IDisposable
 {
     private const int TrustedSize = 2 * 1024 * 1024;
@@ -25,13 +28,13 @@ internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget m
 
     public bool IsComplete => _filled == size;
 
-    /// <summary>It waits for memory, and not for its sender.</summary>
+    /// <summary>The frame is waiting for memory, not for the client.</summary>
     public bool IsWaiting => _isWaiting;
 
-    /// <summary>Once complete. The frame is its connection's own: brokers stamp record batches in place before they append them.</summary>
+    /// <summary>The complete frame. It is writable, because brokers stamp record batches in place before they append them.</summary>
     public Memory<byte> Bytes => _array.AsMemory(0, size);
 
-    /// <summary>Where the next bytes belong; never more than the frame lacks.</summary>
+    /// <summary>The space for the next bytes; never more than the frame still needs.</summary>
     public Memory<byte> Free => _array.AsMemory(_filled, _taken - _filled);
 
     /// <summary>So many bytes have been put into <see cref="Free"/>.</summary>
@@ -40,7 +43,7 @@ internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget m
     /// <summary>Completes when <see cref="Free"/> has room again. To be called when it has none, and the frame is not complete.</summary>
     public ValueTask MakeRoomAsync() => _taken == 0 ? BeginAsync() : GrowAsync();
 
-    /// <summary>One more user of the bytes, which disposes the frame when it is done with them.</summary>
+    /// <summary>Adds a user of the bytes, which must dispose the frame when it is done.</summary>
     public RequestFrame Hold()
     {
         Interlocked.Increment(ref _holders);
@@ -76,7 +79,7 @@ internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget m
             }
         }
 
-        // First, so that the budget gets it back also where there is no memory for the array.
+        // Set this first, so that Dispose returns the bytes to the budget even if renting the array fails.
         _taken = first;
         _array = BytePool.Rent(first);
     }

@@ -2,19 +2,19 @@ using System.Buffers.Binary;
 
 namespace Milena.Network;
 
-/// <summary>Takes frames off a socket, or another stream: of small ones several at a time, of a large one the bytes straight into its own array.</summary>
+/// <summary>Reads frames from a socket or another stream: several small frames with one read, a large frame straight into its own array.</summary>
 /// <param name="receive">Completes with the number of bytes that came, which is 0 when the client has closed.</param>
-/// <param name="wentOn">Called whenever something came, or there is room for more again.</param>
+/// <param name="wentOn">Called on progress: bytes arrived, or the frame got more memory.</param>
 internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, Action wentOn)
 {
-    /// <summary>Holds a small request or a few, and is all that a silent connection costs in buffers.</summary>
+    /// <summary>Room for a few small requests. This is the only buffer of an idle connection.</summary>
     private const int AheadBytes = 1024;
 
     private readonly byte[] _ahead = new byte[AheadBytes];
     private int _from;
     private int _to;
 
-    /// <returns>True when so many bytes are here, a few at most; false when the client has closed before.</returns>
+    /// <returns>True when that many bytes, a few at most, are buffered; false if the client closed first.</returns>
     public async ValueTask<bool> HasAsync(int bytes)
     {
         while (_to - _from < bytes)
@@ -33,7 +33,7 @@ internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, 
         return true;
     }
 
-    /// <returns>The size that the next frame announces, of which <see cref="HasAsync"/> has told that it is here.</returns>
+    /// <returns>The size of the next frame. <see cref="HasAsync"/> must have confirmed its bytes.</returns>
     public int TakeSize()
     {
         var size = BinaryPrimitives.ReadInt32BigEndian(_ahead.AsSpan(_from));
@@ -41,7 +41,7 @@ internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, 
         return size;
     }
 
-    /// <returns>The API key that the frame begins with, which stays in it. Likewise.</returns>
+    /// <returns>The frame's API key, without consuming it. Its bytes must be buffered too.</returns>
     public short PeekApiKey() => BinaryPrimitives.ReadInt16BigEndian(_ahead.AsSpan(_from));
 
     /// <returns>False when the client has closed before the frame's end.</returns>

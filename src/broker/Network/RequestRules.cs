@@ -5,24 +5,28 @@ using Milena.Protocol;
 
 namespace Milena.Network;
 
-/// <summary>Which requests are taken, and what they become; the same for every way that a client comes.</summary>
+/// <summary>The rules for accepting and decoding requests, shared by all transports.</summary>
 internal static class RequestRules
 {
     private const int MinFrameBytes = 8;
 
-    /// <summary>A produce request up to this size does not wait for memory: with one, a follower ends the wait of its own fetch.</summary>
+    /// <summary>A produce request up to this size does not wait for memory, because a follower sends one to end the wait of its own fetch.</summary>
     private const int SmallProduceBytes = 1024;
 
-    /// <summary>Any other request up to this size does not either: a follower's first fetch of 20,000 partitions has it.</summary>
+    /// <summary>
+    /// Other requests up to this size do not wait for memory either. A follower's first fetch of 20,000 partitions is about this large.
+    /// </summary>
     private const int SmallRequestBytes = 1024 * 1024;
 
-    /// <summary>The first bytes of a client that sets up TLS, of every version since 1.0.</summary>
+    /// <summary>The first two bytes of a TLS handshake, in every version since 1.0.</summary>
     private const int TlsBeginning = 0x1603;
 
-    /// <summary>What HTTP's requests begin with, read as the size of a frame.</summary>
-    private static readonly HashSet<int> HttpBeginnings = [.. new[] { "GET ", "POST", "HEAD", "PUT ", "DELE", "OPTI" }.Select(verb => BinaryPrimitives.ReadInt32BigEndian(Encoding.ASCII.GetBytes(verb)))];
+    /// <summary>The first four bytes of HTTP requests, read as a frame size.</summary>
+    private static readonly HashSet<int> HttpBeginnings =
+        [.. new[] { "GET ", "POST", "HEAD", "PUT ", "DELE", "OPTI" }
+            .Select(verb => BinaryPrimitives.ReadInt32BigEndian(Encoding.ASCII.GetBytes(verb)))];
 
-    /// <param name="size">What a frame announces.</param>
+    /// <param name="size">The size that the frame announces.</param>
     /// <param name="maxBytes">The largest that the client may send now.</param>
     /// <returns>Null for a size that is taken, else why the connection must be closed.</returns>
     public static string? WhyRefused(int size, int maxBytes) => size >= MinFrameBytes && size <= maxBytes ? null
@@ -35,7 +39,8 @@ internal static class RequestRules
     /// <param name="request">Null where ApiVersions is asked for in a version that is not served, which has an answer of its own.</param>
     /// <param name="reason">Why the connection must be closed.</param>
     public static bool TryOpen(
-        RequestFrame frame, ClientConnection client, IRequestDispatcher dispatcher, [NotNullWhen(true)] out RequestContext? context, out IRequestMessage? request, [NotNullWhen(false)] out string? reason)
+        RequestFrame frame, ClientConnection client, IRequestDispatcher dispatcher,
+        [NotNullWhen(true)] out RequestContext? context, out IRequestMessage? request, [NotNullWhen(false)] out string? reason)
     {
         (context, request, reason) = (null, null, null);
         var bytes = frame.Bytes.Span;

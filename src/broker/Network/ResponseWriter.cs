@@ -18,10 +18,12 @@ internal sealed class ResponseWriter(IClientSocket socket, ClientConnection clie
     private bool _broken;
     private volatile short _awaitedApiKey;
 
-    /// <summary>Of the request whose answer is waited for, or was last.</summary>
+    /// <summary>The API of the request whose answer is awaited now, or was awaited last.</summary>
     public ApiKey AwaitedApiKey => (ApiKey)_awaitedApiKey;
 
-    /// <summary>Takes responses until the channel ends. Each one is handed to <paramref name="finished"/>, also those that could not be sent.</summary>
+    /// <summary>
+    /// Takes responses until the channel ends. Each one is handed to <paramref name="finished"/>, also those that could not be sent.
+    /// </summary>
     public async Task RunAsync(ChannelReader<PendingResponse> responses, Action<PendingResponse> finished)
     {
         using var buffer = _buffer;
@@ -48,7 +50,7 @@ internal sealed class ResponseWriter(IClientSocket socket, ClientConnection clie
                     }
                 }
 
-                // Also behind a request that wants no answer: those before it may have been kept back for it.
+                // Check this after a request without an answer too: earlier answers may still be buffered because of it.
                 if (!_broken && (_buffer.Count > GatheredBytes || pending.Context.ClosesBecause is not null || !NextIsReady(responses)))
                 {
                     await _buffer.FlushAsync();
@@ -56,8 +58,9 @@ internal sealed class ResponseWriter(IClientSocket socket, ClientConnection clie
 
                 if (!_broken && pending.Context.ClosesBecause is { } reason)
                 {
-                    // A login that has failed concerns the operator; other clients are told what is wrong themselves.
-                    NetworkLog.Closing(log, client.Login is { IsDone: false } ? LogLevel.Warning : LogLevel.Information, client.Id, client.RemoteAddress, reason);
+                    // Only a failed login is a warning for the operator. Other clients get the error in their answer.
+                    NetworkLog.Closing(
+                        log, client.Login is { IsDone: false } ? LogLevel.Warning : LogLevel.Information, client.Id, client.RemoteAddress, reason);
                     End();
                 }
             }
@@ -72,11 +75,11 @@ internal sealed class ResponseWriter(IClientSocket socket, ClientConnection clie
         }
     }
 
-    // One that failed ends the connection; what was kept back for it would be lost.
+    // A failed response does not count as ready: it closes the connection, and the buffered answers would be lost.
     private static bool NextIsReady(ChannelReader<PendingResponse> responses) =>
         responses.TryPeek(out var next) && next.Response.IsCompletedSuccessfully;
 
-    /// <summary>An answer that is missing or cut leaves nothing that could follow it, so the connection ends.</summary>
+    /// <summary>Closes the connection, because no answer can follow a missing or partial one.</summary>
     private void Break(Exception cause, PendingResponse pending)
     {
         switch (cause)
@@ -130,7 +133,7 @@ internal sealed class ResponseWriter(IClientSocket socket, ClientConnection clie
         _buffer.Write(encoded.Written.Span[position..]);
     }
 
-    /// <summary>The answer as it goes out, but for its size in front.</summary>
+    /// <summary>Encodes the answer's header and body, without the leading size.</summary>
     public static MessageBuffer Encode(RequestContext context, IResponseMessage message)
     {
         var buffer = new MessageBuffer();

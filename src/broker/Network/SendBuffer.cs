@@ -37,7 +37,7 @@ internal sealed class SendBuffer(IClientSocket socket) : IDisposable
     /// <param name="more">More follows at once.</param>
     public async ValueTask FlushAsync(bool more = false)
     {
-        // Also without bytes: what the system keeps back for more must leave when there is none.
+        // Send even an empty buffer: this uncorks the socket and releases a partial packet.
         await socket.SendAsync(_array.AsMemory(0, Count), more);
         Count = 0;
         Release();

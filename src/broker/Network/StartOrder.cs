@@ -1,6 +1,6 @@
 namespace Milena.Network;
 
-/// <summary>Lets a request start only when those before it on its connection have their answers, but for requests that may overlap.</summary>
+/// <summary>Starts a request only when the earlier requests of its connection are answered, unless they may overlap.</summary>
 /// <remarks>One reader starts requests, one writer takes their answers. A client that waits for each answer never waits here.</remarks>
 internal sealed class StartOrder(IRequestDispatcher dispatcher)
 {
@@ -15,7 +15,7 @@ internal sealed class StartOrder(IRequestDispatcher dispatcher)
         {
             var allAnswered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             Interlocked.Exchange(ref _allAnswered, allAnswered);
-            // The last answer may have come before anybody was there to be told.
+            // Check again: the last answer may have come before _allAnswered was set.
             if (Volatile.Read(ref _unanswered) > 0)
             {
                 await allAnswered.Task;
@@ -26,7 +26,7 @@ internal sealed class StartOrder(IRequestDispatcher dispatcher)
         Interlocked.Increment(ref _unanswered);
     }
 
-    /// <summary>The oldest request that had none has its answer, or never gets one.</summary>
+    /// <summary>The oldest unanswered request has its answer, or will never get one.</summary>
     public void Answered()
     {
         if (Interlocked.Decrement(ref _unanswered) == 0)

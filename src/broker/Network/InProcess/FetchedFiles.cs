@@ -6,8 +6,8 @@ namespace Milena.Network;
 /// <summary>Reads the records of a fetch from their files into memory, for a client that gets the answer as an object.</summary>
 internal static class FetchedFiles
 {
-    /// <summary>What the system holds in memory is read at once, the rest on a disk thread. The files are let go of in any case.</summary>
-    /// <returns>The pooled array that the records now lie in; null where the answer has none.</returns>
+    /// <summary>Cached bytes are read at once, the rest on a disk thread. The files are always released.</summary>
+    /// <returns>The pooled array that now holds the records; null if the answer has none.</returns>
     /// <exception cref="EndOfStreamException">A file is shorter than the answer says.</exception>
     public static async ValueTask<byte[]?> ReadAsync(IResponseMessage? response, Func<Action, Task> onDiskThread)
     {
@@ -45,12 +45,13 @@ internal static class FetchedFiles
         }
     }
 
-    /// <summary>The records of an answer that lie in files, each with what puts others in their place.</summary>
+    /// <summary>The answer's file-backed records, each with a callback that replaces them.</summary>
     private static List<(Records Records, Action<Records> Replace)>? InFiles(IResponseMessage? response) => response switch
     {
         FetchResponse fetched => [.. fetched.Responses.SelectMany(topic => topic.Partitions).Where(partition => partition.Records.Source is not null)
             .Select(partition => (partition.Records, (Action<Records>)(records => partition.Records = records)))],
-        ShareFetchResponse fetched => [.. fetched.Responses.SelectMany(topic => topic.Partitions).Where(partition => partition.Records.Source is not null)
+        ShareFetchResponse fetched => [.. fetched.Responses.SelectMany(topic => topic.Partitions)
+            .Where(partition => partition.Records.Source is not null)
             .Select(partition => (partition.Records, (Action<Records>)(records => partition.Records = records)))],
         _ => null,
     };
@@ -60,7 +61,10 @@ internal static class FetchedFiles
         while (position < destination.Length)
         {
             var read = source.Read(position, destination[position..]);
-            position += read > 0 ? read : throw new EndOfStreamException($"A segment ended {destination.Length - position} bytes before the end that its answer has announced.");
+            position += read > 0
+                ? read
+                : throw new EndOfStreamException(
+                    $"A segment ended {destination.Length - position} bytes before the end that its answer has announced.");
         }
     }
 }

@@ -7,8 +7,8 @@ namespace Milena.Network;
 
 /// <summary>The record batches of a produce request that the node writes from the client's own memory.</summary>
 /// <remarks>
-/// The node stamps offset, epoch and perhaps its time into a batch's header before it appends it. A client that has to send the batch again must send it as it was, so
-/// the headers are kept and put back.
+/// The node writes offset, epoch and perhaps a timestamp into a batch's header before it appends the batch. A client that retries must send the batch
+/// unchanged, so the headers are saved and restored.
 /// </remarks>
 internal readonly struct HandedOverBatches
 {
@@ -22,14 +22,14 @@ internal readonly struct HandedOverBatches
             if (records.Length >= RecordBatchHeader.Size)
             {
                 var header = records[..RecordBatchHeader.Size];
-                // It may be the copy of one that the node was just writing, when its answer was late.
+                // Reset the base offset: after a timeout, this batch may be a copy of one that the node had already stamped.
                 BinaryPrimitives.WriteInt64BigEndian(header.Span, 0);
                 _headers.Add((header, header.ToArray()));
             }
         }
     }
 
-    /// <summary>The node needs the batches no longer.</summary>
+    /// <summary>Restores the headers, once the node no longer needs the batches.</summary>
     public void GiveBack()
     {
         foreach (var (header, was) in _headers)

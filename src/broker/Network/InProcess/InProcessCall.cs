@@ -5,16 +5,17 @@ namespace Milena.Network;
 
 /// <summary>One request of a client in this process, from its start to its answer.</summary>
 /// <remarks>Either the caller gets the answer, or it is released here because the caller has stopped waiting.</remarks>
-internal sealed class InProcessCall(RequestContext context, IRequestMessage request) : TaskCompletionSource<InProcessAnswer>(TaskCreationOptions.RunContinuationsAsynchronously)
+internal sealed class InProcessCall(RequestContext context, IRequestMessage request)
+    : TaskCompletionSource<InProcessAnswer>(TaskCreationOptions.RunContinuationsAsynchronously)
 {
     public RequestContext Context { get; } = context;
 
     public IRequestMessage Request { get; } = request;
 
-    /// <summary>What a produce request carries; null for any other.</summary>
+    /// <summary>The batches of a produce request; null for any other request.</summary>
     public HandedOverBatches? Batches { get; } = request is ProduceRequest produce ? new HandedOverBatches(produce) : null;
 
-    /// <summary>Waits for others than its own client, perhaps for long: it holds nothing up that comes after it.</summary>
+    /// <summary>Whether the request may wait long for other clients. Such a request does not delay later ones.</summary>
     public bool IsParked => (ApiKey)Context.ApiKey is ApiKey.Fetch or ApiKey.JoinGroup or ApiKey.SyncGroup;
 
     /// <exception cref="TimeoutException">The answer took too long.</exception>
@@ -26,7 +27,7 @@ internal sealed class InProcessCall(RequestContext context, IRequestMessage requ
         }
         catch (Exception) when (!TrySetCanceled(CancellationToken.None) && Task.IsCompletedSuccessfully)
         {
-            // It has come at the same moment.
+            // The answer arrived just as the wait ended. The caller will not see it, so release it here.
             Task.Result.Release();
             throw;
         }
@@ -42,7 +43,7 @@ internal sealed class InProcessCall(RequestContext context, IRequestMessage requ
 }
 
 /// <param name="Message">Null for a request that wants no answer.</param>
-/// <param name="Buffer">What the message's records lie in; null where it has none.</param>
+/// <param name="Buffer">The buffer that holds the message's records; null if it has none.</param>
 internal readonly record struct InProcessAnswer(IResponseMessage? Message, byte[]? Buffer)
 {
     public void Release()

@@ -5,25 +5,25 @@ using Milena.Wire;
 namespace Milena.Network;
 
 /// <summary>Reaches the nodes of this process without a socket, and all others over TCP.</summary>
-/// <param name="find">The node that clients reach at an address; null where no node of this process does.</param>
-/// <param name="security">Of the connections to the others; null for plain ones without a login.</param>
+/// <param name="find">Finds the node of this process that advertises an address; null if there is none.</param>
+/// <param name="security">For the TCP connections; null for plaintext without a login.</param>
 public sealed class InProcessCarrier(Func<string, int, InProcessListener?> find, ClientSecurity? security = null) : ICarrier
 {
     private readonly TcpCarrier _others = new(security);
 
-    /// <summary>One node of this process.</summary>
+    /// <summary>For a process with one node.</summary>
     public InProcessCarrier(InProcessListener node, ClientSecurity? security = null)
         : this((host, port) => (host, port) == (node.Host, node.Port) ? node : null, security)
     {
     }
 
-    /// <summary>True for the sake of the brokers that are reached over TCP. A connection within the process holds nothing up.</summary>
+    /// <summary>True because of the TCP connections. On an in-process connection, a waiting request does not delay others.</summary>
     public bool AnswersInOrder => true;
 
-    /// <summary>What the client is to the nodes of this process, and from where it asks.</summary>
+    /// <summary>The client's principal and address as the nodes of this process see them.</summary>
     public Requester Client { get; init; } = new(Principal.Anonymous, IPAddress.Loopback.ToString());
 
-    /// <summary>Why the others may not be asked; null where they may.</summary>
+    /// <summary>Why the client must not connect to other nodes over TCP; null if it may.</summary>
     public string? StaysBecause { get; init; }
 
     public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>

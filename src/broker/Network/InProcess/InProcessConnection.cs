@@ -6,7 +6,10 @@ using Milena.Wire;
 
 namespace Milena.Network;
 
-/// <summary>A client's way to a node of its own process. Record batches are handed over, not copied; fetched records are read into memory that the answer gives back.</summary>
+/// <summary>
+/// A client's connection to a node in the same process. Record batches are handed over without a copy; fetched records are read
+/// into a pooled buffer that the answer returns.
+/// </summary>
 internal sealed class InProcessConnection : IBrokerConnection
 {
     private readonly string? _clientId;
@@ -19,7 +22,7 @@ internal sealed class InProcessConnection : IBrokerConnection
     private int _correlationId;
     private bool _isDisposed;
 
-    /// <summary>Why no further request is taken. Those under way go on.</summary>
+    /// <summary>Why new requests are refused. Running requests continue.</summary>
     private volatile string? _refusesBecause;
 
     /// <param name="nodeClosed">Cancelled when the node takes no clients any more.</param>
@@ -36,13 +39,19 @@ internal sealed class InProcessConnection : IBrokerConnection
     {
         (_clientId, _versions, _onDiskThread, _log) = (clientId, versions, onDiskThread, log);
         _closed = CancellationTokenSource.CreateLinkedTokenSource(nodeClosed);
-        _client = new ClientConnection(id, listenerName, IPAddress.Loopback.ToString(), _closed.Token) { SoftwareName = "milena-in-process", Principal = client.Principal, Host = client.Host };
+        _client = new ClientConnection(id, listenerName, IPAddress.Loopback.ToString(), _closed.Token)
+        {
+            SoftwareName = "milena-in-process",
+            Principal = client.Principal,
+            Host = client.Host
+        };
         _order = new InProcessOrder(dispatcher, (call, response) => _ = FinishAsync(call, response));
     }
 
     public bool IsClosed => _refusesBecause is not null || _client.Closed.IsCancellationRequested;
 
-    public short VersionOf(ApiKey key) => _versions.TryFind(key, out var version) ? version : throw new NotSupportedException($"The node does not serve {key}.");
+    public short VersionOf(ApiKey key) =>
+        _versions.TryFind(key, out var version) ? version : throw new NotSupportedException($"The node does not serve {key}.");
 
     public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
         where T : IResponseMessage
@@ -50,14 +59,16 @@ internal sealed class InProcessConnection : IBrokerConnection
         var answer = await SendAsync(key, request, timeout, cancellation).ConfigureAwait(false);
         return answer.Message is T message
             ? new Answer<T>(message, answer.Buffer)
-            : throw new InvalidDataException($"The node answers {key} with {answer.Message?.GetType().Name ?? "nothing"}, not with {typeof(T).Name}.");
+            : throw new InvalidDataException(
+                $"The node answers {key} with {answer.Message?.GetType().Name ?? "nothing"}, not with {typeof(T).Name}.");
     }
 
-    /// <summary>Completes when the node has done what it was told: until then it reads the request's own bytes.</summary>
+    /// <summary>Completes only when the node has handled the request, because the node reads the caller's buffers until then.</summary>
     /// <exception cref="IOException">The node refuses the request, or has stopped.</exception>
-    public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) => SendAsync(key, request, Timeout.InfiniteTimeSpan, cancellation);
+    public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) =>
+        SendAsync(key, request, Timeout.InfiniteTimeSpan, cancellation);
 
-    /// <summary>Requests under way fail.</summary>
+    /// <summary>Closes the connection; pending requests fail.</summary>
     public async ValueTask DisposeAsync()
     {
         if (!Interlocked.Exchange(ref _isDisposed, true))
@@ -77,7 +88,8 @@ internal sealed class InProcessConnection : IBrokerConnection
         }
 
         var call = new InProcessCall(new RequestContext(_client, (short)key, version, Interlocked.Increment(ref _correlationId), _clientId), request);
-        using var lost = _client.Closed.UnsafeRegister(static call => ((InProcessCall)call!).TrySetException(new IOException("The node has stopped, or the client was closed.")), call);
+        using var lost = _client.Closed.UnsafeRegister(
+            static call => ((InProcessCall)call!).TrySetException(new IOException("The node has stopped, or the client was closed.")), call);
         if (!call.Task.IsCompleted)
         {
             _order.Start(call);
@@ -122,7 +134,9 @@ internal sealed class InProcessConnection : IBrokerConnection
         }
     }
 
-    /// <summary>As over TCP, the client looks for another connection. One that has failed for all is no fault of the requests beside this one.</summary>
+    /// <summary>
+    /// Fails the request and refuses new ones, so that the client reconnects as it would over TCP. Other running requests are not affected.
+    /// </summary>
     private void Failed(InProcessCall call, Exception cause)
     {
         if (cause is not (CloseConnectionException or IOException or OperationCanceledException or ObjectDisposedException))

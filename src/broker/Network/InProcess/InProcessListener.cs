@@ -6,12 +6,13 @@ using Milena.Wire;
 
 namespace Milena.Network;
 
-/// <summary>Where clients in the node's own process reach it: their requests go to the dispatcher as objects, and nothing is encoded.</summary>
-/// <param name="name">The listener over TCP that it stands for: clients find the other brokers by what these say of theirs.</param>
-/// <param name="host">What that listener tells clients to connect to.</param>
-/// <param name="port">As <paramref name="host"/>.</param>
+/// <summary>The listener for clients in the node's own process. Their requests reach the dispatcher as objects, without encoding.</summary>
+/// <param name="name">The TCP listener that this one stands in for. Clients find the other brokers by their addresses under this name.</param>
+/// <param name="host">The host that this TCP listener advertises.</param>
+/// <param name="port">The port that it advertises.</param>
 /// <param name="onDiskThread">As in <see cref="KafkaListener.BindAsync"/>.</param>
-public sealed class InProcessListener(string name, string host, int port, IRequestDispatcher dispatcher, Func<Action, Task> onDiskThread, ILogger log) : IDisposable
+public sealed class InProcessListener(
+    string name, string host, int port, IRequestDispatcher dispatcher, Func<Action, Task> onDiskThread, ILogger log) : IDisposable
 {
     private readonly CancellationTokenSource _closed = new();
     private readonly Lazy<BrokerVersions> _versions = new(() => VersionsOf(dispatcher));
@@ -25,7 +26,7 @@ public sealed class InProcessListener(string name, string host, int port, IReque
     /// <summary>Begins to take clients.</summary>
     public void Open() => _isOpen = true;
 
-    /// <summary>Takes no more clients. What they have under way fails.</summary>
+    /// <summary>Accepts no more clients. Their pending requests fail.</summary>
     public void Dispose()
     {
         _isOpen = false;
@@ -47,7 +48,9 @@ public sealed class InProcessListener(string name, string host, int port, IReque
     /// <summary>The newest version that is served of each API.</summary>
     private static BrokerVersions VersionsOf(IRequestDispatcher dispatcher) => new(
         from api in ApiCatalog.All
-        let served = Enumerable.Range(api.MinVersion, api.MaxVersion - api.MinVersion + 1).Where(version => dispatcher.Serves(api.Key, (short)version)).ToList()
+        let served = Enumerable.Range(api.MinVersion, api.MaxVersion - api.MinVersion + 1)
+            .Where(version => dispatcher.Serves(api.Key, (short)version))
+            .ToList()
         where served.Count > 0
         select new ApiVersionsResponse.ApiVersion { ApiKey = api.Key, MinVersion = (short)served[0], MaxVersion = (short)served[^1] });
 }

@@ -2,8 +2,10 @@ using Milena.Protocol;
 
 namespace Milena.Network;
 
-/// <summary>Starts the requests of one client in the order of its calls, each when those before it have their answers, or when the dispatcher lets them overlap.</summary>
-/// <remarks>As <see cref="StartOrder"/> on a connection over TCP, but for requests that are parked: they hold nothing up. Safe for several threads.</remarks>
+/// <summary>
+/// Starts one client's requests in call order. Each waits until the earlier ones are answered, unless the dispatcher lets them overlap.
+/// </summary>
+/// <remarks>Like <see cref="StartOrder"/> on a TCP connection, except that parked requests do not delay later ones. Thread-safe.</remarks>
 internal sealed class InProcessOrder(IRequestDispatcher dispatcher, Action<InProcessCall, ValueTask<IResponseMessage?>> started)
 {
     private readonly Lock _lock = new();
@@ -38,7 +40,7 @@ internal sealed class InProcessOrder(IRequestDispatcher dispatcher, Action<InPro
     {
         if (_isStarting)
         {
-            // A request was answered while it was started: whoever started it looks for the next.
+            // A reentrant call: a request completed while it was being started. The outer call starts the next one.
             return;
         }
 
@@ -52,7 +54,7 @@ internal sealed class InProcessOrder(IRequestDispatcher dispatcher, Action<InPro
                 _unanswered++;
             }
 
-            // Under the lock, since a handler fixes the place of its request before it first waits.
+            // Dispatch under the lock: a handler fixes its request's order before its first await.
             started(next, Dispatch(next));
         }
 

@@ -5,14 +5,14 @@ using Milena.Security.Authentication;
 
 namespace Milena.Network;
 
-/// <summary>The login of one connection, on a listener with SASL: the requests for it, and what else the client may ask meanwhile.</summary>
-/// <remarks>Requests for the login start one after the other, as all do that may not overlap.</remarks>
+/// <summary>The SASL login of one connection: handles the login requests, and decides which other requests are allowed meanwhile.</summary>
+/// <remarks>Login requests never overlap: each starts after the previous one was answered.</remarks>
 public sealed class ClientLogin
 {
-    /// <summary>Of SaslAuthenticate, for messages that come without Kafka's headers, and whose answers have none.</summary>
+    /// <summary>The pseudo-version of SaslAuthenticate for tokens and answers that have no Kafka header.</summary>
     internal const short BareVersion = -1;
 
-    /// <summary>Of the handshake, after which such messages follow.</summary>
+    /// <summary>The SaslHandshake version after which tokens are sent without a header.</summary>
     private const short BareTokensVersion = 0;
 
     private readonly ClientConnection _client;
@@ -25,19 +25,22 @@ public sealed class ClientLogin
     private volatile bool _isDone;
     private volatile bool _takesBareTokens;
 
-    internal ClientLogin(ClientConnection client, LoginSettings settings, AuditTrail? audit, TimeProvider time) => (_client, _settings, _audit, _time) = (client, settings, audit, time);
+    internal ClientLogin(ClientConnection client, LoginSettings settings, AuditTrail? audit, TimeProvider time) =>
+        (_client, _settings, _audit, _time) = (client, settings, audit, time);
 
-    /// <summary>Whether the client is known. It stays so while it logs in again.</summary>
+    /// <summary>Whether the client has logged in. Stays true during reauthentication.</summary>
     public bool IsDone => _isDone;
 
     internal int MaxRequestBytes => _settings.MaxRequestBytes;
 
-    /// <summary>Whether the client's next bytes are a message of its mechanism without a header, as after the oldest version of the handshake.</summary>
+    /// <summary>Whether the client's next frame is a SASL token without a header, as after version 0 of the handshake.</summary>
     internal bool TakesBareTokens => _takesBareTokens;
 
     /// <returns>Null for a request that the client may send now, else why the connection must be closed.</returns>
     internal string? WhyRefused(short apiKey) => (ApiKey)apiKey is ApiKey.ApiVersions or ApiKey.SaslHandshake or ApiKey.SaslAuthenticate ? null
-        : !_isDone ? $"it asks for {(ApiKey)apiKey} without having logged in: this listener has SASL (security.protocol=SASL_SSL or SASL_PLAINTEXT in the client)"
+        : !_isDone
+            ? $"it asks for {(ApiKey)apiKey} without having logged in: this listener has SASL "
+            + "(security.protocol=SASL_SSL or SASL_PLAINTEXT in the client)"
         : _validUntil is { } end && _time.GetUtcNow() >= end ? "its login has expired, and it has not logged in again"
         : null;
 
@@ -56,7 +59,8 @@ public sealed class ClientLogin
         if (_exchange is null)
         {
             answer.ErrorCode = ErrorCode.UnsupportedSaslMechanism;
-            context.ClosesBecause = $"it wants to log in by '{Shown(request.Mechanism)}', and sasl.enabled.mechanisms has {string.Join(", ", answer.Mechanisms)}";
+            context.ClosesBecause =
+                $"it wants to log in by '{Shown(request.Mechanism)}', and sasl.enabled.mechanisms has {string.Join(", ", answer.Mechanisms)}";
         }
 
         _takesBareTokens = _exchange is not null && context.ApiVersion == BareTokensVersion;
@@ -76,7 +80,8 @@ public sealed class ClientLogin
             case ExchangeStep.Challenge challenge:
                 return new SaslAuthenticateResponse { AuthBytes = challenge.Bytes };
             case ExchangeStep.Accepted accepted when _isDone && accepted.Principal != _client.Principal:
-                return await RefuseAsync(context, $"it was {_client.Principal} and logged in again as {accepted.Principal}", "A connection cannot change its user.");
+                return await RefuseAsync(
+                    context, $"it was {_client.Principal} and logged in again as {accepted.Principal}", "A connection cannot change its user.");
             case ExchangeStep.Accepted accepted when accepted.ValidUntil <= _time.GetUtcNow():
                 return await RefuseAsync(context, "its token has expired", "The token has expired.");
             case ExchangeStep.Accepted accepted:
@@ -88,7 +93,7 @@ public sealed class ClientLogin
         }
     }
 
-    /// <returns>For how many ms the login lasts; 0 for ever.</returns>
+    /// <returns>The session's lifetime in ms; 0 if unlimited.</returns>
     private long Accept(ExchangeStep.Accepted accepted)
     {
         var now = _time.GetUtcNow();
@@ -101,7 +106,7 @@ public sealed class ClientLogin
         return _validUntil is { } end ? Math.Max(1, (long)(end - now).TotalMilliseconds) : 0;
     }
 
-    /// <summary>The client hears it late, so that passwords cannot be tried out fast, and in words that tell nothing about users.</summary>
+    /// <summary>Refuses the login after a delay, which slows down password guessing. The answer reveals nothing about users.</summary>
     private async ValueTask<SaslAuthenticateResponse> RefuseAsync(RequestContext context, string reason, string answer)
     {
         _exchange = null;
@@ -111,6 +116,6 @@ public sealed class ClientLogin
         return new SaslAuthenticateResponse { ErrorCode = ErrorCode.SaslAuthenticationFailed, ErrorMessage = answer };
     }
 
-    /// <summary>What a client made up, fit for one line of a log.</summary>
+    /// <summary>Shortens text from a client and replaces control characters, so that it is safe in a log line.</summary>
     private static string Shown(string name) => new([.. name.Take(40).Select(letter => char.IsControl(letter) ? '?' : letter)]);
 }

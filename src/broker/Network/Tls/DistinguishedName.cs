@@ -4,7 +4,10 @@ using System.Text;
 
 namespace Milena.Network;
 
-/// <summary>The subject of a certificate as Java writes it (RFC 2253), since rules and permissions of existing clusters have it in this form: <c>CN=alice,O=Acme\, Inc.,C=SE</c>.</summary>
+/// <summary>
+/// Formats a certificate's subject as Java does (RFC 2253), because the rules and permissions of existing clusters use this form:
+/// <c>CN=alice,O=Acme\, Inc.,C=SE</c>.
+/// </summary>
 internal static class DistinguishedName
 {
     private static readonly Dictionary<string, string> Keywords = new()
@@ -39,7 +42,7 @@ internal static class DistinguishedName
         var all = new AsnReader(name.RawData, AsnEncodingRules.BER).ReadSequence();
         while (all.HasData)
         {
-            // A part may consist of several, which are joined by a plus.
+            // A relative distinguished name may have several attributes, which are joined by a plus.
             var set = all.ReadSetOf(skipSortOrderValidation: true);
             var pairs = new List<string>();
             while (set.HasData)
@@ -63,7 +66,9 @@ internal static class DistinguishedName
             : $"{keyword ?? type}=#{Convert.ToHexStringLower(value.ReadEncodedValue().Span)}";
     }
 
-    private static bool IsText(UniversalTagNumber tag) => tag is UniversalTagNumber.UTF8String or UniversalTagNumber.PrintableString or UniversalTagNumber.IA5String or UniversalTagNumber.BMPString or UniversalTagNumber.T61String;
+    private static bool IsText(UniversalTagNumber tag) =>
+        tag is UniversalTagNumber.UTF8String or UniversalTagNumber.PrintableString or UniversalTagNumber.IA5String
+        or UniversalTagNumber.BMPString or UniversalTagNumber.T61String;
 
     private static string Escape(string text)
     {

@@ -2,16 +2,16 @@ using Milena.Model;
 
 namespace Milena.Network;
 
-/// <summary>What TLS reads from and writes to: the client's socket, with fewer and larger system calls than one for each of TLS's frames of 16 KiB.</summary>
+/// <summary>The stream under TLS: the client's socket, buffered so that one system call carries several TLS records of 16 KiB.</summary>
 internal sealed class EncryptedStream(ClientSocket socket) : Stream
 {
-    /// <summary>Bytes that one call takes or gives, when there are so many.</summary>
+    /// <summary>The most bytes of one receive or send call.</summary>
     private const int MaxBytes = 256 * 1024;
 
-    /// <summary>With less waiting in the system, the bytes go straight to where they are wanted.</summary>
+    /// <summary>If fewer bytes are available, they are read straight into the caller's buffer.</summary>
     private const int WorthwhileBytes = 32 * 1024;
 
-    /// <summary>With this byte every connection with TLS begins.</summary>
+    /// <summary>The first byte of every TLS connection.</summary>
     private const byte Handshake = 22;
 
     private byte[] _ahead = [];
@@ -22,7 +22,7 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
     private bool _gathers;
     private bool _hasBegun;
 
-    /// <summary>Whether the client has begun with something that is no TLS.</summary>
+    /// <summary>Whether the client's first byte was not TLS.</summary>
     public bool IsPlain { get; private set; }
 
     public override bool CanRead => true;
@@ -39,7 +39,7 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
         set => throw new NotSupportedException();
     }
 
-    /// <summary>Keeps what is written until <see cref="SendGatheredAsync"/>, or until there is much of it.</summary>
+    /// <summary>Buffers writes until <see cref="SendGatheredAsync"/>, or until the buffer is full.</summary>
     public void Gather() => _gathers = true;
 
     public async ValueTask SendGatheredAsync(bool more)
@@ -106,11 +106,13 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
         _gatheredBytes += buffer.Length;
     }
 
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
-    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
-    /// <summary>What was written has left already, or is gathered on purpose.</summary>
+    /// <summary>Does nothing: written bytes are already sent, or are buffered on purpose.</summary>
     public override void Flush()
     {
     }

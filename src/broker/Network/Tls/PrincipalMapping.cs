@@ -2,11 +2,16 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Network;
 
-/// <summary>Makes users' names out of the subjects of their certificates, by the rules in <c>ssl.principal.mapping.rules</c> (KIP-371); the first that fits counts.</summary>
-/// <remarks>A rule is <c>DEFAULT</c>, the subject itself, or <c>RULE:PATTERN/REPLACEMENT/</c> with <c>L</c> or <c>U</c> behind it for small or capital letters.</remarks>
+/// <summary>
+/// Maps certificate subjects to user names by the rules in <c>ssl.principal.mapping.rules</c> (KIP-371). The first matching rule wins.
+/// </summary>
+/// <remarks>
+/// A rule is <c>DEFAULT</c>, for the subject itself, or <c>RULE:PATTERN/REPLACEMENT/</c> with an optional <c>L</c> or <c>U</c>
+/// for lower or upper case.
+/// </remarks>
 public sealed partial class PrincipalMapping
 {
-    /// <summary>The text comes from the client's certificate, and a pattern may take very long over some texts.</summary>
+    /// <summary>The timeout of a match. The subject comes from the client, and a pattern can be very slow on some inputs.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(200);
 
     private readonly List<(Regex? Pattern, string Replacement, string Letters)> _rules = [];
@@ -20,17 +25,21 @@ public sealed partial class PrincipalMapping
             var rule = Rule().Match(rules, position);
             if (!rule.Success)
             {
-                throw new FormatException($"'{rules[position..]}' in ssl.principal.mapping.rules is no rule: it takes DEFAULT, or RULE:PATTERN/REPLACEMENT/ with L or U behind it.");
+                throw new FormatException(
+                    $"'{rules[position..]}' in ssl.principal.mapping.rules is no rule: "
+                    + "it takes DEFAULT, or RULE:PATTERN/REPLACEMENT/ with L or U behind it.");
             }
 
-            _rules.Add(rule.Groups["pattern"] is { Success: true, Value: var pattern } ? (Parse(pattern), rule.Groups["replacement"].Value, rule.Groups["letters"].Value) : (null, "", ""));
+            _rules.Add(rule.Groups["pattern"] is { Success: true, Value: var pattern }
+                ? (Parse(pattern), rule.Groups["replacement"].Value, rule.Groups["letters"].Value)
+                : (null, "", ""));
             position += rule.Length;
         }
     }
 
     public static PrincipalMapping Default { get; } = new("DEFAULT");
 
-    /// <returns>The name; null where no rule fits, or one takes too long over this subject.</returns>
+    /// <returns>The user name; null if no rule matches, or a match times out.</returns>
     public string? Map(string subject)
     {
         try
@@ -75,6 +84,8 @@ public sealed partial class PrincipalMapping
         }
     }
 
-    [GeneratedRegex(@"\G\s*(?:DEFAULT|RULE:(?<pattern>(?:\\.|[^\\/])*)/(?<replacement>(?:\\.|[^\\/])*)/(?<letters>[LU]?))\s*(?:,|$)", RegexOptions.Singleline)]
+    [GeneratedRegex(
+        @"\G\s*(?:DEFAULT|RULE:(?<pattern>(?:\\.|[^\\/])*)/(?<replacement>(?:\\.|[^\\/])*)/(?<letters>[LU]?))\s*(?:,|$)",
+        RegexOptions.Singleline)]
     private static partial Regex Rule();
 }

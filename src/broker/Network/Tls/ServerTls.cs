@@ -13,14 +13,14 @@ public enum ClientCertificates
     Required,
 }
 
-/// <summary>TLS of one listener. What it is made of may change while clients connect; connections that are open stay as they are.</summary>
+/// <summary>The TLS configuration of one listener. It can change at run time; open connections are not affected.</summary>
 public sealed class ServerTls
 {
     private readonly TimeProvider _time;
     private readonly Action<string> _tell;
     private volatile State _state;
 
-    /// <param name="tell">Takes a sentence about certificates that have changed.</param>
+    /// <param name="tell">Receives a log message when certificate files change.</param>
     /// <exception cref="FormatException">The certificates cannot be used. The message says why.</exception>
     public ServerTls(TlsOptions options, ClientCertificates clientCertificates, PrincipalMapping mapping, TimeProvider time, Action<string> tell)
     {
@@ -34,23 +34,27 @@ public sealed class ServerTls
 
     public ClientCertificates ClientCertificates => _state.ClientCertificates;
 
-    /// <summary>As the files have them now.</summary>
+    /// <summary>The certificates currently in the files.</summary>
     public LoadedCertificates Certificates => _state.Stores.Current;
 
-    /// <summary>Takes other settings for the connections to come.</summary>
-    /// <exception cref="FormatException">They cannot be used, and those from before stay. The message says why.</exception>
-    public void Change(TlsOptions options, ClientCertificates clientCertificates, PrincipalMapping mapping) => _state = Load(options, clientCertificates, mapping);
+    /// <summary>Replaces the settings for new connections.</summary>
+    /// <exception cref="FormatException">The settings cannot be used, and the previous ones stay. The message says why.</exception>
+    public void Change(TlsOptions options, ClientCertificates clientCertificates, PrincipalMapping mapping) =>
+        _state = Load(options, clientCertificates, mapping);
 
-    /// <summary>Asks the connections to come for a certificate or not, and leaves all else as it is.</summary>
+    /// <summary>Changes only whether new connections are asked for a certificate.</summary>
     public void Change(ClientCertificates clientCertificates) => _state = _state with { ClientCertificates = clientCertificates };
 
     /// <summary>The user that a client's certificate stands for; null where no rule makes a name of it.</summary>
     public Principal? PrincipalOf(X509Certificate2 certificate) =>
         DistinguishedName.TextOf(certificate.SubjectName) is { } subject && _state.Mapping.Map(subject) is { } name ? Principal.User(name) : null;
 
-    /// <summary>What one connection is set up with.</summary>
-    /// <param name="judged">Is given the client's certificate, and why it is refused, as the end of a sentence about the client. Null is no certificate, and no reason.</param>
-    /// <param name="takesOwn">Whether a client may also show the node's own certificate, as the node itself does.</param>
+    /// <summary>The TLS options for one connection.</summary>
+    /// <param name="judged">
+    /// Receives the client's certificate, null if there is none, and the reason for refusing it, null if it is accepted. The
+    /// reason is the end of a sentence about the client.
+    /// </param>
+    /// <param name="takesOwn">Whether to also accept the node's own certificate, which the node presents when it connects to itself.</param>
     public SslServerAuthenticationOptions OptionsFor(Action<X509Certificate2?, string?> judged, bool takesOwn = false)
     {
         var (state, certificates) = (_state, Certificates);
@@ -71,7 +75,8 @@ public sealed class ServerTls
             {
                 var shown = certificate as X509Certificate2;
                 var refusal = shown is null && state.ClientCertificates == ClientCertificates.Requested ? null
-                    : takesOwn && shown is not null && shown.RawDataMemory.Span.SequenceEqual(certificates.Identity!.TargetCertificate.RawDataMemory.Span) ? null
+                    : takesOwn && shown is not null
+                        && shown.RawDataMemory.Span.SequenceEqual(certificates.Identity!.TargetCertificate.RawDataMemory.Span) ? null
                     : PeerCertificate.WhyRefused(shown, chain, errors, certificates.Trusted, host: null);
                 judged(shown, refusal);
                 return refusal is null;
@@ -86,6 +91,8 @@ public sealed class ServerTls
         var stores = new CertificateStores(options, _time, _tell);
         return stores.Current.Identity is not null
             ? new State(stores, clientCertificates, mapping)
-            : throw new FormatException("A listener with TLS needs a certificate: set ssl.keystore.location to a file with a private key and its certificate, in PEM, PKCS12 or JKS.");
+            : throw new FormatException(
+                "A listener with TLS needs a certificate: "
+                + "set ssl.keystore.location to a file with a private key and its certificate, in PEM, PKCS12 or JKS.");
     }
 }

@@ -9,7 +9,7 @@ namespace Milena.Network;
 /// <summary>A client's socket with TLS on it. <see cref="OpenAsync"/> comes first.</summary>
 internal sealed class TlsSocket : IClientSocket
 {
-    /// <summary>A destination up to this size waits for the beginning of a request, which may be long in coming.</summary>
+    /// <summary>A read of up to this size is waiting for the start of a request, which may take long.</summary>
     private const int WaitingBytes = 1024;
 
     private readonly ClientSocket _socket;
@@ -30,10 +30,12 @@ internal sealed class TlsSocket : IClientSocket
     /// <summary>Files have to be encrypted, and so pass through this process.</summary>
     public bool CanSendFiles => false;
 
-    /// <summary>Agrees with the client on keys, and looks at its certificate where the listener asks for one.</summary>
+    /// <summary>Performs the TLS handshake, and validates the client's certificate if the listener asks for one.</summary>
     /// <returns>The certificate; null where the client has shown none.</returns>
-    /// <exception cref="InvalidCredentialException">The client's certificate is refused, or missing. The message is as the one below.</exception>
-    /// <exception cref="AuthenticationException">The two sides do not accept each other. The message says why, as the end of a sentence about the client.</exception>
+    /// <exception cref="InvalidCredentialException">
+    /// The client's certificate is refused or missing. The message says why, as the end of a sentence about the client.
+    /// </exception>
+    /// <exception cref="AuthenticationException">The handshake failed for another reason. The message has the same form.</exception>
     /// <exception cref="IOException">The client has gone.</exception>
     public async Task<X509Certificate2?> OpenAsync(ServerTls settings, CancellationToken cancellation)
     {
@@ -57,7 +59,7 @@ internal sealed class TlsSocket : IClientSocket
 
     public async ValueTask<int> ReceiveAsync(Memory<byte> destination) => destination.Length > WaitingBytes
         ? await _tls.ReadAsync(destination)
-        // The first of them reads nothing, and waits without a buffer: many clients are connected and silent.
+        // The zero-byte read waits without holding a buffer, which matters when many connected clients are idle.
         : await _tls.ReadAsync(Memory<byte>.Empty) + await _tls.ReadAsync(destination);
 
     public async ValueTask SendAsync(ReadOnlyMemory<byte> bytes, bool more)
