@@ -3,11 +3,11 @@ using Milena.Remoting;
 
 namespace Milena.Remoting.Server;
 
-/// <summary>Where the clients of this node ask for sessions. Each session is a child.</summary>
-/// <remarks>A session that fails is stopped, which its client is told.</remarks>
+/// <summary>Opens sessions for this node's remoting clients. Each session is a child actor.</summary>
+/// <remarks>A session that fails is stopped, and its client is notified.</remarks>
 public sealed class GatewayActor : ReceiveActor
 {
-    /// <summary>Of a session beyond <see cref="GatewayServices.MaxWideSessions"/>.</summary>
+    /// <summary>The window of the sessions beyond <see cref="GatewayServices.MaxWideSessions"/>.</summary>
     private const int SmallWindow = 2 * Piece.MaxBytes;
 
     private readonly GatewayServices _services;
@@ -34,7 +34,7 @@ public sealed class GatewayActor : ReceiveActor
         Receive<ISessionMessage>(_ => { });
     }
 
-    /// <summary>Take no new sessions, answer what is in work, and end. <see cref="Drained"/> is the answer.</summary>
+    /// <summary>Accept no new sessions, answer the running requests, and end all sessions. The reply is <see cref="Drained"/>.</summary>
     public sealed class Drain : INoSerializationVerificationNeeded
     {
         public static Drain Instance { get; } = new();
@@ -74,8 +74,10 @@ public sealed class GatewayActor : ReceiveActor
     private string? WhyRefused(OpenSession open) =>
         _drains is not null ? "the node is stopping"
         : _services.Closed is { } closed ? closed
-        : open.MinVersion > SessionSettings.MaxVersion ? $"the client needs version {open.MinVersion} of the session's messages, and the node knows none above {SessionSettings.MaxVersion}"
-        : open.MaxVersion < SessionSettings.MinVersion ? $"the client knows no version of the session's messages above {open.MaxVersion}, and the node none below {SessionSettings.MinVersion}"
+        : open.MinVersion > SessionSettings.MaxVersion
+            ? $"the client needs version {open.MinVersion} of the session's messages, and the node knows none above {SessionSettings.MaxVersion}"
+        : open.MaxVersion < SessionSettings.MinVersion
+            ? $"the client knows no version of the session's messages above {open.MaxVersion}, and the node none below {SessionSettings.MinVersion}"
         : _sessions.Count >= _services.MaxSessions ? $"the node has {_services.MaxSessions} sessions, which are as many as it takes"
         : null;
 

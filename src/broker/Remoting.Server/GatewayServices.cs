@@ -4,22 +4,29 @@ using Milena.Network;
 namespace Milena.Remoting.Server;
 
 /// <summary>What a gateway gets from its node: the same dispatcher, memory and disk threads that the listeners for Kafka clients have.</summary>
-/// <param name="ListenerName">Under which the brokers have registered their addresses for Akka remoting: answers name those.</param>
-/// <param name="Limits">Of each request, and of each client's requests in work.</param>
-/// <param name="Memory">For the requests of all clients.</param>
+/// <param name="ListenerName">The listener name under which brokers register their Akka remoting addresses. Answers name those addresses.</param>
+/// <param name="Limits">The limits for one request, and for each client's requests in progress.</param>
+/// <param name="Memory">The budget that the requests of all clients share.</param>
 /// <param name="OnDiskThread">Runs what may wait for a disk on a thread that has nothing else to do.</param>
 public sealed record GatewayServices(
-    IRequestDispatcher Dispatcher, string ListenerName, NetworkSettings Limits, ByteBudget Memory, Func<Action, Task> OnDiskThread, TimeProvider Time, ILogger Log)
+    IRequestDispatcher Dispatcher, string ListenerName, NetworkSettings Limits, ByteBudget Memory, Func<Action, Task> OnDiskThread,
+    TimeProvider Time, ILogger Log)
 {
-    /// <summary>Why no client is taken; null where clients are. A session has no login, and the client's address in it is the client's own word.</summary>
+    /// <summary>Why all sessions are refused; null if they are accepted. A session has no login, and the client's address is not verified.</summary>
     public string? Closed { get; init; }
 
-    /// <summary>Sessions of all clients. More are refused, with a reason that the client sees.</summary>
+    /// <summary>The most sessions in total. More are refused, with a reason that the client sees.</summary>
     public int MaxSessions { get; init; } = 1000;
 
-    /// <summary>Requests of one client that are in work at once. It has one connection for all its consumers, each of which may wait for records and for its group.</summary>
+    /// <summary>
+    /// The most requests of one client in progress at once. All its consumers share one session, and each may be waiting for
+    /// records and for its group.
+    /// </summary>
     public int MaxRequests { get; init; } = 1024;
 
-    /// <summary>Sessions that have the full window of <see cref="Remoting.SessionSettings.Window"/> in each direction. What more clients come get a small one, so that memory stays bounded.</summary>
+    /// <summary>
+    /// How many sessions get the full <see cref="Remoting.SessionSettings.Window"/> in each direction. Further sessions get a
+    /// small window, so that memory stays bounded.
+    /// </summary>
     public int MaxWideSessions { get; init; } = 64;
 }

@@ -4,7 +4,9 @@ using Milena.Remoting;
 
 namespace Milena.Remoting.Server;
 
-/// <summary>The node's end of one session: passes on what comes, grants credit, and notices when the client is gone. The requests are the business of <see cref="RequestSession"/>.</summary>
+/// <summary>
+/// The node's end of one session: passes bytes on, grants credit, and detects a lost client. <see cref="RequestSession"/> handles the requests.
+/// </summary>
 internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
 {
     /// <summary>How long a client may leave a request unfinished while others wait for the memory that it takes.</summary>
@@ -22,7 +24,7 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
     private readonly RequestSession _session;
     private TimeSpan _heard;
 
-    /// <summary>What the client is told at the end; null where there is no client to tell.</summary>
+    /// <summary>The reason sent to the client when the session ends; null if the client is gone.</summary>
     private string? _farewell = "the session failed on the node";
 
     public GatewaySessionActor(string id, IActorRef client, OpenSession open, int window, GatewayServices services, SessionSettings settings)
@@ -62,7 +64,8 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
         Receive<SessionEnded>(ended => ClientIsGone(ended.Reason));
         Receive<AssociationEvent>(
             lost => lost is DisassociatedEvent or AssociationErrorEvent && lost.RemoteAddress == client.Path.Address,
-            lost => ClientIsGone(lost is AssociationErrorEvent error ? $"the client cannot be reached: {error.Cause.Message}" : "the connection is lost"));
+            lost => ClientIsGone(
+                lost is AssociationErrorEvent error ? $"the client cannot be reached: {error.Cause.Message}" : "the connection is lost"));
         Receive<AssociationEvent>(_ => { });
         Receive<Look>(_ => LookAfterClient());
         Receive<GatewayActor.Drain>(_ => _requests.Complete());

@@ -4,7 +4,7 @@ using Milena.Remoting;
 namespace Milena.Remoting.Server;
 
 /// <summary>The bytes that come from a client, to be read as from a socket. What is not read yet is bounded by the session's window.</summary>
-/// <param name="taken">Called with the bytes that need no more room here.</param>
+/// <param name="taken">Called with the number of bytes consumed, which frees that much of the window.</param>
 internal sealed class IncomingPieces(Action<int> taken)
 {
     private readonly Channel<Piece> _pieces = Channel.CreateUnbounded<Piece>(new UnboundedChannelOptions { SingleReader = true });
@@ -12,7 +12,7 @@ internal sealed class IncomingPieces(Action<int> taken)
 
     public void Add(Piece piece) => _pieces.Writer.TryWrite(piece);
 
-    /// <summary>Nothing more is read than what has come.</summary>
+    /// <summary>Ends the stream after the bytes that have already arrived.</summary>
     public void Complete() => _pieces.Writer.TryComplete();
 
     /// <summary>One reader at a time.</summary>

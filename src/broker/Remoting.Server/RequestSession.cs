@@ -8,8 +8,8 @@ namespace Milena.Remoting.Server;
 
 /// <summary>Serves the requests of one client: starts them in the order in which they come, and writes each answer when it is ready.</summary>
 /// <remarks>
-/// No request waits for the answers to those before it, as it would on a socket: all that a client does goes through one session, and a consumer that waits for records or for its
-/// group must not hold up a producer. Produce requests and commits keep their order, because the dispatcher fixes it before it returns.
+/// Unlike on a socket, no request waits for the answers to earlier ones: a client has only one session, and a consumer that waits for records or for
+/// its group must not delay a producer. Produce requests and commits keep their order, because the dispatcher fixes it before it returns.
 /// </remarks>
 internal sealed class RequestSession
 {
@@ -35,17 +35,18 @@ internal sealed class RequestSession
         _places = new SemaphoreSlim(services.MaxRequests, services.MaxRequests);
     }
 
-    /// <summary>For how long the client has sent nothing of a request that it has begun.</summary>
-    public TimeSpan Withholding => _arriving is { IsWaiting: false } ? _services.Time.GetElapsedTime(Interlocked.Read(ref _lastActivity)) : TimeSpan.Zero;
+    /// <summary>How long the client has sent nothing in the middle of a request.</summary>
+    public TimeSpan Withholding =>
+        _arriving is { IsWaiting: false } ? _services.Time.GetElapsedTime(Interlocked.Read(ref _lastActivity)) : TimeSpan.Zero;
 
     /// <summary>Runs until no more requests come, and those that were started are answered; or until one of them ends the session.</summary>
-    /// <returns>Why the session must end; null where the client, or the node, has no more requests for it.</returns>
+    /// <returns>Why the session must end; null if the client or the node ended the stream of requests normally.</returns>
     public async Task<string?> RunAsync()
     {
         var writing = WriteAnswersAsync();
-        // A request that fails ends the session while the next one is waited for.
+        // A failed request must end the session even while the reader waits for the next request.
         var reason = await await Task.WhenAny(ReadRequestsAsync(), _failed.Task);
-        // Fetches and groups wait no longer, and answer what they have.
+        // Make waiting fetches and group requests answer now.
         await _closed.CancelAsync();
         if (reason is null)
         {
@@ -61,7 +62,7 @@ internal sealed class RequestSession
         return reason;
     }
 
-    /// <summary>The client is gone: nothing is waited for on its behalf.</summary>
+    /// <summary>The client is gone: cancels all waits on its behalf.</summary>
     public void Abandon() => _closed.Cancel();
 
     private void NoteActivity() => Interlocked.Exchange(ref _lastActivity, _services.Time.GetTimestamp());
@@ -103,7 +104,7 @@ internal sealed class RequestSession
                 }
 
                 started = true;
-                // What the handler does before it waits first, it does before the next request is looked at.
+                // The handler runs up to its first incomplete await before the next request is read.
                 _ = AnswerAsync(context, request);
             }
             finally
@@ -124,7 +125,9 @@ internal sealed class RequestSession
     {
         try
         {
-            var message = request is null ? _services.Dispatcher.UnsupportedApiVersions() : await _services.Dispatcher.DispatchAsync(context, request);
+            var message = request is null
+                ? _services.Dispatcher.UnsupportedApiVersions()
+                : await _services.Dispatcher.DispatchAsync(context, request);
             if (message is not null && _ready.Writer.TryWrite((context, message)))
             {
                 return;
@@ -142,7 +145,7 @@ internal sealed class RequestSession
 
     private void Finished(RequestContext context)
     {
-        // Only now: an answer may point into the bytes of its request.
+        // Release the request's bytes only now, because an answer may point into them.
         context.LetGoOfBytes();
         NoteActivity();
         _places.Release();
@@ -190,7 +193,7 @@ internal sealed class RequestSession
             }
             catch (Exception e)
             {
-                // An answer that is cut leaves nothing that could follow it.
+                // No answer can follow a partial one, so the session ends.
                 _answers.End(e);
                 _failed.TrySetResult(e is IOException ? e.Message : WhyFailed(e, context));
             }
@@ -215,14 +218,15 @@ internal sealed class RequestSession
             for (var sent = 0; sent < attachment.Source.Length;)
             {
                 var free = _answers.Free;
-                var read = await RecordsReader.ReadAsync(attachment.Source, sent, free[..Math.Min(free.Length, attachment.Source.Length - sent)], _services.OnDiskThread);
+                var read = await RecordsReader.ReadAsync(
+                    attachment.Source, sent, free[..Math.Min(free.Length, attachment.Source.Length - sent)], _services.OnDiskThread);
                 sent += read;
                 await _answers.AdvanceAsync(read);
             }
         }
 
         await _answers.WriteAsync(encoded.Written[position..]);
-        // Answers that are ready together travel together.
+        // Flush only when no other answer is ready, so that ready answers are sent together.
         if (!_ready.Reader.TryPeek(out _))
         {
             await _answers.FlushAsync();
