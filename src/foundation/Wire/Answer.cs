@@ -3,7 +3,10 @@ using Milena.Model;
 namespace Milena.Wire;
 
 /// <summary>A broker's answer, and the buffer that its byte fields point into.</summary>
-/// <remarks>Disposing gives the buffer back, and saves an allocation: byte fields must not be read afterwards. Without it the garbage collector takes the buffer.</remarks>
+/// <remarks>
+/// Disposing returns the buffer to the pool, which saves an allocation; byte fields must not be read afterwards. Otherwise the
+/// buffer is garbage-collected.
+/// </remarks>
 public readonly struct Answer<T>(T message, byte[]? buffer = null) : IDisposable, IEquatable<Answer<T>>
 {
     public T Message { get; } = message;

@@ -19,19 +19,22 @@ public sealed class ClientSecurity
 
     public bool LogsIn => _options.Sasl is not null;
 
-    /// <summary>Null where it logs in as no user.</summary>
+    /// <summary>The SASL user; null without SASL.</summary>
     public string? User => _options.Sasl?.User;
 
-    /// <param name="plain">A connection that has carried nothing yet; disposed when this fails.</param>
-    /// <returns>What requests go through from now on.</returns>
+    /// <param name="plain">A connection on which nothing was sent yet. Disposed if this call fails.</param>
+    /// <returns>The stream to use from now on.</returns>
     /// <exception cref="IOException">The two sides cannot agree on TLS. The message says why.</exception>
     public async Task<Stream> SecureAsync(Stream plain, string host, CancellationToken cancellation) =>
         _stores is null ? plain : await ClientTls.OpenAsync(plain, host, _stores, cancellation).ConfigureAwait(false);
 
-    /// <summary>Whether it can log in on behalf of others.</summary>
+    /// <summary>Whether this login can act on behalf of another principal.</summary>
     public bool SpeaksForOthers => _options.Sasl is { Token: null };
 
-    /// <summary>The same login on behalf of another (<see cref="SaslOptions.ActAs"/>). Tokens and certificates speak for themselves alone.</summary>
+    /// <summary>
+    /// The same login on behalf of another principal (<see cref="SaslOptions.ActAs"/>). A login by token or certificate cannot do
+    /// that and is returned unchanged.
+    /// </summary>
     public ClientSecurity As(string principal) =>
         _options.Sasl is { Token: null } sasl ? new ClientSecurity(_options with { Sasl = sasl with { ActAs = principal } }, _stores) : this;
 

@@ -5,10 +5,10 @@ using Milena.Protocol;
 
 namespace Milena.Wire;
 
-/// <summary>Requests and answers as they lie on the wire: an int32 length, a header, the message.</summary>
+/// <summary>The wire format of requests and answers: an int32 length, a header, the message.</summary>
 public static class Frames
 {
-    /// <summary>The largest answer that a client takes: what an array can hold.</summary>
+    /// <summary>The largest answer that a client accepts: the size limit of an array.</summary>
     public const int MaxBytes = int.MaxValue - 64;
 
     /// <summary>A whole request, its length in front.</summary>
@@ -19,7 +19,13 @@ public static class Frames
         {
             var writer = new ProtocolWriter(buffer);
             writer.WriteInt32(0);
-            var header = new RequestHeader { RequestApiKey = (short)key, RequestApiVersion = version, CorrelationId = correlationId, ClientId = clientId };
+            var header = new RequestHeader
+            {
+                RequestApiKey = (short)key,
+                RequestApiVersion = version,
+                CorrelationId = correlationId,
+                ClientId = clientId
+            };
             header.Write(ref writer, ApiCatalog.RequestHeaderVersion((short)key, version));
             request.Write(ref writer, version);
             BinaryPrimitives.WriteInt32BigEndian(MemoryMarshal.AsMemory(buffer.Written).Span, buffer.Written.Length - sizeof(int));
@@ -33,15 +39,16 @@ public static class Frames
     }
 
     /// <param name="frame">Without its length.</param>
-    /// <exception cref="InvalidDataException">It is no answer to that request.</exception>
+    /// <exception cref="InvalidDataException">The frame is not a valid answer to that request.</exception>
     public static T Decode<T>(ApiKey key, short version, int correlationId, ReadOnlyMemory<byte> frame)
         where T : IResponseMessage => TryDecode(key, version, correlationId, frame, out var response) && response is T answer
             ? answer
             : throw new InvalidDataException($"The broker's answer to {key} version {version} cannot be read.");
 
     /// <inheritdoc cref="Decode"/>
-    /// <returns>False when it is no answer to that request.</returns>
-    public static bool TryDecode(ApiKey key, short version, int correlationId, ReadOnlyMemory<byte> frame, [NotNullWhen(true)] out IResponseMessage? response)
+    /// <returns>False if the frame is not a valid answer to that request.</returns>
+    public static bool TryDecode(
+        ApiKey key, short version, int correlationId, ReadOnlyMemory<byte> frame, [NotNullWhen(true)] out IResponseMessage? response)
     {
         response = null;
         var reader = new ProtocolReader(frame);

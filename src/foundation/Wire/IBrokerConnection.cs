@@ -2,10 +2,10 @@ using Milena.Protocol;
 
 namespace Milena.Wire;
 
-/// <summary>A way to the brokers of a cluster: over TCP, over Akka remoting, or within the process.</summary>
+/// <summary>A transport to the brokers of a cluster: TCP, Akka remoting, or calls within the process.</summary>
 public interface ICarrier : IAsyncDisposable
 {
-    /// <summary>Whether a request that takes long, such as a fetch that waits for records, keeps the answers to later ones of its connection back.</summary>
+    /// <summary>Whether a slow request, such as a fetch that waits for records, delays the answers to later requests of its connection.</summary>
     bool AnswersInOrder { get; }
 
     /// <exception cref="IOException">Nothing listens there, or it is no broker that this carrier can talk to.</exception>
@@ -15,8 +15,8 @@ public interface ICarrier : IAsyncDisposable
 
 /// <summary>A client's connection to one broker. Any number of requests may be under way.</summary>
 /// <remarks>
-/// Produce requests take effect in the order in which they are sent, and so do commits of offsets. Other requests do so only where <see cref="ICarrier.AnswersInOrder"/>: elsewhere
-/// a caller that needs an earlier one done waits for its answer. Safe for several threads.
+/// Produce requests take effect in the order in which they are sent, and so do offset commits. Other requests do so only with
+/// <see cref="ICarrier.AnswersInOrder"/>; without it, a caller that depends on an earlier request must wait for its answer. Thread-safe.
 /// </remarks>
 public interface IBrokerConnection : IAsyncDisposable
 {
@@ -29,8 +29,8 @@ public interface IBrokerConnection : IAsyncDisposable
 
     /// <summary>Sends a request and waits for its answer.</summary>
     /// <remarks>
-    /// After any of these exceptions but the first, the broker may have done what it was asked for, or may still be about to: byte fields of the request must not change until the
-    /// garbage collector takes them.
+    /// After any of these exceptions except the first, the broker may have handled the request or may still handle it. The buffers of the request's
+    /// byte fields must then never be changed or reused.
     /// </remarks>
     /// <exception cref="NotSupportedException">The broker and this program have no version in common.</exception>
     /// <exception cref="IOException">The connection is lost.</exception>

@@ -13,7 +13,7 @@ public static partial class JavaProperties
     /// <exception cref="FormatException">An escape is not valid; the message says which.</exception>
     public static IEnumerable<KeyValuePair<string, string>> Parse(string text) => LogicalLines(text).Select(Split);
 
-    /// <summary>Lines without comments and empty ones; a line that ends in a backslash is one with the next.</summary>
+    /// <summary>The lines that are neither comments nor empty. A line that ends in a backslash is joined with the next.</summary>
     private static IEnumerable<string> LogicalLines(string text)
     {
         var reader = new StringReader(text);
@@ -27,7 +27,7 @@ public static partial class JavaProperties
                 continue;
             }
 
-            // Two backslashes are one that is escaped, and continue nothing.
+            // An even number of trailing backslashes are escaped backslashes, not a line continuation.
             isContinued = (line.Length - line.TrimEnd('\\').Length) % 2 == 1;
             joined.Append(isContinued ? line[..^1] : line);
             if (!isContinued)

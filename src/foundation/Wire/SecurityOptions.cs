@@ -2,14 +2,16 @@ namespace Milena.Wire;
 
 /// <summary>How a client's connections are protected, and which user it is.</summary>
 /// <example>
-/// <code>new ClientOptions { Security = new() { Tls = new() { TrustStoreFile = "ca.pem" }, Sasl = new() { User = "alice", Password = secret } } }</code>
+/// <code>
+/// new ClientOptions { Security = new() { Tls = new() { TrustStoreFile = "ca.pem" }, Sasl = new() { User = "alice", Password = secret } } }
+/// </code>
 /// </example>
 public sealed record SecurityOptions
 {
     /// <summary>Encrypts connections; null for plain ones.</summary>
     public TlsOptions? Tls { get; init; }
 
-    /// <summary>Logs in with a password or a token; null for a client without, or with a certificate in <see cref="Tls"/>.</summary>
+    /// <summary>Logs in with a password or a token; null for no login, or for a login by the certificate in <see cref="Tls"/>.</summary>
     public SaslOptions? Sasl { get; init; }
 
     /// <summary>Reads Kafka's settings: <c>security.protocol</c>, and those that it needs of <c>ssl.…</c> and <c>sasl.…</c>.</summary>

@@ -12,7 +12,7 @@ public sealed class TcpCarrier : ICarrier
     {
     }
 
-    /// <summary>Shares its security with others, so that certificates are read once.</summary>
+    /// <summary>Uses a <see cref="ClientSecurity"/> that several transports can share, so that certificates are read once.</summary>
     public TcpCarrier(ClientSecurity? security) => _security = security;
 
     public bool AnswersInOrder => true;

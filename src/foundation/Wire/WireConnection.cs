@@ -6,12 +6,12 @@ using Milena.Protocol;
 namespace Milena.Wire;
 
 /// <summary>A client's connection to one broker over TCP. Any number of requests may be under way; a broker answers them in their order.</summary>
-/// <remarks>What goes wrong once ends the connection for all requests: with answers in order, none can be given up alone.</remarks>
+/// <remarks>Any failure or timeout closes the connection for all requests: answers come in order, so no request can be abandoned alone.</remarks>
 public sealed class WireConnection : IBrokerConnection
 {
     private const int ReceiveBytes = 64 * 1024;
 
-    /// <summary>With these bytes a server with TLS refuses what it does not understand.</summary>
+    /// <summary>The first bytes of a TLS alert, with which a TLS server answers plaintext.</summary>
     private const int TlsAlert = 0x1503;
 
     private readonly string? _clientId;
@@ -31,12 +31,13 @@ public sealed class WireConnection : IBrokerConnection
         _receiving = SupervisedLoop.Ends(error => End(error)).RunAsync(ReceiveAsync, CancellationToken.None);
     }
 
-    private sealed class Pending(int correlationId) : TaskCompletionSource<(byte[] Buffer, int Length)>(TaskCreationOptions.RunContinuationsAsynchronously)
+    private sealed class Pending(int correlationId)
+        : TaskCompletionSource<(byte[] Buffer, int Length)>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public int CorrelationId { get; } = correlationId;
     }
 
-    /// <summary>What both sides know.</summary>
+    /// <summary>The API versions that both sides support.</summary>
     public BrokerVersions Versions { get; private set; } = new([]);
 
     public bool IsClosed => Volatile.Read(ref _end) is not null;
@@ -44,7 +45,8 @@ public sealed class WireConnection : IBrokerConnection
     /// <param name="security">Null for a plain connection without a login.</param>
     /// <exception cref="IOException">Nothing listens there, it is no Kafka-compatible broker, or the two sides do not accept each other.</exception>
     /// <exception cref="TimeoutException">No answer came in time.</exception>
-    public static async Task<WireConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation, ClientSecurity? security = null)
+    public static async Task<WireConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation, ClientSecurity? security = null)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -57,10 +59,13 @@ public sealed class WireConnection : IBrokerConnection
         {
             socket.Dispose();
             cancellation.ThrowIfCancellationRequested();
-            throw e is SocketException ? new IOException($"{host}:{port} cannot be reached: {e.Message}", e) : new TimeoutException($"{host}:{port} did not answer within {timeout}.", e);
+            throw e is SocketException
+                ? new IOException($"{host}:{port} cannot be reached: {e.Message}", e)
+                : new TimeoutException($"{host}:{port} did not answer within {timeout}.", e);
         }
 
-        var connection = new WireConnection(await SecureAsync(socket, host, port, timeout, security, cancellation, limit.Token).ConfigureAwait(false), clientId, security);
+        var connection = new WireConnection(
+            await SecureAsync(socket, host, port, timeout, security, cancellation, limit.Token).ConfigureAwait(false), clientId, security);
         try
         {
             await connection.GreetAsync(timeout, cancellation).ConfigureAwait(false);
@@ -88,7 +93,9 @@ public sealed class WireConnection : IBrokerConnection
 
     /// <inheritdoc/>
     public short VersionOf(ApiKey key) =>
-        Versions.TryFind(key, out var version) ? version : throw new NotSupportedException($"The broker does not serve {key} in a version that this client knows.");
+        Versions.TryFind(key, out var version)
+            ? version
+            : throw new NotSupportedException($"The broker does not serve {key} in a version that this client knows.");
 
     /// <summary>Closes the connection; requests under way fail.</summary>
     public async ValueTask DisposeAsync()
@@ -97,7 +104,9 @@ public sealed class WireConnection : IBrokerConnection
         await _receiving.ConfigureAwait(false);
     }
 
-    private static async Task<Stream> SecureAsync(Socket socket, string host, int port, TimeSpan timeout, ClientSecurity? security, CancellationToken cancellation, CancellationToken limit)
+    private static async Task<Stream> SecureAsync(
+        Socket socket, string host, int port, TimeSpan timeout, ClientSecurity? security, CancellationToken cancellation,
+        CancellationToken limit)
     {
         var plain = new NetworkStream(socket, ownsSocket: true);
         try
@@ -116,7 +125,8 @@ public sealed class WireConnection : IBrokerConnection
 
     private async Task GreetAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        using var answer = await AskAsync<ApiVersionsResponse>(ApiKey.ApiVersions, BrokerVersions.QuestionVersion, BrokerVersions.Question(), timeout, cancellation).ConfigureAwait(false);
+        using var answer = await AskAsync<ApiVersionsResponse>(
+            ApiKey.ApiVersions, BrokerVersions.QuestionVersion, BrokerVersions.Question(), timeout, cancellation).ConfigureAwait(false);
         Versions = BrokerVersions.Of(answer.Message);
     }
 
@@ -133,7 +143,7 @@ public sealed class WireConnection : IBrokerConnection
         }
     }
 
-    /// <summary>To be called while nothing else sends. Requests that are under way get their answers first.</summary>
+    /// <summary>The caller must hold the send lock. Pending requests get their answers first.</summary>
     private async Task LogInAsync(CancellationToken cancellation)
     {
         var lifetime = await _security!.LogInAsync(AskAloneAsync, cancellation).ConfigureAwait(false);
@@ -159,8 +169,9 @@ public sealed class WireConnection : IBrokerConnection
         int length;
         try
         {
-            // A broker that reads nothing may keep the request itself from going out.
-            (buffer, length) = await ExchangeAsync(key, version, request, pending, cancellation).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+            // The timeout covers sending too, because a broker that does not read can block the send.
+            (buffer, length) = await ExchangeAsync(key, version, request, pending, cancellation)
+                .WaitAsync(timeout, cancellation).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -180,7 +191,8 @@ public sealed class WireConnection : IBrokerConnection
         }
     }
 
-    private async Task<(byte[] Buffer, int Length)> ExchangeAsync(ApiKey key, short version, IRequestMessage request, Pending pending, CancellationToken cancellation)
+    private async Task<(byte[] Buffer, int Length)> ExchangeAsync(
+        ApiKey key, short version, IRequestMessage request, Pending pending, CancellationToken cancellation)
     {
         await SendAsync(key, version, request, pending, cancellation).ConfigureAwait(false);
         return await pending.Task.ConfigureAwait(false);
@@ -197,7 +209,7 @@ public sealed class WireConnection : IBrokerConnection
                 await LogInAsync(cancellation).ConfigureAwait(false);
             }
 
-            // A frame goes out whole once it has begun: whoever comes next would not be understood.
+            // The write cannot be cancelled: after a partial frame, the broker could not read the next request.
             Register(pending);
             await _stream.WriteAsync(frame.Written, CancellationToken.None).ConfigureAwait(false);
         }
@@ -258,7 +270,7 @@ public sealed class WireConnection : IBrokerConnection
         }
     }
 
-    /// <summary>A frame in an array of its own, which grows with what arrives and not with what is announced.</summary>
+    /// <summary>Reads a frame into its own array, which grows with the received bytes and not with the announced size.</summary>
     private async Task<byte[]> FillAsync(ReadOnlyMemory<byte> beginning, int length)
     {
         var frame = BytePool.Rent(Math.Min(length, Math.Max(ReceiveBytes, beginning.Length)));
@@ -282,14 +294,17 @@ public sealed class WireConnection : IBrokerConnection
     private async ValueTask<int> ReadSomeAsync(Memory<byte> destination) =>
         await _stream.ReadAsync(destination).ConfigureAwait(false) is var read and > 0 ? read : throw new IOException(WhyClosed());
 
-    /// <summary>Brokers say nothing to a client that speaks otherwise than they expect.</summary>
+    /// <summary>Guesses the reason: a broker that expects TLS or a login closes the connection without an error message.</summary>
     private string WhyClosed()
     {
         lock (_pending)
         {
             return _pending.Count == 0 ? "The broker closed the connection."
-                : _answers == 0 && _security is not { HasTls: true } ? "The broker closed the connection without an answer, as one does that expects TLS (security.protocol=SSL or SASL_SSL)."
-                : _answers == 1 && _security is not { LogsIn: true } ? "The broker closed the connection at the first request, as one does that expects a login (security.protocol=SASL_SSL or SASL_PLAINTEXT)."
+                : _answers == 0 && _security is not { HasTls: true }
+                    ? "The broker closed the connection without an answer, as one does that expects TLS (security.protocol=SSL or SASL_SSL)."
+                : _answers == 1 && _security is not { LogsIn: true }
+                    ? "The broker closed the connection at the first request, "
+                    + "as one does that expects a login (security.protocol=SASL_SSL or SASL_PLAINTEXT)."
                 : "The broker closed the connection.";
         }
     }
@@ -335,8 +350,10 @@ public sealed class WireConnection : IBrokerConnection
         _stream.Dispose();
         foreach (var one in pending)
         {
-            // Each its own exception: a stack trace is written into it where it is thrown.
-            one.SetException(reason is TimeoutException ? new TimeoutException(reason.Message, reason) : new IOException($"The connection to the broker is lost: {reason.Message}", reason));
+            // A new exception for each request, because throwing an exception writes a stack trace into it.
+            one.SetException(reason is TimeoutException
+                ? new TimeoutException(reason.Message, reason)
+                : new IOException($"The connection to the broker is lost: {reason.Message}", reason));
         }
 
         return reason;

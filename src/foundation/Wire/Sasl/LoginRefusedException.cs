@@ -1,4 +1,4 @@
 namespace Milena.Wire;
 
-/// <summary>A broker answers, and does not let this client in.</summary>
+/// <summary>A broker is reachable but refuses this client's login.</summary>
 public sealed class LoginRefusedException(string message) : IOException(message);

@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Wire;
 
-/// <summary>Sends a request on a connection that nothing else uses meanwhile, and gives the answer to it.</summary>
+/// <summary>Sends a request while nothing else uses the connection, and returns its answer.</summary>
 public delegate Task<IResponseMessage> SoleRequest(ApiKey key, IRequestMessage request);
 
 /// <summary>The client's side of a login.</summary>
@@ -12,16 +12,19 @@ public static class SaslClient
 {
     internal const string Bearer = "OAUTHBEARER";
 
-    /// <summary>Part of what is left of a login after which the client logs in again, so that the broker does not close the connection first.</summary>
+    /// <summary>
+    /// The fraction of a session's lifetime after which the client logs in again, so that the broker does not close the connection first.
+    /// </summary>
     private const double Renewal = 0.85;
 
     public static IReadOnlyList<string> Mechanisms { get; } = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", Bearer];
 
     /// <returns>After how long the client should log in again; null for never.</returns>
-    /// <exception cref="LoginRefusedException">The broker refuses the login. The message says why, as far as the broker tells.</exception>
+    /// <exception cref="LoginRefusedException">The broker refuses the login. The message contains the broker's reason.</exception>
     public static async Task<TimeSpan?> LogInAsync(SaslOptions options, SoleRequest ask, CancellationToken cancellation)
     {
-        var offered = (SaslHandshakeResponse)await ask(ApiKey.SaslHandshake, new SaslHandshakeRequest { Mechanism = options.Mechanism }).ConfigureAwait(false);
+        var offered = (SaslHandshakeResponse)await ask(ApiKey.SaslHandshake, new SaslHandshakeRequest { Mechanism = options.Mechanism })
+            .ConfigureAwait(false);
         if (offered.ErrorCode != ErrorCode.None)
         {
             throw new LoginRefusedException(offered.ErrorCode == ErrorCode.UnsupportedSaslMechanism
@@ -45,14 +48,18 @@ public static class SaslClient
 
         async Task<SaslAuthenticateResponse> SendAsync(byte[] message)
         {
-            var response = (SaslAuthenticateResponse)await ask(ApiKey.SaslAuthenticate, new SaslAuthenticateRequest { AuthBytes = message }).ConfigureAwait(false);
+            var response = (SaslAuthenticateResponse)await ask(ApiKey.SaslAuthenticate, new SaslAuthenticateRequest { AuthBytes = message })
+                .ConfigureAwait(false);
             return response.ErrorCode == ErrorCode.None
                 ? response
-                : throw new LoginRefusedException($"The broker refuses the login of {(options.User.Length > 0 ? $"'{options.User}'" : "this client")} by {options.Mechanism}: {response.ErrorMessage ?? response.ErrorCode.ToString()}");
+                : throw new LoginRefusedException(
+                    $"The broker refuses the login of {(options.User.Length > 0 ? $"'{options.User}'" : "this client")} "
+                    + $"by {options.Mechanism}: {response.ErrorMessage ?? response.ErrorCode.ToString()}");
         }
     }
 
-    private static TimeSpan? LifetimeOf(SaslAuthenticateResponse answer) => answer.SessionLifetimeMs > 0 ? TimeSpan.FromMilliseconds(answer.SessionLifetimeMs * Renewal) : null;
+    private static TimeSpan? LifetimeOf(SaslAuthenticateResponse answer) =>
+        answer.SessionLifetimeMs > 0 ? TimeSpan.FromMilliseconds(answer.SessionLifetimeMs * Renewal) : null;
 
     private static async ValueTask<byte[]> BearerAsync(SaslOptions options, CancellationToken cancellation)
     {
@@ -63,7 +70,7 @@ public static class SaslClient
         }
         catch (Exception e) when (e is not IOException)
         {
-            // An identity provider that fails or hangs may be back soon. Like a lost connection, that is tried again.
+            // A failing or hanging identity provider may recover soon. Report an IOException, so that the login is retried like a lost connection.
             throw new IOException($"There is no token for the login: {e.Message}", e);
         }
     }

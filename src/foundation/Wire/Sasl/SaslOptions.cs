@@ -12,7 +12,10 @@ public sealed partial record SaslOptions
 
     public string Password { get; init; } = "";
 
-    /// <summary>The principal that the client acts as, perhaps with the address that it asks from; empty for the user itself. Milena's brokers log in so for the services on their nodes, and no other client may.</summary>
+    /// <summary>
+    /// The principal that the client acts as, optionally with that principal's address; empty for the user itself. Only Milena's brokers may use
+    /// this, for the services on their nodes.
+    /// </summary>
     public string ActAs { get; init; } = "";
 
     /// <summary>Gives a token each time that a connection logs in with <c>OAUTHBEARER</c>.</summary>
@@ -23,7 +26,7 @@ public sealed partial record SaslOptions
     /// <exception cref="FormatException">A value is missing, or not understood; the message names its setting.</exception>
     public static SaslOptions From(Func<string, string?> setting, string? mechanism = null)
     {
-        // Kafka's own default is GSSAPI, which is missing here; the second one is librdkafka's name.
+        // sasl.mechanisms is librdkafka's name. Kafka's default is GSSAPI, which is not supported here.
         mechanism ??= setting("sasl.mechanism") ?? setting("sasl.mechanisms") ?? "GSSAPI";
         if (!SaslClient.Mechanisms.Contains(mechanism))
         {
@@ -47,13 +50,15 @@ public sealed partial record SaslOptions
             : throw new FormatException($"{mechanism} needs a user: sasl.jaas.config=… required username=\"NAME\" password=\"PASSWORD\";");
     }
 
-    /// <summary>The options of the login module that a text of Java's form <c>CLASS required name="value" …;</c> names.</summary>
+    /// <summary>Parses the options of a JAAS login module: <c>CLASS required name="value" …;</c>.</summary>
     public static Dictionary<string, string> OptionsOf(string jaas)
     {
         var options = new Dictionary<string, string>();
         foreach (Match option in JaasOption().Matches(jaas))
         {
-            options[option.Groups["name"].Value] = option.Groups["quoted"] is { Success: true } quoted ? Escape().Replace(quoted.Value, "$1") : option.Groups["bare"].Value;
+            options[option.Groups["name"].Value] = option.Groups["quoted"] is { Success: true } quoted
+                ? Escape().Replace(quoted.Value, "$1")
+                : option.Groups["bare"].Value;
         }
 
         return options;

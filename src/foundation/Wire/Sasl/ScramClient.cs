@@ -4,10 +4,10 @@ using System.Text;
 
 namespace Milena.Wire;
 
-/// <summary>The client's messages of one login by SCRAM (RFC 5802): the password itself never travels, and the broker has to know it too.</summary>
+/// <summary>The client's messages of one SCRAM login (RFC 5802). The password is never sent, and the broker must prove that it knows it.</summary>
 internal sealed class ScramClient(SaslOptions options)
 {
-    /// <summary>What a broker may ask a client to compute: about a second's work. Brokers have 4,096 as a rule.</summary>
+    /// <summary>The most iterations that the client accepts: about a second of work. Brokers usually ask for 4,096.</summary>
     private const int MaxIterations = 2_000_000;
 
     private readonly HashAlgorithmName _hash = options.Mechanism == "SCRAM-SHA-256" ? HashAlgorithmName.SHA256 : HashAlgorithmName.SHA512;
@@ -21,7 +21,7 @@ internal sealed class ScramClient(SaslOptions options)
     public byte[] First() => Encoding.UTF8.GetBytes(Header + FirstBare);
 
     /// <param name="challenge">The broker's answer to <see cref="First"/>.</param>
-    /// <exception cref="IOException">It is none.</exception>
+    /// <exception cref="IOException">The challenge is not valid.</exception>
     public byte[] Final(ReadOnlySpan<byte> challenge)
     {
         var text = Encoding.UTF8.GetString(challenge);
@@ -51,7 +51,7 @@ internal sealed class ScramClient(SaslOptions options)
     }
 
     /// <param name="last">The broker's last message.</param>
-    /// <exception cref="IOException">The broker does not know the password: it may be another one in the place of the right one.</exception>
+    /// <exception cref="IOException">The broker does not know the password, so it may be an impostor.</exception>
     public void Verify(ReadOnlySpan<byte> last)
     {
         var text = Encoding.UTF8.GetString(last);

@@ -4,7 +4,9 @@ using System.Text.Json;
 
 namespace Milena.Wire;
 
-/// <summary>Fetches tokens from an identity provider, for a client that has an id and a secret there (OAuth 2.0, client credentials; KIP-768).</summary>
+/// <summary>
+/// Fetches tokens from an identity provider, for a client that has an id and a secret there (OAuth 2.0, client credentials; KIP-768).
+/// </summary>
 internal sealed class TokenEndpoint(Uri address, string id, string secret, string? scope)
 {
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(30), MaxResponseContentBufferSize = 1 << 20 };
@@ -13,7 +15,8 @@ internal sealed class TokenEndpoint(Uri address, string id, string secret, strin
     /// <exception cref="FormatException">A setting is missing.</exception>
     public static TokenEndpoint From(Func<string, string?> setting, Dictionary<string, string> login)
     {
-        string Need(string name, string older) => setting(name) ?? login.GetValueOrDefault(older) ?? throw new FormatException($"OAUTHBEARER needs {name}.");
+        string Need(string name, string older) =>
+            setting(name) ?? login.GetValueOrDefault(older) ?? throw new FormatException($"OAUTHBEARER needs {name}.");
         return new TokenEndpoint(
             Uri.TryCreate(setting("sasl.oauthbearer.token.endpoint.url"), UriKind.Absolute, out var address) && address.Scheme is "http" or "https"
                 ? address
@@ -23,7 +26,7 @@ internal sealed class TokenEndpoint(Uri address, string id, string secret, strin
             setting("sasl.oauthbearer.scope") ?? login.GetValueOrDefault("scope"));
     }
 
-    /// <exception cref="IOException">There is no token to be had.</exception>
+    /// <exception cref="IOException">The identity provider returned no token.</exception>
     public async ValueTask<string> GetAsync(CancellationToken cancellation)
     {
         var form = new Dictionary<string, string> { ["grant_type"] = "client_credentials" };
@@ -40,7 +43,8 @@ internal sealed class TokenEndpoint(Uri address, string id, string secret, strin
             using var response = await Http.SendAsync(request, cancellation).ConfigureAwait(false);
             var body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
             return !response.IsSuccessStatusCode ? throw new IOException($"{address} gives '{id}' no token: it answers {(int)response.StatusCode}.")
-                : JsonDocument.Parse(body).RootElement.TryGetProperty("access_token", out var token) && token.GetString() is { Length: > 0 } text ? text
+                : JsonDocument.Parse(body).RootElement.TryGetProperty("access_token", out var token) && token.GetString() is { Length: > 0 } text
+                    ? text
                 : throw new IOException($"{address} answers without an access_token.");
         }
         catch (Exception e) when (e is HttpRequestException or JsonException or InvalidOperationException)

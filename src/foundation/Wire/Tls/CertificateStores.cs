@@ -4,13 +4,13 @@ using System.Text;
 
 namespace Milena.Wire;
 
-/// <summary>The certificates and keys of one side of connections, as they are at the moment.</summary>
-/// <param name="Identity">What this side shows; null where it shows nothing.</param>
-/// <param name="Trusted">What the other side's certificate must come from; null for what the system trusts.</param>
+/// <summary>The current certificates and keys of one side of a TLS connection.</summary>
+/// <param name="Identity">The certificate that this side presents; null for none.</param>
+/// <param name="Trusted">The certificates that the peer's chain must lead to; null for the system's trust store.</param>
 public sealed record LoadedCertificates(SslStreamCertificateContext? Identity, X509Certificate2Collection? Trusted);
 
 /// <summary>Reads the stores that <see cref="TlsOptions"/> name, and reads them again when a file has changed.</summary>
-/// <remarks>Looks at the files when a connection begins, once a second at most. Safe for several threads.</remarks>
+/// <remarks>Checks the files when a connection begins, at most once a second. Thread-safe.</remarks>
 public sealed class CertificateStores
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
@@ -25,7 +25,7 @@ public sealed class CertificateStores
     private string? _toldFailure;
     private LoadedCertificates _current;
 
-    /// <param name="tell">Takes a sentence about files that have changed: that they count now, or why they do not.</param>
+    /// <param name="tell">Receives a log message when files change: that they are now in use, or why they are not.</param>
     /// <exception cref="FormatException">A store cannot be read. The message names it.</exception>
     public CertificateStores(TlsOptions options, TimeProvider time, Action<string>? tell = null)
     {
@@ -54,7 +54,7 @@ public sealed class CertificateStores
         }
     }
 
-    /// <summary>Files that cannot be used, such as one of which only a part is written yet, change nothing: the certificates from before stay.</summary>
+    /// <summary>Reloads changed files. If a file is unusable, for example half written, the previous certificates stay in use.</summary>
     private void Look()
     {
         try
@@ -81,7 +81,9 @@ public sealed class CertificateStores
     }
 
     private static string Shown(LoadedCertificates certificates) =>
-        certificates.Identity?.TargetCertificate is { } own ? $"the certificate {own.Subject}, valid until {own.NotAfter.ToUniversalTime():yyyy-MM-dd HH:mm} UTC" : "its certificates";
+        certificates.Identity?.TargetCertificate is { } own
+            ? $"the certificate {own.Subject}, valid until {own.NotAfter.ToUniversalTime():yyyy-MM-dd HH:mm} UTC"
+            : "its certificates";
 
     private LoadedCertificates Load() => new(LoadIdentity(), LoadTrusted());
 
@@ -90,7 +92,9 @@ public sealed class CertificateStores
         var contents = (_keyFile, _options.KeyPem) switch
         {
             ({ } file, _) => Read(_options.KeyStoreFile!, () => StoreContents.Read(file, _options.KeyStorePassword, _options.KeyPassword)),
-            (null, { } key) => Read("in ssl.keystore.key", () => StoreContents.Read(Encoding.UTF8.GetBytes($"{_options.CertificatePem}\n{key}"), null, _options.KeyPassword)),
+            (null, { } key) => Read(
+                "in ssl.keystore.key",
+                () => StoreContents.Read(Encoding.UTF8.GetBytes($"{_options.CertificatePem}\n{key}"), null, _options.KeyPassword)),
             _ => null,
         };
         if (contents is null)
@@ -101,11 +105,11 @@ public sealed class CertificateStores
         var identity = contents.Identity ?? throw new FormatException($"The key store {_options.KeyStoreFile} has no private key.");
         if (OperatingSystem.IsWindows())
         {
-            // Windows takes no key for TLS that is only in memory.
+            // Windows cannot use a key for TLS that exists only in memory.
             identity = X509CertificateLoader.LoadPkcs12(identity.Export(X509ContentType.Pkcs12), null);
         }
 
-        // Offline: a certificate may name addresses where others can be had, and none of them is asked.
+        // Offline: never download intermediate certificates from URLs that a certificate names.
         return SslStreamCertificateContext.Create(identity, contents.Certificates, offline: true);
     }
 

@@ -7,9 +7,9 @@ namespace Milena.Wire;
 /// <summary>The client's side of TLS.</summary>
 public static class ClientTls
 {
-    /// <summary>Puts TLS on a connection that has carried nothing yet.</summary>
+    /// <summary>Starts TLS on a connection on which nothing was sent yet.</summary>
     /// <param name="plain">Disposed with the returned stream, or when this fails.</param>
-    /// <param name="host">By which the server's certificate must be known.</param>
+    /// <param name="host">The host name that the server's certificate must match.</param>
     /// <exception cref="IOException">The two sides cannot agree. The message says why.</exception>
     public static async Task<Stream> OpenAsync(Stream plain, string host, CertificateStores stores, CancellationToken cancellation)
     {
@@ -28,7 +28,8 @@ public static class ClientTls
                     CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted),
                     CipherSuitesPolicy = SuitesOf(options),
                     RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                        (refusal = PeerCertificate.WhyRefused(certificate as X509Certificate2, chain, errors, certificates.Trusted, options.CheckHostName ? host : null)) is null,
+                        (refusal = PeerCertificate.WhyRefused(
+                            certificate as X509Certificate2, chain, errors, certificates.Trusted, options.CheckHostName ? host : null)) is null,
                 },
                 cancellation).ConfigureAwait(false);
             return tls;
@@ -38,7 +39,9 @@ public static class ClientTls
             await tls.DisposeAsync().ConfigureAwait(false);
             throw new IOException(
                 refusal is not null ? $"the server is not trusted: {refusal}"
-                    : e is IOException ? $"the server ended the connection while TLS was set up: it may have no TLS there, or refuse this client's certificate ({e.Message.TrimEnd('.')})"
+                    : e is IOException
+                        ? "the server ended the connection while TLS was set up: "
+                        + $"it may have no TLS there, or refuse this client's certificate ({e.Message.TrimEnd('.')})"
                     : $"TLS cannot be set up: {(e.InnerException ?? e).Message.TrimEnd('.')}",
                 e);
         }
@@ -49,7 +52,7 @@ public static class ClientTls
         }
     }
 
-    /// <returns>Null for those of the system.</returns>
+    /// <returns>Null for the system's default cipher suites.</returns>
     public static CipherSuitesPolicy? SuitesOf(TlsOptions options) => options.CipherSuites.Count == 0 ? null
         : OperatingSystem.IsLinux() ? new CipherSuitesPolicy(options.CipherSuites)
         : throw new PlatformNotSupportedException("ssl.cipher.suites works only on Linux: elsewhere the system decides.");

@@ -9,10 +9,12 @@ namespace Milena.Wire;
 
 /// <summary>Reads JKS, the key store format of older Java versions, which Kafka's settings still have as their default.</summary>
 /// <remarks>
-/// Big-endian: magic u32, version u32, number of entries u32, the entries, and a SHA-1 of the password, a fixed text and all before it. An entry is: kind u32 (1 a key, 2 a certificate),
-/// alias, date i64; a key also has its encrypted bytes and the number of its certificates. Texts have an u16 length, bytes an u32 one. In version 2, a certificate has its type in front.
+/// Big-endian: magic u32, version u32, number of entries u32, the entries, and a SHA-1 over the password, a fixed text and all earlier bytes. An
+/// entry is: kind u32 (1 a key, 2 a certificate), alias, date i64; a key also has its encrypted bytes and the number of its certificates. Strings
+/// have a u16 length, byte arrays a u32 length. In version 2, a certificate is preceded by its type.
 /// </remarks>
-[SuppressMessage("Security", "CA5350:Do Not Use Weak Cryptographic Algorithms", Justification = "The format is defined by SHA-1, and nothing is written in it.")]
+[SuppressMessage("Security", "CA5350:Do Not Use Weak Cryptographic Algorithms",
+    Justification = "The format is defined by SHA-1, and nothing is written in it.")]
 internal ref struct JavaKeyStore
 {
     private const uint Magic = 0xFEEDFEED;
@@ -22,14 +24,16 @@ internal ref struct JavaKeyStore
 
     private ReadOnlySpan<byte> _rest;
 
-    public static bool IsMeantBy(ReadOnlySpan<byte> content) => content.Length > 12 + DigestBytes && BinaryPrimitives.ReadUInt32BigEndian(content) == Magic;
+    public static bool IsMeantBy(ReadOnlySpan<byte> content) =>
+        content.Length > 12 + DigestBytes && BinaryPrimitives.ReadUInt32BigEndian(content) == Magic;
 
-    /// <param name="password">Null to read certificates without a check that they are unchanged.</param>
+    /// <param name="password">Null to read certificates without the integrity check.</param>
     /// <exception cref="FormatException">It cannot be read, or the password is wrong.</exception>
     public static StoreContents Read(ReadOnlySpan<byte> content, string? password, string? keyPassword)
     {
         var body = content[..^DigestBytes];
-        if (password is not null && !SHA1.HashData([.. Bytes(password), .. "Mighty Aphrodite"u8, .. body]).AsSpan().SequenceEqual(content[^DigestBytes..]))
+        if (password is not null
+            && !SHA1.HashData([.. Bytes(password), .. "Mighty Aphrodite"u8, .. body]).AsSpan().SequenceEqual(content[^DigestBytes..]))
         {
             throw new FormatException("its password is wrong");
         }
@@ -61,7 +65,9 @@ internal ref struct JavaKeyStore
         return new StoreContents(identity, certificates);
     }
 
-    /// <summary>The key is combined with a stream of hashes, each of the password and the one before; the first has a salt. A hash of the key itself follows it.</summary>
+    /// <summary>
+    /// The key is XORed with a chain of hashes, each over the password and the previous hash, starting from a salt. A checksum of the key follows it.
+    /// </summary>
     private static byte[] Decrypt(ReadOnlySpan<byte> key, byte[] password)
     {
         if (!AsnDecoder.TryReadEncodedValue(key, AsnEncodingRules.DER, out _, out var start, out _, out _))
@@ -73,7 +79,8 @@ internal ref struct JavaKeyStore
         AsnDecoder.ReadSequence(rest, AsnEncodingRules.DER, out var algorithmStart, out _, out var algorithmEnd);
         if (AsnDecoder.ReadObjectIdentifier(rest[algorithmStart..], AsnEncodingRules.DER, out _) != KeyProtection)
         {
-            throw new FormatException("its private key is protected in a way that is not known here: convert it with keytool -importkeystore -deststoretype pkcs12");
+            throw new FormatException(
+                "its private key is protected in a way that is not known here: convert it with keytool -importkeystore -deststoretype pkcs12");
         }
 
         ReadOnlySpan<byte> protectedKey = AsnDecoder.ReadOctetString(rest[algorithmEnd..], AsnEncodingRules.DER, out _);

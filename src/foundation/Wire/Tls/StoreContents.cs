@@ -13,14 +13,14 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
     private const int WrongPassword = unchecked((int)0x80070056);
 
     /// <param name="content">A file in JKS, PKCS12 or PEM.</param>
-    /// <param name="keyPassword">Of the key within it, where that has one of its own.</param>
+    /// <param name="keyPassword">The password of the private key, if it differs from the store's.</param>
     /// <exception cref="FormatException">It cannot be read. The message says why, in half a sentence.</exception>
     public static StoreContents Read(byte[] content, string? password, string? keyPassword)
     {
         try
         {
             return JavaKeyStore.IsMeantBy(content) ? JavaKeyStore.Read(content, password, keyPassword)
-                // An ASN.1 sequence, with which nothing in PEM begins.
+                // PKCS12 starts with an ASN.1 sequence; PEM never does.
                 : content is [0x30, ..] ? ReadPkcs12(content, password)
                 : ReadPem(Encoding.UTF8.GetString(content), keyPassword ?? password);
         }
@@ -48,13 +48,16 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
         {
             return new StoreContents(
                 text.Contains("BEGIN ENCRYPTED PRIVATE KEY-----", StringComparison.Ordinal)
-                    ? X509Certificate2.CreateFromEncryptedPem(text, text, keyPassword ?? throw new FormatException("its private key is encrypted, and ssl.key.password is not set"))
+                    ? X509Certificate2.CreateFromEncryptedPem(
+                        text, text, keyPassword ?? throw new FormatException("its private key is encrypted, and ssl.key.password is not set"))
                     : X509Certificate2.CreateFromPem(text, text),
                 certificates);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new FormatException($"its private key cannot be read, does not belong to the first certificate, or ssl.key.password is wrong ({e.Message.TrimEnd('.')})", e);
+            throw new FormatException(
+                $"its private key cannot be read, does not belong to the first certificate, or ssl.key.password is wrong ({e.Message.TrimEnd('.')})",
+                e);
         }
     }
 

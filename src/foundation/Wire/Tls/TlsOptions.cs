@@ -10,22 +10,27 @@ public sealed record TlsOptions
     /// <summary>The file with this side's private key and certificates, its own one first (<c>ssl.keystore.location</c>).</summary>
     public string? KeyStoreFile { get; init; }
 
-    /// <summary>Of a key store in PKCS12 or JKS (<c>ssl.keystore.password</c>).</summary>
+    /// <summary>The password of a PKCS12 or JKS key store (<c>ssl.keystore.password</c>).</summary>
     public string? KeyStorePassword { get; init; }
 
-    /// <summary>Of an encrypted private key in PEM or JKS (<c>ssl.key.password</c>).</summary>
+    /// <summary>The password of an encrypted private key in PEM or JKS (<c>ssl.key.password</c>).</summary>
     public string? KeyPassword { get; init; }
 
     /// <summary>The private key itself, in PEM, in place of a file (<c>ssl.keystore.key</c>).</summary>
     public string? KeyPem { get; init; }
 
-    /// <summary>The certificates that belong to <see cref="KeyPem"/>, in PEM, this side's own one first (<c>ssl.keystore.certificate.chain</c>).</summary>
+    /// <summary>
+    /// The certificates that belong to <see cref="KeyPem"/>, in PEM, this side's own one first (<c>ssl.keystore.certificate.chain</c>).
+    /// </summary>
     public string? CertificatePem { get; init; }
 
-    /// <summary>The file with the certificates that are trusted (<c>ssl.truststore.location</c>). Without it and <see cref="TrustedPem"/>, those that the system trusts.</summary>
+    /// <summary>
+    /// The file with the certificates that are trusted (<c>ssl.truststore.location</c>). Without it and <see cref="TrustedPem"/>,
+    /// those that the system trusts.
+    /// </summary>
     public string? TrustStoreFile { get; init; }
 
-    /// <summary>Of a trust store in PKCS12 or JKS (<c>ssl.truststore.password</c>).</summary>
+    /// <summary>The password of a PKCS12 or JKS trust store (<c>ssl.truststore.password</c>).</summary>
     public string? TrustStorePassword { get; init; }
 
     /// <summary>The certificates that are trusted, in PEM, in place of a file (<c>ssl.truststore.certificates</c>).</summary>
@@ -34,10 +39,14 @@ public sealed record TlsOptions
     /// <summary>TLS 1.2, 1.3 or both (<c>ssl.enabled.protocols</c>).</summary>
     public SslProtocols Protocols { get; init; } = SslProtocols.Tls12 | SslProtocols.Tls13;
 
-    /// <summary>The cipher suites that are permitted; empty for those of the system (<c>ssl.cipher.suites</c>). Only Linux can restrict them.</summary>
+    /// <summary>
+    /// The cipher suites that are permitted; empty for those of the system (<c>ssl.cipher.suites</c>). Only Linux can restrict them.
+    /// </summary>
     public IReadOnlyList<TlsCipherSuite> CipherSuites { get; init; } = [];
 
-    /// <summary>Whether a server's certificate must be for the host that the client connects to (<c>ssl.endpoint.identification.algorithm</c> is not empty).</summary>
+    /// <summary>
+    /// Whether a server's certificate must be for the host that the client connects to (<c>ssl.endpoint.identification.algorithm</c> is not empty).
+    /// </summary>
     public bool CheckHostName { get; init; } = true;
 
     /// <param name="setting">The value of a setting by Kafka's name; null where it is not set.</param>
@@ -69,7 +78,7 @@ public sealed record TlsOptions
     /// <summary>Without secrets.</summary>
     public override string ToString() => $"TLS, key store {KeyStoreFile ?? "none"}, trust store {TrustStoreFile ?? "none"}";
 
-    /// <summary>The type itself is seen from a store's content.</summary>
+    /// <summary>Only validates the setting: the actual type is detected from the store's content.</summary>
     private static void CheckType(string name, string? type)
     {
         if (type is not null && !Array.Exists(["PEM", "PKCS12", "JKS"], known => known.Equals(type, StringComparison.OrdinalIgnoreCase)))
