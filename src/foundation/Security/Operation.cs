@@ -3,7 +3,7 @@ namespace Milena.Security;
 /// <summary>What a client does with a resource. The numbers are Kafka's, as in ACLs and in the bit sets of KIP-430.</summary>
 public enum Operation : sbyte
 {
-    /// <summary>Each of the others; only rules have it.</summary>
+    /// <summary>Every operation. Used only in rules.</summary>
     All = 2,
     Read = 3,
     Write = 4,

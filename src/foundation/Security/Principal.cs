@@ -1,6 +1,6 @@
 namespace Milena.Security;
 
-/// <summary>The user or service that a connection speaks for, in Kafka's text form <c>User:alice</c>.</summary>
+/// <summary>The user or service that a connection acts as. The text form is Kafka's: <c>User:alice</c>.</summary>
 public sealed record Principal(string Type, string Name)
 {
     /// <summary>The principal of a client that has not said which user it is, as on a listener without authentication.</summary>
@@ -21,7 +21,7 @@ public sealed record Principal(string Type, string Name)
 
     public bool Equals(Principal? other) => ReferenceEquals(this, other) || (other is not null && Name == other.Name && Type == other.Type);
 
-    /// <summary>Of the name alone, as nearly all types are the same: access rules are looked up by it for each request.</summary>
+    /// <summary>Hashes only the name, because nearly all principals have the same type and each request looks up access rules by this hash.</summary>
     public override int GetHashCode() => Name.GetHashCode();
 
     public override string ToString() => $"{Type}:{Name}";

@@ -1,38 +1,41 @@
 namespace Milena.Security.Auditing;
 
-/// <summary>Something that an audit hears of. It has names, addresses and decisions, and never what a request carries.</summary>
+/// <summary>An event for the audit log. It holds names, addresses and decisions, never a request's payload.</summary>
 /// <param name="Method">What the client asked for, such as <c>kafka.CreateTopics</c>.</param>
 /// <param name="Host">The client's address without its port.</param>
 public abstract record AuditEvent(DateTimeOffset Time, string Method, string Host)
 {
-    /// <summary>Clients choose some of the texts, and thousands of events may wait.</summary>
+    /// <summary>Texts are cut to this length, because clients choose some of them and thousands of events may be queued.</summary>
     private const int MaxLength = 256;
     private const int MostNames = 20;
 
     public string Method { get; } = Short(Method)!;
 
-    /// <summary>A client was allowed to do something, or was not.</summary>
-    public sealed record Decision(DateTimeOffset Time, string Method, Principal Principal, string Host, Operation Operation, Resource Resource, bool IsGranted) : AuditEvent(Time, Method, Host)
+    /// <summary>An authorization decision: a client was allowed or denied an operation.</summary>
+    public sealed record Decision(
+        DateTimeOffset Time, string Method, Principal Principal, string Host, Operation Operation, Resource Resource, bool IsGranted)
+        : AuditEvent(Time, Method, Host)
     {
         public Resource Resource { get; } = Resource with { Name = Short(Resource.Name)! };
 
-        /// <summary>What the client calls itself; null for nothing.</summary>
+        /// <summary>The client id; null if the client sent none.</summary>
         public string? ClientId { get; init => field = Short(value); }
 
-        /// <summary>By which the client knows the answer to its request; null over HTTP.</summary>
+        /// <summary>The request's correlation id; null over HTTP.</summary>
         public int? CorrelationId { get; init; }
 
-        /// <summary>What a request about the whole cluster names, such as users; empty for others.</summary>
+        /// <summary>The names in a cluster-wide request, such as user names; empty for other requests.</summary>
         public IReadOnlyList<string> About { get; init => field = Few(value); } = [];
 
-        /// <summary>Of a request over HTTP, without its query; null for others.</summary>
+        /// <summary>The path of an HTTP request, without its query; null for other requests.</summary>
         public string? Path { get; init => field = Short(value); }
     }
 
-    /// <summary>A client could not prove who it is.</summary>
+    /// <summary>A client failed to authenticate.</summary>
     /// <param name="Mechanism">Such as <c>SCRAM-SHA-512</c>.</param>
     /// <param name="Reason">As in the node's log, without a secret.</param>
-    public sealed record FailedLogin(DateTimeOffset Time, string Method, string Host, string Mechanism, string Reason) : AuditEvent(Time, Method, Host)
+    public sealed record FailedLogin(DateTimeOffset Time, string Method, string Host, string Mechanism, string Reason)
+        : AuditEvent(Time, Method, Host)
     {
         public string Reason { get; } = Short(Reason)!;
     }

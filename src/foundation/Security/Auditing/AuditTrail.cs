@@ -2,7 +2,7 @@ using System.Threading.Channels;
 
 namespace Milena.Security.Auditing;
 
-/// <summary>What an audit hears of beside refusals and failed logins, in Confluent's words.</summary>
+/// <summary>The categories that are audited in addition to refusals and failed logins. The names are Confluent's.</summary>
 [Flags]
 public enum AuditedKinds
 {
@@ -18,14 +18,14 @@ public enum AuditedKinds
     Consume = 4,
 }
 
-/// <summary>Takes what an audit is to hear of, until the node has written it to a topic. Used by all threads that serve clients.</summary>
-/// <remarks>It holds up no request: an event that finds no room is counted, and dropped.</remarks>
-/// <param name="topic">Where the events go. There are none about writing to it, or each would bring another one.</param>
+/// <summary>Queues audit events until the node has written them to a topic. Thread-safe.</summary>
+/// <remarks>Never delays a request: if the queue is full, the event is counted and dropped.</remarks>
+/// <param name="topic">The topic for the events. Writes to it are not audited, or each event would cause another.</param>
 public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider time)
 {
     public const int MaxWaiting = 10_000;
 
-    /// <summary>The method of a login at a listener for Kafka's clients.</summary>
+    /// <summary>The method name of a login on a Kafka listener.</summary>
     public const string KafkaLogin = "kafka.Authentication";
 
     private readonly Channel<AuditEvent> _waiting = Channel.CreateBounded<AuditEvent>(new BoundedChannelOptions(MaxWaiting) { SingleReader = true });
@@ -38,7 +38,7 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
 
     public ChannelReader<AuditEvent> Waiting => _waiting.Reader;
 
-    /// <summary>Asked for each decision, before anything is made of it.</summary>
+    /// <summary>Whether a decision is audited. Call it before building the event.</summary>
     public bool Wants(Principal principal, Operation operation, Resource resource, bool isGranted)
     {
         if (isGranted && (kinds & KindOf(operation, resource.Type)) == 0)
@@ -46,16 +46,18 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
             return false;
         }
 
-        // Writing and reading the events makes no more of them. Refusals do, and so does a client that logs in as the writer and does anything else.
+        // Writing and reading the audit topic is not audited. Refusals are, and so is anything else that a client does as the writer principal.
         var isOwn = resource.Type == ResourceType.Topic && resource.Name == topic
-            && (principal == Writer ? operation is Operation.Create or Operation.Write or Operation.Describe or Operation.DescribeConfigs : isGranted && (operation is Operation.Write or Operation.Describe or Operation.Read));
+            && (principal == Writer
+                ? operation is Operation.Create or Operation.Write or Operation.Describe or Operation.DescribeConfigs
+                : isGranted && (operation is Operation.Write or Operation.Describe or Operation.Read));
         return !isOwn;
     }
 
-    /// <summary>Takes a decision that it <see cref="Wants"/>, or a failed login.</summary>
+    /// <summary>Queues a decision that <see cref="Wants"/> accepted, or a failed login.</summary>
     public void Add(AuditEvent happened)
     {
-        // One request can be refused thousands of names. What clients were allowed to do keeps half of the room.
+        // Refusals may fill only half of the queue, because one request can cause thousands. The rest is kept for granted operations.
         var isRefusal = happened is not AuditEvent.Decision { IsGranted: true };
         if ((isRefusal && _waiting.Reader.Count >= MaxWaiting / 2) || !_waiting.Writer.TryWrite(happened))
         {

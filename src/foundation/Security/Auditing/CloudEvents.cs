@@ -4,10 +4,12 @@ using System.Text.Json;
 
 namespace Milena.Security.Auditing;
 
-/// <summary>Writes events as CloudEvents 1.0 in JSON. Types and fields have the names of Confluent's audit log, so that what reads that one reads this.</summary>
+/// <summary>
+/// Writes events as CloudEvents 1.0 in JSON. Types and fields are named as in Confluent's audit log, so that the same tools can read them.
+/// </summary>
 public sealed class CloudEvents(string clusterId)
 {
-    /// <summary>The header of records by which Kafka's protocol binding tells a whole event from bare data.</summary>
+    /// <summary>The record header by which the CloudEvents Kafka binding distinguishes a whole event from bare data.</summary>
     public const string ContentTypeHeader = "content-type";
 
     public const string ContentType = "application/cloudevents+json; charset=UTF-8";

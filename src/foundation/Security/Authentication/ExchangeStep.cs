@@ -1,6 +1,6 @@
 namespace Milena.Security.Authentication;
 
-/// <summary>What follows from one message of a client that logs in.</summary>
+/// <summary>The result of one message of a SASL exchange.</summary>
 public abstract record ExchangeStep
 {
     private ExchangeStep()
@@ -10,12 +10,12 @@ public abstract record ExchangeStep
     /// <summary>The client has to answer these bytes.</summary>
     public sealed record Challenge(ReadOnlyMemory<byte> Bytes) : ExchangeStep;
 
-    /// <summary>The client is known.</summary>
+    /// <summary>The client is authenticated.</summary>
     /// <param name="Bytes">The last bytes for the client; empty for most mechanisms.</param>
-    /// <param name="ValidUntil">When the proof expires, as that of a token does; null for one that does not. The client has to log in again before.</param>
+    /// <param name="ValidUntil">When the login expires, as it does with a token; null for never. The client must log in again before then.</param>
     public sealed record Accepted(Principal Principal, ReadOnlyMemory<byte> Bytes = default, DateTimeOffset? ValidUntil = null) : ExchangeStep
     {
-        /// <summary>From where the principal asks, when a broker has logged in for it; null for the address of the connection.</summary>
+        /// <summary>The principal's address if a broker logged in on its behalf; null for the address of the connection.</summary>
         public string? Host { get; init; }
     }
 
@@ -24,7 +24,7 @@ public abstract record ExchangeStep
     /// <param name="Answer">For the client: the same for a wrong password as for a user that does not exist.</param>
     public sealed record Refused(string Reason, string Answer) : ExchangeStep
     {
-        /// <summary>Last bytes that the mechanism itself defines for a failure. Kafka's protocol sends <see cref="Answer"/> instead of them.</summary>
+        /// <summary>The mechanism's own failure message. Kafka's protocol sends <see cref="Answer"/> instead.</summary>
         public ReadOnlyMemory<byte> Bytes { get; init; }
     }
 }

@@ -2,16 +2,16 @@ using System.Globalization;
 
 namespace Milena.Security.Authentication;
 
-/// <summary>The user that a cluster without any begins with, in the words of Kafka's <c>kafka-storage format --add-scram</c>.</summary>
+/// <summary>The initial user of a cluster without users, in the syntax of Kafka's <c>kafka-storage format --add-scram</c>.</summary>
 public sealed record FirstUser(string Name, ScramHash Hash, ScramCredential Credential)
 {
     private const string Form = "SCRAM-SHA-512=[name=admin,password=SECRET]";
 
     /// <param name="text">
-    /// The mechanism, and in brackets <c>name</c>, <c>password</c> or <c>saltedpassword</c>, and where wanted <c>salt</c> and <c>iterations</c>. Values may stand in double quotes.
-    /// Salt and salted password are in Base64.
+    /// The mechanism, followed in brackets by <c>name</c>, either <c>password</c> or <c>saltedpassword</c>, and optionally <c>salt</c> and
+    /// <c>iterations</c>. Values may be in double quotes. Salt and salted password are in Base64.
     /// </param>
-    /// <exception cref="FormatException">The text is of another form; the message does not repeat it, as there is a password in it.</exception>
+    /// <exception cref="FormatException">The text is malformed. The message does not quote it, because it contains a password.</exception>
     public static FirstUser Parse(string text)
     {
         if (text.Trim().Split('=', 2) is not [var mechanism, ['[', .. var inner, ']']] || ScramHashes.Find(mechanism.Trim()) is not { } hash)
@@ -34,9 +34,13 @@ public sealed record FirstUser(string Name, ScramHash Hash, ScramCredential Cred
         }
 
         var hasPassword = values.Remove("password", out var password);
-        if (hasPassword == values.Remove("saltedpassword", out var salted) || (salted is not null && salt is null) || password is "" || values.Count > 0)
+        if (hasPassword == values.Remove("saltedpassword", out var salted)
+            || (salted is not null && salt is null)
+            || password is ""
+            || values.Count > 0)
         {
-            throw new FormatException($"A first user has either a password, or a saltedpassword with its salt, and nothing but name, salt and iterations beside: {Form}.");
+            throw new FormatException(
+                $"A first user has either a password, or a saltedpassword with its salt, and nothing but name, salt and iterations beside: {Form}.");
         }
 
         if (salted is not null && Decode("saltedpassword", salted).Length != hash.Length())
@@ -46,7 +50,11 @@ public sealed record FirstUser(string Name, ScramHash Hash, ScramCredential Cred
 
         return new FirstUser(name, hash, salt is null
             ? ScramCredential.Of(hash, password!, iterations)
-            : ScramCredential.Of(hash, salt, salted is null ? ScramCredential.SaltedPassword(hash, password!, salt, iterations) : Decode("saltedpassword", salted), iterations));
+            : ScramCredential.Of(
+                hash,
+                salt,
+                salted is null ? ScramCredential.SaltedPassword(hash, password!, salt, iterations) : Decode("saltedpassword", salted),
+                iterations));
     }
 
     private static Dictionary<string, string> Values(string text)
@@ -67,7 +75,9 @@ public sealed record FirstUser(string Name, ScramHash Hash, ScramCredential Cred
             var end = text.IndexOf(isQuoted ? '"' : ',', start);
             if (end < 0)
             {
-                end = isQuoted ? throw new FormatException("A value of a first user begins with a double quote and does not end with one.") : text.Length;
+                end = isQuoted
+                    ? throw new FormatException("A value of a first user begins with a double quote and does not end with one.")
+                    : text.Length;
             }
 
             if (!values.TryAdd(key, text[start..end]))
@@ -76,7 +86,9 @@ public sealed record FirstUser(string Name, ScramHash Hash, ScramCredential Cred
             }
 
             position = end + (isQuoted ? 1 : 0);
-            position += position < text.Length && text[position] == ',' ? 1 : position < text.Length ? throw new FormatException("Behind a quoted value of a first user stands a comma, or nothing.") : 0;
+            position += position < text.Length && text[position] == ',' ? 1
+                : position < text.Length ? throw new FormatException("Behind a quoted value of a first user stands a comma, or nothing.")
+                : 0;
         }
 
         return values;
@@ -85,6 +97,8 @@ public sealed record FirstUser(string Name, ScramHash Hash, ScramCredential Cred
     private static byte[] Decode(string key, string text)
     {
         var bytes = new byte[text.Length];
-        return Convert.TryFromBase64String(text, bytes, out var length) && length > 0 ? bytes[..length] : throw new FormatException($"The {key} of a first user is no Base64.");
+        return Convert.TryFromBase64String(text, bytes, out var length) && length > 0
+            ? bytes[..length]
+            : throw new FormatException($"The {key} of a first user is no Base64.");
     }
 }

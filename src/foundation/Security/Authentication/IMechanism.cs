@@ -1,6 +1,6 @@
 namespace Milena.Security.Authentication;
 
-/// <summary>A way in which clients prove who they are, under its SASL name. Many connections use one mechanism at once.</summary>
+/// <summary>A SASL mechanism. Many connections use one instance at the same time.</summary>
 public interface IMechanism
 {
     /// <summary>The name that SaslHandshake offers and clients ask for, such as <c>SCRAM-SHA-256</c>.</summary>
@@ -20,10 +20,10 @@ public interface IExchange
 {
     /// <summary>Takes one message of the client.</summary>
     /// <remarks>
-    /// Whatever the bytes are, the answer is an <see cref="ExchangeStep"/> and no exception. Most steps are done at once; one that checks a token may wait
-    /// until the keys of its issuer are there. A message after the last step is refused.
+    /// Never throws for bad input: the result is always an <see cref="ExchangeStep"/>. Most steps complete at once; a token check may wait for the
+    /// issuer's keys. A message after the last step is refused.
     /// </remarks>
-    /// <param name="message">Read before the returned task is done, and not kept.</param>
+    /// <param name="message">Read before the returned task completes, and not kept.</param>
     /// <param name="cancellation">Fires when the client is gone.</param>
     ValueTask<ExchangeStep> NextAsync(ReadOnlyMemory<byte> message, CancellationToken cancellation);
 }

@@ -3,14 +3,16 @@ using System.Text;
 
 namespace Milena.Security.Authentication;
 
-/// <summary>Judges a password that came in clear text, as PLAIN and HTTP's Basic send it.</summary>
+/// <summary>Verifies a clear-text password, as PLAIN and HTTP Basic send it.</summary>
 public interface IPasswords
 {
-    /// <summary>False for a wrong password and for an unknown user, after the same work.</summary>
+    /// <summary>False for a wrong password and for an unknown user. Both take the same time.</summary>
     bool IsRight(string user, string password);
 }
 
-/// <summary>Takes what one of two judges takes. Both are asked each time, so that the time of an answer does not tell which of them knows the user.</summary>
+/// <summary>
+/// Accepts a password that either of two sources accepts. Both are always asked, so that timing does not reveal which of them knows the user.
+/// </summary>
 public sealed class EitherPasswords(IPasswords first, IPasswords second) : IPasswords
 {
     public bool IsRight(string user, string password) => first.IsRight(user, password) | second.IsRight(user, password);
@@ -28,7 +30,7 @@ public sealed class ConfiguredPasswords : IPasswords
 
     public bool IsRight(string user, string password)
     {
-        // Digests of equal length: the time of the comparison tells neither how long a password is nor whether the user exists.
+        // Compare digests of equal length, so that timing reveals neither the password's length nor whether the user exists.
         var known = _digests.TryGetValue(user, out var expected);
         return CryptographicOperations.FixedTimeEquals(Digest(password), expected ?? _nobody) && known;
     }

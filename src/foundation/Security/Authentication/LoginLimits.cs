@@ -1,8 +1,8 @@
 namespace Milena.Security.Authentication;
 
-/// <summary>Bounds of what a client may send before it is known.</summary>
+/// <summary>Limits on what a client may send before it has logged in.</summary>
 public static class LoginLimits
 {
-    /// <summary>Longest message of any mechanism that is looked into. Tokens are the longest ones; those of large issuers have some 10 KB.</summary>
+    /// <summary>The longest message that any mechanism parses. Tokens are the longest messages: about 10 KB from large issuers.</summary>
     public const int MessageBytes = 64 * 1024;
 }

@@ -3,7 +3,7 @@ using Milena.Security.Tokens;
 
 namespace Milena.Security.Authentication;
 
-/// <summary>SASL OAUTHBEARER (RFC 7628): the client shows a token that an issuer has given it. The login lasts as long as the token.</summary>
+/// <summary>SASL OAUTHBEARER (RFC 7628): the client presents a token from an issuer. The login lasts as long as the token is valid.</summary>
 public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
 {
     private const char Separator = '\u0001';
@@ -13,7 +13,10 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
 
     public IExchange Begin(ClientOrigin origin) => new Exchange(tokens);
 
-    /// <summary>Reads <c>n,[a=name to act as],</c> and then pairs <c>key=value</c>, with a byte 1 before each and two after the last. The token is in the pair <c>auth</c>.</summary>
+    /// <summary>
+    /// Reads <c>n,[a=name to act as],</c> and then pairs <c>key=value</c>, with a byte 1 before each and two after the last. The
+    /// token is in the pair <c>auth</c>.
+    /// </summary>
     private static bool TryRead(ReadOnlySpan<byte> message, out string? actAs, out string token)
     {
         (actAs, token) = (null, "");
@@ -23,7 +26,9 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
         }
 
         var text = Encoding.ASCII.GetString(message);
-        if (text.Split(Separator) is not [var header, .. var pairs, "", ""] || header.Split(',') is not ["n", var name, ""] || (name.Length > 0 && !ScramText.TryName(name, "a=", out actAs)))
+        if (text.Split(Separator) is not [var header, .. var pairs, "", ""]
+            || header.Split(',') is not ["n", var name, ""]
+            || (name.Length > 0 && !ScramText.TryName(name, "a=", out actAs)))
         {
             return false;
         }
@@ -56,7 +61,8 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
             }
 
             var verdict = await tokens.JudgeAsync(token, cancellation).ConfigureAwait(false);
-            return verdict.Principal is not { } principal ? new ExchangeStep.Refused($"its token is not accepted: {verdict.Wrong}", $"Authentication failed: {verdict.Wrong}.")
+            return verdict.Principal is not { } principal
+                ? new ExchangeStep.Refused($"its token is not accepted: {verdict.Wrong}", $"Authentication failed: {verdict.Wrong}.")
                 : actAs is not null && actAs != principal.Name ? Refusals.ActsAsAnother(principal.Name, actAs)
                 : new ExchangeStep.Accepted(principal, ValidUntil: verdict.ValidUntil);
         }

@@ -3,7 +3,7 @@ using System.Text;
 namespace Milena.Security.Authentication;
 
 /// <summary>SASL PLAIN (RFC 4616): name and password in one message, in clear text. Safe only over TLS.</summary>
-/// <param name="services">Null for a mechanism that lets in no services.</param>
+/// <param name="services">Null if services cannot log in through this mechanism.</param>
 public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services = null) : IMechanism
 {
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);

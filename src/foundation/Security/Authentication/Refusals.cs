@@ -1,9 +1,10 @@
 namespace Milena.Security.Authentication;
 
-/// <summary>How logins fail: the same words for the client in every mechanism, so that they tell nothing about users.</summary>
+/// <summary>The refusals that all mechanisms share. Their texts for the client reveal nothing about users.</summary>
 internal static class Refusals
 {
-    public static ExchangeStep AfterTheEnd { get; } = new ExchangeStep.Refused("the client went on after its login was over", "The login is already over.");
+    public static ExchangeStep AfterTheEnd { get; } =
+        new ExchangeStep.Refused("the client went on after its login was over", "The login is already over.");
 
     public static ExchangeStep.Refused WrongCredentials(string user) =>
         new($"wrong password or unknown user '{Shown(user)}'", "Authentication failed: wrong user name or password.");
@@ -11,9 +12,10 @@ internal static class Refusals
     public static ExchangeStep.Refused Malformed(string rule) => new($"malformed message: {rule}", $"Authentication failed: {rule}.");
 
     public static ExchangeStep.Refused ActsAsAnother(string user, string actAs) => new(
-        $"user '{Shown(user)}' asked to act as '{Shown(actAs)}'", "Authentication failed: a client cannot act as another user than the one that logs in.");
+        $"user '{Shown(user)}' asked to act as '{Shown(actAs)}'",
+        "Authentication failed: a client cannot act as another user than the one that logs in.");
 
-    /// <summary>A name that a client made up, fit for one line of a log.</summary>
+    /// <summary>Shortens a name from a client and replaces control characters, so that it is safe in a log line.</summary>
     public static string Shown(string name)
     {
         var start = name.Length <= 100 ? name : name[..100] + "…";

@@ -4,25 +4,29 @@ using System.Text;
 
 namespace Milena.Security.Authentication;
 
-/// <summary>Remembers for a minute which passwords were right: a client over HTTP shows its password with each request, and a judgement hashes it some thousand times.</summary>
-/// <remarks>A wrong password is judged each time, so that the time of an answer tells nothing about users.</remarks>
-/// <param name="credentialOf">What a user's password is judged by: the same object as long as it has not changed. Null for users that have none, or whose password never changes.</param>
+/// <summary>
+/// Caches correct passwords for a minute. An HTTP client sends its password with each request, and each check takes thousands of hash iterations.
+/// </summary>
+/// <remarks>Wrong passwords are never cached, so that timing reveals nothing about users.</remarks>
+/// <param name="credentialOf">
+/// Returns a user's credential: the same object until it changes. Null for a user without one, or whose password never changes.
+/// </param>
 public sealed class RememberedPasswords(IPasswords passwords, Func<string, object?> credentialOf, TimeProvider time) : IPasswords
 {
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(1);
 
-    /// <summary>Beyond it, all are judged anew.</summary>
+    /// <summary>The cache is cleared when it reaches this size.</summary>
     private const int MaxUsers = 10_000;
 
     private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
     private readonly ConcurrentDictionary<string, Right> _right = new(StringComparer.Ordinal);
 
-    /// <param name="Digest">Of the password, with a key that nothing but this object has.</param>
+    /// <param name="Digest">An HMAC of the password, with a key that only this object has.</param>
     private sealed record Right(byte[] Digest, object? Credential, long At);
 
     public bool IsRight(string user, string password)
     {
-        // Looked up first: a credential that changes while the password is judged is another one at the next call.
+        // Read the credential first: if it changes during the check, the cached entry does not match at the next call.
         var credential = credentialOf(user);
         var digest = HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(password));
         if (_right.TryGetValue(user, out var known) && ReferenceEquals(known.Credential, credential) && time.GetElapsedTime(known.At) < MaxAge

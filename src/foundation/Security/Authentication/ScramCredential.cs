@@ -20,14 +20,14 @@ public sealed record ScramCredential(ReadOnlyMemory<byte> Salt, ReadOnlyMemory<b
         return Of(hash, salt, SaltedPassword(hash, password, salt, iterations), iterations);
     }
 
-    /// <summary>Makes a credential from what a client has hashed itself, as tools do that must not send a password.</summary>
+    /// <summary>Makes a credential from a password that the client has already salted and hashed, as admin tools do to avoid sending it.</summary>
     public static ScramCredential Of(ScramHash hash, ReadOnlyMemory<byte> salt, ReadOnlySpan<byte> saltedPassword, int iterations) => new(
         salt,
         hash.Digest(hash.Hmac(saltedPassword, "Client Key"u8)),
         hash.Hmac(saltedPassword, "Server Key"u8),
         iterations);
 
-    /// <summary>The slow step: the password hashed as often as told.</summary>
+    /// <summary>The slow step: PBKDF2 with the given number of iterations.</summary>
     public static byte[] SaltedPassword(ScramHash hash, string password, ReadOnlySpan<byte> salt, int iterations) =>
         Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(password), salt, iterations, hash.Algorithm(), hash.Length());
 
@@ -36,7 +36,9 @@ public sealed record ScramCredential(ReadOnlyMemory<byte> Salt, ReadOnlyMemory<b
         hash.Digest(hash.Hmac(SaltedPassword(hash, password, Salt.Span, Iterations), "Client Key"u8)), StoredKey.Span);
 
     public bool Equals(ScramCredential? other) =>
-        other is not null && Iterations == other.Iterations && Salt.Span.SequenceEqual(other.Salt.Span) && StoredKey.Span.SequenceEqual(other.StoredKey.Span)
+        other is not null && Iterations == other.Iterations
+            && Salt.Span.SequenceEqual(other.Salt.Span)
+            && StoredKey.Span.SequenceEqual(other.StoredKey.Span)
         && ServerKey.Span.SequenceEqual(other.ServerKey.Span);
 
     public override int GetHashCode()
@@ -46,6 +48,6 @@ public sealed record ScramCredential(ReadOnlyMemory<byte> Salt, ReadOnlyMemory<b
         return hash.ToHashCode();
     }
 
-    /// <summary>Keys appear in no log.</summary>
+    /// <summary>Leaves out the keys, so that they never appear in a log.</summary>
     public override string ToString() => $"credential with {Iterations} iterations";
 }

@@ -22,9 +22,11 @@ public static class ScramHashes
     /// <summary>Bytes of a digest, and so of every key.</summary>
     public static int Length(this ScramHash hash) => hash == ScramHash.Sha512 ? SHA512.HashSizeInBytes : SHA256.HashSizeInBytes;
 
-    internal static HashAlgorithmName Algorithm(this ScramHash hash) => hash == ScramHash.Sha512 ? HashAlgorithmName.SHA512 : HashAlgorithmName.SHA256;
+    internal static HashAlgorithmName Algorithm(this ScramHash hash) =>
+        hash == ScramHash.Sha512 ? HashAlgorithmName.SHA512 : HashAlgorithmName.SHA256;
 
-    internal static byte[] Digest(this ScramHash hash, ReadOnlySpan<byte> data) => hash == ScramHash.Sha512 ? SHA512.HashData(data) : SHA256.HashData(data);
+    internal static byte[] Digest(this ScramHash hash, ReadOnlySpan<byte> data) =>
+        hash == ScramHash.Sha512 ? SHA512.HashData(data) : SHA256.HashData(data);
 
     internal static byte[] Hmac(this ScramHash hash, ReadOnlySpan<byte> key, ReadOnlySpan<byte> data) =>
         hash == ScramHash.Sha512 ? HMACSHA512.HashData(key, data) : HMACSHA256.HashData(key, data);

@@ -3,16 +3,21 @@ using System.Text;
 
 namespace Milena.Security.Authentication;
 
-/// <summary>SCRAM (RFC 5802, RFC 7677): the client proves that it knows the password, and the server that it knows the credential; neither sends it.</summary>
-/// <remarks>An unknown user goes through the same steps with a credential that no password fits, and fails at the last one as a wrong password does.</remarks>
-/// <param name="services">Null for a mechanism that lets in no services.</param>
+/// <summary>
+/// SCRAM (RFC 5802, RFC 7677): the client proves that it knows the password, and the server that it knows the credential; neither sends it.
+/// </summary>
+/// <remarks>
+/// An unknown user goes through the same steps with a credential that no password matches, and fails at the last step like a wrong password.
+/// </remarks>
+/// <param name="services">Null if services cannot log in through this mechanism.</param>
 public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = null) : IMechanism
 {
     public string Name => users.Hash.MechanismName();
 
-    public IExchange Begin(ClientOrigin origin) => new Exchange(users, services ?? ServiceLogins.None, origin, Convert.ToBase64String(RandomNumberGenerator.GetBytes(24)));
+    public IExchange Begin(ClientOrigin origin) =>
+        new Exchange(users, services ?? ServiceLogins.None, origin, Convert.ToBase64String(RandomNumberGenerator.GetBytes(24)));
 
-    /// <summary>An exchange whose random part is given, as the examples of the RFCs need it.</summary>
+    /// <summary>An exchange with a fixed server nonce, for the test vectors of the RFCs.</summary>
     internal IExchange Begin(string serverNonce) => new Exchange(users, ServiceLogins.None, default, serverNonce);
 
     private sealed class Exchange(ScramUsers users, ServiceLogins services, ClientOrigin origin, string serverNonce) : IExchange
@@ -73,7 +78,7 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
                 return Refusals.Malformed($"a proof of {Name(hash)} has {signature.Length} bytes");
             }
 
-            // The proof is the client's key, hidden by the signature: what remains must hash to the stored key.
+            // The proof is the client key XOR the signature. The recovered key must hash to the stored key.
             for (var i = 0; i < signature.Length; i++)
             {
                 signature[i] ^= last.Proof[i];

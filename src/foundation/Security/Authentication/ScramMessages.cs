@@ -4,8 +4,8 @@ using System.Text;
 namespace Milena.Security.Authentication;
 
 /// <summary>The first message of a SCRAM client: <c>n,[a=name to act as],n=name,r=nonce[,extensions]</c>.</summary>
-/// <param name="Header">All before the name, as it came.</param>
-/// <param name="Bare">All after the header, as it came.</param>
+/// <param name="Header">The GS2 header: everything before the user name, exactly as received.</param>
+/// <param name="Bare">Everything after the header, exactly as received.</param>
 internal sealed record ClientFirst(string Header, string Bare, string ActAs, string User, string Nonce)
 {
     public static bool TryRead(ReadOnlySpan<byte> message, [NotNullWhen(true)] out ClientFirst? first, out string wrong)
@@ -28,9 +28,10 @@ internal sealed record ClientFirst(string Header, string Bare, string ActAs, str
             return false;
         }
 
-        // An extension that the client must be able to rely on has the letter m, which no server of this protocol knows.
+        // The attribute m marks a mandatory extension. None is supported, so such a message is refused.
         if (!ScramText.TryName(actAs, "a=", out var other) && actAs.Length > 0 || !ScramText.TryName(name, "n=", out var user)
-            || !nonce.StartsWith("r=", StringComparison.Ordinal) || nonce.Length == 2 || extensions.Any(one => one.Length < 2 || one[1] != '=' || one[0] == 'm'))
+            || !nonce.StartsWith("r=", StringComparison.Ordinal) || nonce.Length == 2
+            || extensions.Any(one => one.Length < 2 || one[1] != '=' || one[0] == 'm'))
         {
             return false;
         }
@@ -66,7 +67,7 @@ internal sealed record ClientFinal(string Binding, string Nonce, string WithoutP
 
 internal static class ScramText
 {
-    /// <summary>Names and nonces are short: longer messages come from no client.</summary>
+    /// <summary>Names and nonces are short, so no real client sends a longer message.</summary>
     private const int MaxBytes = 4096;
 
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);

@@ -8,14 +8,16 @@ public interface IScramCredentials
 {
     ScramCredential? Find(string user);
 
-    /// <summary>Any one, and the same as long as it is there; null where there are none.</summary>
+    /// <summary>An arbitrary credential, always the same one while it exists; null if there are none.</summary>
     ScramCredential? First { get; }
 }
 
-/// <summary>Credentials by name, with one for every name: a user that does not exist has a credential that no password fits, and that is the same at each login.</summary>
+/// <summary>
+/// Finds a credential for every name. An unknown user gets an invented one that no password matches and that is the same at each login.
+/// </summary>
 /// <remarks>
-/// Without it, the first answer of SCRAM would tell whether a user exists: it bears the user's salt. The salts of unknown users come from a key that only the nodes know and
-/// that all of them have: the server key of a credential. Their iterations are those of that credential.
+/// Otherwise SCRAM's first answer, which contains the user's salt, would reveal whether a user exists. Invented salts are derived from a secret that
+/// all nodes share: the server key of a real credential. The iteration count is taken from that credential too.
 /// </remarks>
 public sealed class ScramUsers(ScramHash hash, IScramCredentials credentials)
 {
@@ -39,15 +41,15 @@ public sealed class ScramUsers(ScramHash hash, IScramCredentials credentials)
     }
 }
 
-/// <summary>Judges clear passwords by SCRAM credentials: one set of users for every mechanism.</summary>
-/// <remarks>Each judgement hashes the password some thousand times, for unknown users too.</remarks>
+/// <summary>Verifies clear-text passwords against SCRAM credentials, so that all mechanisms share one set of users.</summary>
+/// <remarks>Each check takes thousands of hash iterations, for unknown users too.</remarks>
 public sealed class ScramPasswords(IEnumerable<ScramUsers> users) : IPasswords
 {
     private readonly ScramUsers[] _users = [.. users];
 
     public bool IsRight(string user, string password)
     {
-        // A user may have a credential of each hash, made of different passwords. All are tried, so that the time does not tell which there are.
+        // A user may have one credential per hash, with different passwords. All are tried, so that timing does not reveal which exist.
         var right = false;
         foreach (var one in _users)
         {

@@ -1,23 +1,24 @@
 namespace Milena.Security.Authentication;
 
 /// <summary>
-/// Lets a broker log in for the services on its node, and for users that have logged in there over HTTP, so that their rules hold at every broker that they ask. Nothing else acts as
-/// another.
+/// Lets a broker log in on behalf of its node's services, and of users that logged in to that node over HTTP, so that their access rules apply at
+/// every broker. No other client may act as another principal.
 /// </summary>
-/// <param name="isBroker">Whether a user that has proved who it is may do what brokers do among each other.</param>
+/// <param name="isBroker">Whether an authenticated user has the permissions of a broker.</param>
 /// <param name="speaksForUsers">
-/// Whether such a broker may act as any user. It should be one that could give itself every right, or any user a new password; null where none is. Also asked of
-/// a service: only such a broker may act as a service with these rights.
+/// Whether such a broker may act as any user; null for never. It should be true only for a principal that could grant itself every permission or
+/// change any user's password anyway. Also called for a service: only such a broker may act as a service that has this power.
 /// </param>
 public sealed class ServiceLogins(Func<Principal, ClientOrigin, bool> isBroker, Func<Principal, ClientOrigin, bool>? speaksForUsers = null)
 {
-    /// <summary>For mechanisms that let in no services.</summary>
+    /// <summary>For mechanisms through which services cannot log in.</summary>
     internal static ServiceLogins None { get; } = new((_, _) => false);
 
-    /// <summary>Whether there are users that may act as that name: a service or a user with its type, or the user itself.</summary>
-    internal static bool IsPossible(string user, string actAs) => actAs.Length == 0 || actAs == user || Requester.Parse(actAs).Principal.Type is Principal.ServiceType or Principal.UserType;
+    /// <summary>Whether a login could ever act as that name: it is empty, the user itself, or a principal of type Service or User.</summary>
+    internal static bool IsPossible(string user, string actAs) =>
+        actAs.Length == 0 || actAs == user || Requester.Parse(actAs).Principal.Type is Principal.ServiceType or Principal.UserType;
 
-    /// <summary>Called when the user has proved who it is.</summary>
+    /// <summary>Called after the user has authenticated.</summary>
     /// <param name="actAs">Empty for the user itself, else a principal or a <see cref="Requester"/>.</param>
     internal ExchangeStep Accept(string user, string actAs, ClientOrigin origin, ReadOnlyMemory<byte> last = default)
     {
@@ -32,7 +33,11 @@ public sealed class ServiceLogins(Func<Principal, ClientOrigin, bool> isBroker, 
             : Refusals.ActsAsAnother(user, actAs);
     }
 
-    /// <remarks>Services ask from where their broker does. From another host, the same service may have more rights.</remarks>
+    /// <remarks>
+    /// A service may only have its broker's address, unless the broker may act as any user: from another host the service might
+    /// have more permissions.
+    /// </remarks>
     private bool MaySpeakFor(Principal other, string? host, string user, ClientOrigin origin) =>
-        (other.Type == Principal.ServiceType && host is null && speaksForUsers?.Invoke(other, origin) != true) || speaksForUsers?.Invoke(Principal.User(user), origin) == true;
+        (other.Type == Principal.ServiceType && host is null && speaksForUsers?.Invoke(other, origin) != true)
+        || speaksForUsers?.Invoke(Principal.User(user), origin) == true;
 }

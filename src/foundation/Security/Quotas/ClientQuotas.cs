@@ -3,44 +3,54 @@ using System.Collections.Immutable;
 
 namespace Milena.Security.Quotas;
 
-/// <summary>Holds clients to their quotas on this broker: what they take is counted, and they are told how long to pause.</summary>
+/// <summary>Enforces client quotas on this broker: counts each client's usage and computes how long to throttle it.</summary>
 /// <remarks>
-/// The quota with the most precise entity counts, in Kafka's order: user and client id, then the user, then the client id. Clients that are one entity share its quota; those under a default
-/// each have one of their own.
+/// The most specific quota applies, in Kafka's order: user and client id, then user, then client id. Clients that match the same named entity share
+/// its quota. Under a default quota, each user or client id gets its own.
 /// </remarks>
-/// <param name="quotas">Gives the quotas of the moment: the same object as long as they have not changed.</param>
-/// <param name="window">So much can be taken at once after a pause, and no pause is longer (<c>quota.window.num</c> times <c>quota.window.size.seconds</c>).</param>
-public sealed class ClientQuotas(Func<ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>> quotas, TimeSpan window, TimeProvider time)
+/// <param name="quotas">Returns the current quotas: the same object until they change.</param>
+/// <param name="window">
+/// A client may use this much time's quota in one burst, and is never throttled for longer (<c>quota.window.num</c> times
+/// <c>quota.window.size.seconds</c>).
+/// </param>
+public sealed class ClientQuotas(
+    Func<ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>> quotas, TimeSpan window, TimeProvider time)
 {
-    /// <summary>Clients make up their ids. Beyond so many buckets, those of client ids that are not named in a quota share one for each user.</summary>
+    /// <summary>
+    /// Clients choose their ids, so buckets need a limit. Beyond it, new client ids share one bucket per user, and new addresses share one bucket.
+    /// </summary>
     private const int MaxBuckets = 50_000;
 
-    /// <summary>So many are kept without a look at whether they are of use.</summary>
+    /// <summary>Below this number, idle buckets are not removed.</summary>
     private const int FewBuckets = 1000;
 
     private readonly ConcurrentDictionary<Holder, TokenBucket> _buckets = new();
     private int _count;
     private long _sweptAt;
 
-    /// <summary>What one bucket is for; null where all users, or all client ids, share it.</summary>
+    /// <summary>The key of a bucket. A null part means that all users, or all client ids, share the bucket.</summary>
     private readonly record struct Holder(string Key, string? User, string? ClientId, string? Ip);
 
     /// <summary>Whether there are any quotas: most clusters have none, and count nothing.</summary>
     public bool AreSet => !quotas().IsEmpty;
 
-    /// <summary>How many clients it remembers at the moment.</summary>
+    /// <summary>The current number of buckets.</summary>
     internal int Buckets => Volatile.Read(ref _count);
 
-    /// <summary>Counts what a client has taken.</summary>
+    /// <summary>Counts a client's usage.</summary>
     /// <param name="key">One of <see cref="QuotaKeys"/>.</param>
-    /// <returns>For how long the client has to pause; zero within its quota, and without one.</returns>
+    /// <returns>How long to throttle the client; zero if it is within its quota or has none.</returns>
     public TimeSpan Take(string key, Principal principal, string? clientId, double amount) =>
-        Find(key, principal.Name, clientId ?? "") is var (holder, rate) && holder.Key is not null ? Limit(BucketOf(holder, rate).Take(amount, rate, Burst(rate), Now)) : TimeSpan.Zero;
+        Find(key, principal.Name, clientId ?? "") is var (holder, rate) && holder.Key is not null
+            ? Limit(BucketOf(holder, rate).Take(amount, rate, Burst(rate), Now))
+            : TimeSpan.Zero;
 
     /// <summary>Takes an amount only where the client has not used up its quota.</summary>
     /// <returns>Zero where it was taken, else when to try again.</returns>
     public TimeSpan TryTake(string key, Principal principal, string? clientId, double amount) =>
-        Find(key, principal.Name, clientId ?? "") is var (holder, rate) && holder.Key is not null ? Limit(BucketOf(holder, rate).TryTake(amount, rate, Burst(rate), Now)) : TimeSpan.Zero;
+        Find(key, principal.Name, clientId ?? "") is var (holder, rate) && holder.Key is not null
+            ? Limit(BucketOf(holder, rate).TryTake(amount, rate, Burst(rate), Now))
+            : TimeSpan.Zero;
 
     /// <summary>As <see cref="TryTake(string, Principal, string?, double)"/> for one new connection from an address.</summary>
     public TimeSpan TryConnect(string address)
@@ -59,7 +69,7 @@ public sealed class ClientQuotas(Func<ImmutableDictionary<QuotaEntity, Immutable
 
     private long Now => time.GetUtcNow().Ticks;
 
-    /// <returns>A holder without a key where no quota is for the client.</returns>
+    /// <returns>A holder without a key if no quota applies to the client.</returns>
     private (Holder Holder, double Rate) Find(string key, string user, string clientId)
     {
         var all = quotas();
@@ -69,7 +79,7 @@ public sealed class ClientQuotas(Func<ImmutableDictionary<QuotaEntity, Immutable
         }
 
         QuotaPart? anyone = new QuotaPart(null);
-        // From the most precise one to the least; each with what its clients have in common.
+        // From the most specific entity to the least, each with the key of the bucket that its clients share.
         return Rate(new(user), new(clientId), out var rate) || Rate(new(user), anyone, out rate) ? (new(key, user, clientId, null), rate)
             : Rate(new(user), null, out rate) ? (new(key, user, null, null), rate)
             : Rate(anyone, new(clientId), out rate) || Rate(anyone, anyone, out rate) ? (new(key, user, clientId, null), rate)
@@ -93,7 +103,9 @@ public sealed class ClientQuotas(Func<ImmutableDictionary<QuotaEntity, Immutable
 
         var now = Now;
         var sweptAt = Interlocked.Read(ref _sweptAt);
-        if (Volatile.Read(ref _count) >= FewBuckets && now - sweptAt > window.Ticks && Interlocked.CompareExchange(ref _sweptAt, now, sweptAt) == sweptAt)
+        if (Volatile.Read(ref _count) >= FewBuckets
+            && now - sweptAt > window.Ticks
+            && Interlocked.CompareExchange(ref _sweptAt, now, sweptAt) == sweptAt)
         {
             Sweep(now);
         }
@@ -109,12 +121,12 @@ public sealed class ClientQuotas(Func<ImmutableDictionary<QuotaEntity, Immutable
         return kept;
     }
 
-    /// <summary>Forgets clients that have been away for so long that a new bucket is the same as theirs.</summary>
+    /// <summary>Removes buckets that have been idle so long that they equal a new one.</summary>
     private void Sweep(long now)
     {
         foreach (var (holder, bucket) in _buckets)
         {
-            // A bucket is full one window after it was empty, and a client that keeps to its pauses is in debt for no longer than one.
+            // An empty bucket refills in one window, and a client that obeys its throttle time is in debt for at most one more.
             if (bucket.IsIdleSince(now - (2 * window.Ticks)) && _buckets.TryRemove(holder, out _))
             {
                 Interlocked.Decrement(ref _count);

@@ -1,13 +1,13 @@
 namespace Milena.Security.Quotas;
 
-/// <summary>One part of what a quota is for: a name, or the default for those without a quota of their own.</summary>
+/// <summary>One part of a quota entity: a name, or the default for all names without their own quota.</summary>
 /// <param name="Name">Null for the default.</param>
 public readonly record struct QuotaPart(string? Name)
 {
     public override string ToString() => Name ?? "<default>";
 }
 
-/// <summary>What a quota is for: a user, a client id, both together, or an address. Parts that do not count are null.</summary>
+/// <summary>The entity that a quota applies to: a user, a client id, both together, or an address. Unused parts are null.</summary>
 public sealed record QuotaEntity(QuotaPart? User, QuotaPart? ClientId, QuotaPart? Ip)
 {
     public const string UserType = "user";

@@ -21,7 +21,7 @@ public static class QuotaKeys
     /// <summary>Connections per second that an address may open, on each broker.</summary>
     public const string ConnectionCreationRate = "connection_creation_rate";
 
-    /// <summary>Those that take whole numbers only.</summary>
+    /// <summary>Whether the quota takes whole numbers only.</summary>
     private static bool IsWhole(string key) => key is ProducerByteRate or ConsumerByteRate or ConnectionCreationRate;
 
     public static IReadOnlyList<string> Of(QuotaEntity entity) =>

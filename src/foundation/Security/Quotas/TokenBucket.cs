@@ -1,7 +1,7 @@
 namespace Milena.Security.Quotas;
 
-/// <summary>Tells how long to pause, so that what is taken stays within a rate on average. It holds some seconds' worth, for bursts.</summary>
-/// <remarks>Thread-safe. What is taken beyond the content is a debt that the following seconds pay.</remarks>
+/// <summary>Computes the pause that keeps average usage within a rate. The bucket holds a few seconds of tokens, for bursts.</summary>
+/// <remarks>Thread-safe. Usage beyond the content is a debt, which later refills pay off.</remarks>
 internal sealed class TokenBucket(long now, double content)
 {
     private readonly Lock _gate = new();
@@ -53,5 +53,8 @@ internal sealed class TokenBucket(long now, double content)
         _filledAt = now;
     }
 
-    private TimeSpan Debt(double rate) => _content >= 0 ? TimeSpan.Zero : TimeSpan.FromSeconds(Math.Min(-_content / Math.Max(rate, double.Epsilon), TimeSpan.FromDays(1).TotalSeconds));
+    private TimeSpan Debt(double rate) =>
+        _content >= 0
+            ? TimeSpan.Zero
+            : TimeSpan.FromSeconds(Math.Min(-_content / Math.Max(rate, double.Epsilon), TimeSpan.FromDays(1).TotalSeconds));
 }

@@ -22,7 +22,8 @@ public enum RulePermission : sbyte
 /// <param name="Host">A client's address, or <c>*</c>.</param>
 /// <param name="Operation">With <see cref="Operation.All"/> the rule is for each of them.</param>
 public sealed record AccessRule(
-    ResourceType ResourceType, string ResourceName, RulePattern Pattern, string Principal, string Host, Operation Operation, RulePermission Permission)
+    ResourceType ResourceType, string ResourceName, RulePattern Pattern, string Principal, string Host, Operation Operation,
+    RulePermission Permission)
 {
     public const string Any = "*";
 
@@ -35,7 +36,8 @@ public sealed record AccessRule(
         : !Enum.IsDefined(Operation) ? $"No operation has the number {(sbyte)Operation}."
         : !Enum.IsDefined(Permission) ? $"A rule allows or denies; {(sbyte)Permission} is neither."
         : ResourceName.Length == 0 ? "The name of a resource cannot be empty."
-        : ResourceType == ResourceType.Cluster && ResourceName != Resource.Cluster.Name ? $"The only resource of the type cluster is {Resource.Cluster.Name}."
+        : ResourceType == ResourceType.Cluster && ResourceName != Resource.Cluster.Name
+            ? $"The only resource of the type cluster is {Resource.Cluster.Name}."
         : !Principal.Contains(':') ? $"The principal '{Principal}' has no type: write User:{Principal}."
         : Host.Length == 0 ? "The host of a rule is an address, or * for any."
         : null;

@@ -7,7 +7,9 @@ internal enum Verdict
     Denied,
 }
 
-/// <summary>Rules by principal, resource type and name, so that a question looks at few of them, however many there are. Immutable.</summary>
+/// <summary>
+/// Rules indexed by principal, resource type and name, so that a check reads only a few of them, however many there are. Immutable.
+/// </summary>
 internal sealed class CompiledRules
 {
     private readonly Dictionary<Principal, NamedRules?[]> _byPrincipal;
@@ -19,7 +21,9 @@ internal sealed class CompiledRules
 
     public CompiledRules(IEnumerable<AccessRule> rules)
     {
-        var parsed = rules.Select(rule => (Principal: Principal.Parse(rule.Principal), Rule: rule)).Where(one => Enum.IsDefined(one.Rule.ResourceType)).ToList();
+        var parsed = rules.Select(rule => (Principal: Principal.Parse(rule.Principal), Rule: rule))
+            .Where(one => Enum.IsDefined(one.Rule.ResourceType))
+            .ToList();
         _byPrincipal = parsed.GroupBy(one => one.Principal).ToDictionary(group => group.Key, group => ByType(group.Select(one => one.Rule)));
         _ofEveryone = _byPrincipal.GetValueOrDefault(Principal.Parse(AccessRule.Everyone)) ?? new NamedRules?[Types];
         _ofAll = ByType(parsed.Select(one => one.Rule));
@@ -38,15 +42,16 @@ internal sealed class CompiledRules
         return found.Judge(operation);
     }
 
-    /// <summary>Whether any rule is for the resource, whatever it says and about which principal.</summary>
+    /// <summary>Whether any rule matches the resource, for any principal and operation.</summary>
     public bool SpeaksOf(Resource resource) => _ofAll[(int)resource.Type]?.HasAny(resource.Name) == true;
 
     /// <summary>Whether a name exists, or could, for which the operation is allowed.</summary>
     public bool IsAllowedSomewhere(Principal principal, string host, Operation operation, ResourceType type)
     {
         var own = _byPrincipal.GetValueOrDefault(principal)?[(int)type];
-        // What allows a name or a prefix counts unless a rule for the same name, or for a shorter prefix, denies it.
-        return (own?.Examples ?? []).Concat(_ofEveryone[(int)type]?.Examples ?? []).Any(name => Decide(principal, host, operation, new Resource(type, name)) == Verdict.Allowed);
+        // An allowed name or prefix counts unless a rule for the same name, or for a shorter prefix, denies it.
+        return (own?.Examples ?? []).Concat(_ofEveryone[(int)type]?.Examples ?? [])
+            .Any(name => Decide(principal, host, operation, new Resource(type, name)) == Verdict.Allowed);
     }
 
     private static NamedRules?[] ByType(IEnumerable<AccessRule> rules)
@@ -78,7 +83,7 @@ internal struct Permissions
             return;
         }
 
-        // Whatever a client may do with a resource, it may know it. A rule that denies implies nothing.
+        // Allowing an operation implies allowing the matching describe operation. Denying implies nothing.
         _allowed |= operations | rule.Operation switch
         {
             Operation.Read or Operation.Write or Operation.Delete or Operation.Alter => 1u << (int)Operation.Describe,

@@ -3,13 +3,13 @@ namespace Milena.Security.Rules;
 /// <summary>The rules for one type of resource, by the names in them. Immutable.</summary>
 internal sealed class NamedRules
 {
-    /// <summary>A name that no resource has, since no name may have this letter.</summary>
+    /// <summary>A name that no resource has, because names cannot contain this character.</summary>
     public const string Unnamed = "\u0001";
 
     private readonly HostRules? _forAllNames;
     private readonly Dictionary<string, HostRules> _byName;
 
-    /// <summary>Sorted by their code units, with the place of the longest other prefix that each begins with, or -1.</summary>
+    /// <summary>Sorted ordinally. For each entry, <c>_shorter</c> holds the index of the longest other prefix that it starts with, or -1.</summary>
     private readonly string[] _prefixes;
     private readonly int[] _shorter;
     private readonly HostRules[] _byPrefix;
@@ -17,7 +17,8 @@ internal sealed class NamedRules
     public NamedRules(IEnumerable<AccessRule> rules)
     {
         var byPattern = rules.ToLookup(rule => rule.Pattern == RulePattern.Prefixed);
-        _byName = byPattern[false].GroupBy(rule => rule.ResourceName).ToDictionary(group => group.Key, group => new HostRules(group), StringComparer.Ordinal);
+        _byName = byPattern[false].GroupBy(rule => rule.ResourceName)
+            .ToDictionary(group => group.Key, group => new HostRules(group), StringComparer.Ordinal);
         _byName.Remove(AccessRule.Any, out _forAllNames);
         var prefixes = byPattern[true].GroupBy(rule => rule.ResourceName).OrderBy(group => group.Key, StringComparer.Ordinal).ToList();
         _prefixes = [.. prefixes.Select(group => group.Key)];
@@ -29,12 +30,12 @@ internal sealed class NamedRules
         }
     }
 
-    /// <summary>One name for each rule that is for some names: that of its resource, or one with its prefix that is in no rule itself.</summary>
+    /// <summary>One example name for each literal or prefix rule: the literal name, or the prefix extended to a name that is in no rule.</summary>
     public IEnumerable<string> Examples => _byName.Keys.Concat(_prefixes.Select(prefix => prefix + Unnamed));
 
     public bool HasAny(string name) => _forAllNames is not null || _byName.ContainsKey(name) || LongestPrefix(name) >= 0;
 
-    /// <summary>Adds what all rules say that fit the name and the host.</summary>
+    /// <summary>Adds the permissions of all rules that match the name and the host.</summary>
     public void Collect(string name, string host, ref Permissions found)
     {
         _forAllNames?.Collect(host, ref found);
@@ -50,8 +51,8 @@ internal sealed class NamedRules
     }
 
     /// <summary>
-    /// Prefixes of a name sort before it, and all that lies between the longest of them and the name begins with it. So the entry before the name either is
-    /// the longest prefix, or leads there by its shorter ones.
+    /// The index of the name's longest prefix, or -1. A name's prefixes sort before it, and every entry between the longest prefix and the name
+    /// starts with that prefix. So the entry before the name is the longest prefix, or leads to it through its own shorter prefixes.
     /// </summary>
     private int LongestPrefix(string name)
     {

@@ -4,13 +4,14 @@ namespace Milena.Security.Rules;
 
 /// <summary>Decides by access rules, as Kafka's own authorizer does.</summary>
 /// <remarks>
-/// A rule that denies wins over all that allow. A resource without any rule is open to super users alone, or to all where the settings say so. The rules are compiled when the first
-/// question comes after a change, so that a thousand changes in a row cost one compilation.
+/// A deny rule wins over all allow rules. A resource without any rule is open only to super users, or to all if the settings say so. The rules are
+/// compiled at the first check after a change, so that a thousand changes in a row cost one compilation.
 /// </remarks>
-/// <param name="rules">Gives the rules of the moment: the same object as long as they have not changed.</param>
+/// <param name="rules">Returns the current rules: the same object until they change.</param>
 /// <param name="superUsers">Principals in text form that may do everything (<c>super.users</c>).</param>
-/// <param name="allowWithoutRule">Whether a resource is open that no rule speaks of (<c>allow.everyone.if.no.acl.found</c>).</param>
-public sealed class RuleAuthorizer(Func<IEnumerable<KeyValuePair<Guid, AccessRule>>> rules, IEnumerable<string> superUsers, bool allowWithoutRule) : IAuthorizer
+/// <param name="allowWithoutRule">Whether a resource that no rule matches is open to all (<c>allow.everyone.if.no.acl.found</c>).</param>
+public sealed class RuleAuthorizer(Func<IEnumerable<KeyValuePair<Guid, AccessRule>>> rules, IEnumerable<string> superUsers, bool allowWithoutRule)
+    : IAuthorizer
 {
     private readonly FrozenSet<Principal> _superUsers = superUsers.Select(Principal.Parse).ToFrozenSet();
     private readonly Lock _compiling = new();
@@ -26,7 +27,7 @@ public sealed class RuleAuthorizer(Func<IEnumerable<KeyValuePair<Guid, AccessRul
             _ => _superUsers.Contains(principal),
         };
 
-    /// <remarks>A name that no rule speaks of is asked for too: a client that may do something with every resource without a rule may do it somewhere.</remarks>
+    /// <remarks>Also checks a name that is in no rule: a client that is allowed on resources without a rule is allowed on some resource.</remarks>
     public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
         IsAllowed(principal, host, operation, new Resource(type, NamedRules.Unnamed)) || Current.IsAllowedSomewhere(principal, host, operation, type);
 

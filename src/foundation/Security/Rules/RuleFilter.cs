@@ -1,7 +1,9 @@
 namespace Milena.Security.Rules;
 
-/// <summary>Picks rules out of all, as DescribeAcls and DeleteAcls do. Null, and the number 1, stand for any.</summary>
-/// <param name="Pattern">3 and 4 as in <see cref="RulePattern"/>, 1 for either, 2 for all rules that are in force for a resource of that name.</param>
+/// <summary>The filter of DescribeAcls and DeleteAcls. Null, or the number 1, matches any value.</summary>
+/// <param name="Pattern">
+/// 3 and 4 as in <see cref="RulePattern"/>, 1 for either, 2 for all rules that are in force for a resource of that name.
+/// </param>
 public sealed record RuleFilter(
     sbyte ResourceType, string? ResourceName, sbyte Pattern, string? Principal, string? Host, sbyte Operation, sbyte Permission)
 {
@@ -27,5 +29,7 @@ public sealed record RuleFilter(
 
     private bool TakesName(AccessRule rule) =>
         rule.ResourceName == ResourceName
-        || (Pattern == InForce && (rule.Pattern == RulePattern.Prefixed ? ResourceName!.StartsWith(rule.ResourceName, StringComparison.Ordinal) : rule.ResourceName == AccessRule.Any));
+        || (Pattern == InForce && (rule.Pattern == RulePattern.Prefixed
+            ? ResourceName!.StartsWith(rule.ResourceName, StringComparison.Ordinal)
+            : rule.ResourceName == AccessRule.Any));
 }

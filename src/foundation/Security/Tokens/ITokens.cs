@@ -1,15 +1,15 @@
 namespace Milena.Security.Tokens;
 
-/// <summary>Judges tokens, as OAUTHBEARER and HTTP's Bearer send them.</summary>
+/// <summary>Validates bearer tokens from OAUTHBEARER and from HTTP.</summary>
 public interface ITokens
 {
-    /// <summary>Whatever the text is, the answer is a verdict and no exception.</summary>
+    /// <summary>Never throws for bad input: the result is always a verdict.</summary>
     ValueTask<TokenVerdict> JudgeAsync(string token, CancellationToken cancellation);
 }
 
 /// <param name="Principal">Null for a token that is not accepted.</param>
 /// <param name="ValidUntil">When the token expires.</param>
-/// <param name="Wrong">Why it is not accepted; nothing in it is a secret, so that the client may read it.</param>
+/// <param name="Wrong">Why the token is refused. It contains no secret, so the client may see it.</param>
 public readonly record struct TokenVerdict(Principal? Principal, DateTimeOffset ValidUntil, string? Wrong)
 {
     public static TokenVerdict Refuse(string why) => new(null, default, why);

@@ -27,7 +27,9 @@ public sealed class JsonWebKey
         try
         {
             using var document = JsonDocument.Parse(json, new JsonDocumentOptions { MaxDepth = 16 });
-            return document.RootElement.ValueKind == JsonValueKind.Object && document.RootElement.TryGetProperty("keys", out var keys) && keys.ValueKind == JsonValueKind.Array
+            return document.RootElement.ValueKind == JsonValueKind.Object
+                && document.RootElement.TryGetProperty("keys", out var keys)
+                && keys.ValueKind == JsonValueKind.Array
                 ? [.. keys.EnumerateArray().Where(key => key.ValueKind == JsonValueKind.Object).Select(TryRead).OfType<JsonWebKey>()]
                 : throw new FormatException("The set of keys has no list 'keys'.");
         }
@@ -45,7 +47,7 @@ public sealed class JsonWebKey
         }
 
         var data = Encoding.ASCII.GetBytes(signed);
-        // The algorithm is the token's word, the kind of key is the issuer's: both have to agree.
+        // The token names the algorithm, but the issuer determines the key type. The two must match.
         return algorithm[..2] switch
         {
             "RS" => _rsa?.VerifyData(data, signature, hash, RSASignaturePadding.Pkcs1) == true,
@@ -75,16 +77,19 @@ public sealed class JsonWebKey
         {
             return Text(key, "kty") switch
             {
-                "RSA" when Bytes(key, "n") is { } modulus && Bytes(key, "e") is { } exponent && RSA.Create(new RSAParameters { Modulus = modulus, Exponent = exponent }) is var rsa
+                "RSA" when Bytes(key, "n") is { } modulus
+                    && Bytes(key, "e") is { } exponent
+                    && RSA.Create(new RSAParameters { Modulus = modulus, Exponent = exponent }) is var rsa
                     && rsa.KeySize >= MinRsaBits => new JsonWebKey(Text(key, "kid"), Text(key, "alg"), rsa, null),
                 "EC" when Bytes(key, "x") is { } x && Bytes(key, "y") is { } y && CurveOf(Text(key, "crv")) is { } curve =>
-                    new JsonWebKey(Text(key, "kid"), Text(key, "alg"), null, ECDsa.Create(new ECParameters { Curve = curve, Q = new ECPoint { X = x, Y = y } })),
+                    new JsonWebKey(
+                        Text(key, "kid"), Text(key, "alg"), null, ECDsa.Create(new ECParameters { Curve = curve, Q = new ECPoint { X = x, Y = y } })),
                 _ => null,
             };
         }
         catch (CryptographicException)
         {
-            // Numbers that make no key: tokens that name it are refused, and the other keys of the set count.
+            // Skip an invalid key. Tokens that name it are refused, and the other keys of the set stay usable.
             return null;
         }
     }
@@ -97,7 +102,9 @@ public sealed class JsonWebKey
         _ => null,
     };
 
-    private static string? Text(JsonElement key, string name) => key.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+    private static string? Text(JsonElement key, string name) =>
+        key.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
-    private static byte[]? Bytes(JsonElement key, string name) => Text(key, name) is { Length: > 0 } text && JsonWebToken.TryDecode(text, out var bytes) ? bytes : null;
+    private static byte[]? Bytes(JsonElement key, string name) =>
+        Text(key, name) is { Length: > 0 } text && JsonWebToken.TryDecode(text, out var bytes) ? bytes : null;
 }

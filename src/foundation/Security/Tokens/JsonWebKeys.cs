@@ -1,12 +1,15 @@
 namespace Milena.Security.Tokens;
 
-/// <summary>The keys of an issuer, read again from time to time, and when a token names one that is not known yet.</summary>
-/// <remarks>Tokens of made-up keys cost no more than one look at the issuer in each pause. Keys that were read stay in force while the issuer cannot be reached.</remarks>
+/// <summary>The keys of an issuer. They are reloaded periodically, and when a token names an unknown key.</summary>
+/// <remarks>
+/// Tokens with made-up key ids cause at most one request to the issuer per pause. Loaded keys stay valid while the issuer is unreachable.
+/// </remarks>
 /// <param name="read">Fetches the set of keys as text.</param>
-/// <param name="failed">Told why the keys could not be read, for the log.</param>
+/// <param name="failed">Receives the error when the keys cannot be read, for logging.</param>
 /// <param name="refresh">After so long the keys are read again (<c>sasl.oauthbearer.jwks.endpoint.refresh.ms</c>).</param>
-/// <param name="pause">The least time between two looks (<c>sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms</c>).</param>
-public sealed class JsonWebKeys(Func<CancellationToken, Task<string>> read, Action<Exception> failed, TimeSpan refresh, TimeSpan pause, TimeProvider time)
+/// <param name="pause">The minimum time between two reads (<c>sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms</c>).</param>
+public sealed class JsonWebKeys(
+    Func<CancellationToken, Task<string>> read, Action<Exception> failed, TimeSpan refresh, TimeSpan pause, TimeProvider time)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
@@ -15,7 +18,7 @@ public sealed class JsonWebKeys(Func<CancellationToken, Task<string>> read, Acti
     private Task<bool> _reading = Task.FromResult(true);
     private DateTimeOffset _readAt = DateTimeOffset.MinValue;
 
-    /// <param name="id">Null for a token that names none: every key may be the one.</param>
+    /// <param name="id">The token's key id; null if it has none, so that every key is a candidate.</param>
     /// <returns>The keys that may have signed a token, or why there are none.</returns>
     public async ValueTask<(IReadOnlyList<JsonWebKey> Keys, string? Wrong)> FindAsync(string? id, CancellationToken cancellation)
     {
@@ -43,7 +46,9 @@ public sealed class JsonWebKeys(Func<CancellationToken, Task<string>> read, Acti
             isRead = false;
         }
 
-        return Matching(id) is { Count: > 0 } found ? (found, null) : ([], isRead ? "the token is signed by a key that its issuer does not have" : "the keys of the issuer cannot be read");
+        return Matching(id) is { Count: > 0 } found
+            ? (found, null)
+            : ([], isRead ? "the token is signed by a key that its issuer does not have" : "the keys of the issuer cannot be read");
     }
 
     private DateTimeOffset ReadAt

@@ -28,18 +28,20 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
         return true;
     }
 
-    /// <returns>Null where the claim is missing or no text.</returns>
+    /// <returns>Null if the claim is missing or is not a string.</returns>
     public string? Text(string claim) => TextOf(Claims, claim);
 
-    /// <summary>The members of a claim that is a text, a list, or a text with spaces between its members, as <c>scope</c> is.</summary>
+    /// <summary>The members of a claim that is a string, a list, or a space-separated string such as <c>scope</c>.</summary>
     public IReadOnlyList<string> List(string claim, bool splits) =>
         !Claims.TryGetProperty(claim, out var value) ? []
-        : value.ValueKind == JsonValueKind.String ? splits ? value.GetString()!.Split(' ', StringSplitOptions.RemoveEmptyEntries) : [value.GetString()!]
-        : value.ValueKind == JsonValueKind.Array ? [.. value.EnumerateArray().Where(member => member.ValueKind == JsonValueKind.String).Select(member => member.GetString()!)]
+        : value.ValueKind == JsonValueKind.String
+            ? splits ? value.GetString()!.Split(' ', StringSplitOptions.RemoveEmptyEntries) : [value.GetString()!]
+        : value.ValueKind == JsonValueKind.Array
+            ? [.. value.EnumerateArray().Where(member => member.ValueKind == JsonValueKind.String).Select(member => member.GetString()!)]
         : [];
 
-    /// <summary>A moment, in seconds since 1970 with or without a fraction.</summary>
-    /// <returns>False where the claim is there and no moment.</returns>
+    /// <summary>Reads a time claim: seconds since 1970, with or without a fraction.</summary>
+    /// <returns>False if the claim is present but is not a valid time.</returns>
     public bool TryTime(string claim, out DateTimeOffset? time)
     {
         time = null;
@@ -58,7 +60,8 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
         return true;
     }
 
-    private static string? TextOf(JsonElement json, string name) => json.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+    private static string? TextOf(JsonElement json, string name) =>
+        json.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
     private static bool TryObject(string part, out JsonElement json)
     {
@@ -70,7 +73,7 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
 
         try
         {
-            // Texts are decoded when they are asked for. Those that are no Unicode would be a surprise later.
+            // Decode every string now: JsonDocument decodes lazily, and invalid Unicode would throw later.
             var reader = new Utf8JsonReader(bytes, new JsonReaderOptions { MaxDepth = MaxDepth });
             while (reader.Read())
             {
@@ -100,5 +103,6 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
     }
 
     /// <summary>Builds the text of a token without a signature, as development uses it.</summary>
-    internal static string Unsigned(string claims) => $"{Base64Url.EncodeToString("""{"alg":"none"}"""u8)}.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}.";
+    internal static string Unsigned(string claims) =>
+        $"{Base64Url.EncodeToString("""{"alg":"none"}"""u8)}.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}.";
 }

@@ -64,7 +64,8 @@ public sealed class UnsecuredTokens(TokenRules rules, TimeProvider time) : IToke
 {
     public ValueTask<TokenVerdict> JudgeAsync(string token, CancellationToken cancellation) => new(
         !JsonWebToken.TryParse(token, out var parsed) ? TokenVerdict.Refuse("the token is no JSON Web Token")
-        : parsed.Algorithm != "none" || parsed.Signature.Length > 0 ? TokenVerdict.Refuse("the token is signed, and this broker takes unsecured tokens only: set sasl.oauthbearer.jwks.endpoint.url")
+        : parsed.Algorithm != "none" || parsed.Signature.Length > 0
+            ? TokenVerdict.Refuse("the token is signed, and this broker takes unsecured tokens only: set sasl.oauthbearer.jwks.endpoint.url")
         : rules.Judge(parsed, time.GetUtcNow()));
 }
 
@@ -78,7 +79,7 @@ public sealed class SignedTokens(JsonWebKeys keys, TokenRules rules, TimeProvide
             return TokenVerdict.Refuse("the token is no JSON Web Token");
         }
 
-        // A header that must be understood is one that this broker does not know.
+        // crit lists header extensions that must be understood. The broker supports none, so it refuses such a token.
         if (parsed.Algorithm is not { } algorithm || !JsonWebKey.Knows(algorithm) || parsed.Header.TryGetProperty("crit", out _))
         {
             return TokenVerdict.Refuse("the token is not signed in a way that the broker accepts: RS, PS and ES with 256, 384 or 512");
