@@ -3,12 +3,14 @@ using System.Collections.Frozen;
 namespace Milena.Settings;
 
 /// <summary>
-/// The broker settings that take effect without a restart: the defaults behind topic settings, the limits of connections, of replication and of tiered storage, compaction, cordoned directories,
-/// the reserve of disks, the certificates of single listeners, and Milena's own.
+/// The broker settings that take effect without a restart: the defaults of topic settings; the limits of connections, replication and tiered storage;
+/// compaction; cordoned directories; the disk reserve; the certificates of single listeners; and Milena's own settings.
 /// </summary>
 public static class DynamicBrokerSettings
 {
-    /// <summary>Those that no configuration file has: limits, as in Kafka, which somebody sets for a while and takes back (KIP-73, KIP-113), and Milena's own.</summary>
+    /// <summary>
+    /// Settings that exist only at run time, never in a configuration file: temporary throttles as in Kafka (KIP-73, KIP-113), and Milena's own.
+    /// </summary>
     private static readonly FrozenDictionary<string, SettingDefinition> Only =
         new[] { "leader.replication.throttled.rate", "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second" }
             .Select(name => new SettingDefinition(name, SettingType.Long, "9223372036854775807", "0..", []))
@@ -28,15 +30,18 @@ public static class DynamicBrokerSettings
 
     public static bool Contains(string name) => Names.Contains(name) || ListenerSettings.IsOfTls(name);
 
-    /// <summary>Whether it says something of one broker alone, and cannot be set for all.</summary>
-    public static bool IsOfOneBroker(string name) => name is CordonedLogDirs.Setting or OwnBrokerSettings.Decommission || ListenerSettings.IsOfTls(name);
+    /// <summary>Whether the setting applies to one broker only, and cannot be set for all.</summary>
+    public static bool IsOfOneBroker(string name) =>
+        name is CordonedLogDirs.Setting or OwnBrokerSettings.Decommission || ListenerSettings.IsOfTls(name);
 
-    /// <summary>Whether it is one answer for the whole cluster, and cannot be set for a single broker.</summary>
-    public static bool IsOfAllBrokers(string name) => name is OwnBrokerSettings.BalancerEnable or OwnBrokerSettings.PartitionsInFlight or OwnBrokerSettings.SettleMs or OwnBrokerSettings.LeaderReturnMs;
+    /// <summary>Whether the setting has one value for the whole cluster, and cannot be set for a single broker.</summary>
+    public static bool IsOfAllBrokers(string name) =>
+        name is OwnBrokerSettings.BalancerEnable or OwnBrokerSettings.PartitionsInFlight
+        or OwnBrokerSettings.SettleMs or OwnBrokerSettings.LeaderReturnMs;
 
-    /// <summary>Any setting of a broker, be it in its configuration or only set while it runs.</summary>
+    /// <summary>Finds any broker setting, whether it belongs in the configuration file or exists only at run time.</summary>
     public static SettingDefinition? Find(string name) => SettingTable.Broker.Find(name) ?? Only.GetValueOrDefault(name);
 
-    /// <summary>Whether it is told of only where it is set.</summary>
+    /// <summary>Whether the setting is reported only when it is set.</summary>
     public static bool IsTemporary(string name) => Only.ContainsKey(name) || ListenerSettings.IsOfTls(name);
 }

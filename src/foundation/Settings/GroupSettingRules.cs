@@ -5,7 +5,7 @@ namespace Milena.Settings;
 /// <summary>Rules that bind the settings of one group to each other, and to the bounds that the brokers' settings give.</summary>
 public static class GroupSettingRules
 {
-    /// <param name="configs">Each of which is valid by itself.</param>
+    /// <param name="configs">The group's settings, each already valid by itself.</param>
     /// <returns>Null when the settings go together, else what is wrong.</returns>
     public static string? Check(IReadOnlyDictionary<string, string> configs, StaticSettings brokers)
     {
@@ -27,7 +27,8 @@ public static class GroupSettingRules
         foreach (var kind in (string[])["consumer", "share", "streams"])
         {
             var (session, heartbeat) = ($"{kind}.session.timeout.ms", $"{kind}.heartbeat.interval.ms");
-            if (Number(configs.GetValueOrDefault(session) ?? brokers.GetString($"group.{session}")) <= Number(configs.GetValueOrDefault(heartbeat) ?? brokers.GetString($"group.{heartbeat}")))
+            if (Number(configs.GetValueOrDefault(session) ?? brokers.GetString($"group.{session}"))
+                <= Number(configs.GetValueOrDefault(heartbeat) ?? brokers.GetString($"group.{heartbeat}")))
             {
                 return $"{session} must be greater than {heartbeat}";
             }

@@ -1,8 +1,8 @@
 namespace Milena.Settings;
 
 /// <summary>
-/// Broker settings for one listener alone (KIP-103): <c>listener.name.NAME.SETTING</c>, with the listener's name in small letters, and with the name of a SASL mechanism behind it
-/// where the setting is for that one, as in <c>listener.name.clients.plain.sasl.jaas.config</c>.
+/// Broker settings for a single listener (KIP-103): <c>listener.name.NAME.SETTING</c>, with the listener's name in lower case. A setting for one SASL
+/// mechanism has the mechanism after the name, as in <c>listener.name.clients.plain.sasl.jaas.config</c>.
 /// </summary>
 public static class ListenerSettings
 {
@@ -12,10 +12,13 @@ public static class ListenerSettings
     public static string NameOf(string listener, string setting, string? mechanism = null) =>
         $"{Prefix}{listener.ToLowerInvariant()}.{(mechanism is null ? "" : $"{mechanism.ToLowerInvariant()}.")}{setting}";
 
-    /// <summary>Whether it belongs to the TLS of a listener, which may change while the listener runs.</summary>
-    public static bool IsOfTls(string name) => name.StartsWith(Prefix, StringComparison.Ordinal) && name.Contains(".ssl.", StringComparison.Ordinal) && SettingTable.Broker.Find(name) is not null;
+    /// <summary>Whether the name is a TLS setting of a listener. These may change while the listener runs.</summary>
+    public static bool IsOfTls(string name) =>
+        name.StartsWith(Prefix, StringComparison.Ordinal)
+        && name.Contains(".ssl.", StringComparison.Ordinal)
+        && SettingTable.Broker.Find(name) is not null;
 
-    /// <returns>The setting behind the prefix, without a default of its own; null where the name is none of a listener's.</returns>
+    /// <returns>The definition of the setting after the prefix, without a default; null if the name is not a listener setting.</returns>
     internal static SettingDefinition? Find(string name, IReadOnlyDictionary<string, SettingDefinition> brokerSettings)
     {
         if (!name.StartsWith(Prefix, StringComparison.Ordinal))
@@ -35,5 +38,7 @@ public static class ListenerSettings
     }
 
     private static bool IsOfListeners(string setting) =>
-        setting.StartsWith("ssl.", StringComparison.Ordinal) || setting.StartsWith("sasl.", StringComparison.Ordinal) || setting == "connections.max.reauth.ms";
+        setting.StartsWith("ssl.", StringComparison.Ordinal)
+        || setting.StartsWith("sasl.", StringComparison.Ordinal)
+        || setting == "connections.max.reauth.ms";
 }

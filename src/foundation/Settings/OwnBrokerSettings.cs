@@ -1,18 +1,22 @@
 namespace Milena.Settings;
 
-/// <summary>What Kafka has no setting for. They are set while the cluster runs, and are the same for whoever leads the quorum: no configuration file has them.</summary>
+/// <summary>
+/// Broker settings that Kafka does not have. They are set at run time, not in a configuration file, so that every controller sees the same values.
+/// </summary>
 public static class OwnBrokerSettings
 {
-    /// <summary>Whether replicas move to brokers that come.</summary>
+    /// <summary>Whether replicas move to brokers that join.</summary>
     public const string BalancerEnable = "milena.balancer.enable";
 
-    /// <summary>How many partitions may be on their way at once before the controller begins another move.</summary>
+    /// <summary>The controller starts no further move while this many partitions are being reassigned.</summary>
     public const string PartitionsInFlight = "milena.balancer.partitions.in.flight";
 
     /// <summary>For how long a broker has to have been in the cluster before replicas move to it.</summary>
     public const string SettleMs = "milena.balancer.settle.ms";
 
-    /// <summary>How long after it came a broker that is in sync everywhere gets its leaders back; -1: with the next round of leader balancing.</summary>
+    /// <summary>
+    /// How long after its return a broker that is in sync everywhere gets its leaderships back; -1: at the next periodic leader rebalance.
+    /// </summary>
     public const string LeaderReturnMs = "milena.leader.return.ms";
 
     /// <summary>Whether a broker is to be emptied.</summary>

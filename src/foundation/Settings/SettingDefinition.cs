@@ -18,16 +18,17 @@ public enum SettingType : byte
 }
 
 /// <summary>One Kafka setting: its name, type, default, and which values it takes.</summary>
-/// <param name="Default">The value where nobody sets one, as text; null where there is none.</param>
+/// <param name="Default">The default value, as text; null if there is none.</param>
 /// <param name="Valid">Text of the last column of the tables: <c>min..max</c>, <c>in a,b</c>, <c>in-any-case a,b</c>, or a named rule.</param>
 /// <param name="BrokerSynonyms">For a topic setting, the broker settings it falls back to, the first one set winning.</param>
 public sealed record SettingDefinition(string Name, SettingType Type, string? Default, string Valid, IReadOnlyList<string> BrokerSynonyms)
 {
     public bool IsSensitive => Type == SettingType.Password;
 
-    /// <summary>Not in Kafka's own table of settings: it is that of Kafka's authorizer, Confluent's, Milena's, or a later version's.</summary>
+    /// <summary>Whether Kafka's own table lacks the setting: it belongs to Kafka's authorizer, Confluent, Milena, or a later Kafka version.</summary>
     public bool IsBeyondKafka => Name.StartsWith("confluent.", StringComparison.Ordinal) || Name.StartsWith("milena.", StringComparison.Ordinal)
-        || Name.StartsWith("errors.deadletterqueue.", StringComparison.Ordinal) || Name is "share.ordering" or "share.release.backoff.ms" or "share.release.backoff.max.ms"
+        || Name.StartsWith("errors.deadletterqueue.", StringComparison.Ordinal)
+        || Name is "share.ordering" or "share.release.backoff.ms" or "share.release.backoff.max.ms"
             or "super.users" or "allow.everyone.if.no.acl.found";
 
     /// <returns>Null when the value is acceptable, else one sentence that says what is wrong.</returns>
@@ -50,11 +51,12 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
         };
     }
 
-    /// <summary>The one spelling, of all that mean the same, in which Kafka tells a value that has passed <see cref="Check"/>. Doubles stay as they are written.</summary>
+    /// <summary>The canonical spelling in which Kafka reports a value that has passed <see cref="Check"/>. Doubles stay as written.</summary>
     public string Spell(string value) => Type switch
     {
         SettingType.Boolean => bool.Parse(value) ? "true" : "false",
-        SettingType.Short or SettingType.Int or SettingType.Long => long.Parse(value, CultureInfo.InvariantCulture).ToString(CultureInfo.InvariantCulture),
+        SettingType.Short or SettingType.Int or SettingType.Long =>
+            long.Parse(value, CultureInfo.InvariantCulture).ToString(CultureInfo.InvariantCulture),
         SettingType.List => string.Join(',', SplitList(value)),
         _ => value,
     };
@@ -109,7 +111,8 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
             "in-any-case" when !members.Contains(value, StringComparer.OrdinalIgnoreCase) =>
                 Wrong(value, $"string must be one of: {string.Join(", ", members)}"),
             "nonempty" when value.Length == 0 => Wrong(value, "string must be non-empty"),
-            "offset-reset" when !IsOffsetReset(value) => Wrong(value, "must be latest, earliest, or by_duration: with a duration of ISO 8601, such as by_duration:PT1H"),
+            "offset-reset" when !IsOffsetReset(value) =>
+                Wrong(value, "must be latest, earliest, or by_duration: with a duration of ISO 8601, such as by_duration:PT1H"),
             "throttled-replicas" when !IsThrottledReplica(value) => Wrong(value, "must be * or a list of partition:broker pairs"),
             _ => null,
         };

@@ -2,8 +2,8 @@ using System.Collections.Frozen;
 
 namespace Milena.Settings;
 
-/// <summary>Broker settings that are accepted because Kafka has them, while what they steer does not exist here yet.</summary>
-/// <remarks>The list is a file of the assembly; a test holds it against the source, so that it grows and shrinks with the program.</remarks>
+/// <summary>Broker settings that are accepted because Kafka has them, although the features that they control do not exist here yet.</summary>
+/// <remarks>The list is an embedded resource. A test compares it with the source code, so that it stays up to date.</remarks>
 public static class SettingsWithoutEffect
 {
     private static readonly FrozenSet<string> Names = Load().ToFrozenSet();

@@ -11,7 +11,7 @@ public sealed class StaticSettings
     /// <param name="set">Kafka's names and their values, already checked with <see cref="Check"/>.</param>
     public StaticSettings(IEnumerable<KeyValuePair<string, string>> set) => _set = set.ToFrozenDictionary();
 
-    /// <summary>Timers take no more; Kafka's "never" is the largest long.</summary>
+    /// <summary>The longest time that timers accept. Kafka writes "never" as the largest long.</summary>
     private const long MaxMs = int.MaxValue - 1L;
 
     public static StaticSettings Defaults { get; } = new([]);
@@ -25,7 +25,8 @@ public sealed class StaticSettings
     /// <summary>The value that the configuration sets, null where it leaves the default.</summary>
     public string? FindSet(string name) => _set.GetValueOrDefault(name);
 
-    public string GetString(string name) => Find(name) ?? throw new InvalidOperationException($"The setting {name} has neither a value nor a default.");
+    public string GetString(string name) =>
+        Find(name) ?? throw new InvalidOperationException($"The setting {name} has neither a value nor a default.");
 
     public int GetInt(string name) => int.Parse(GetString(name), CultureInfo.InvariantCulture);
 

@@ -5,7 +5,7 @@ namespace Milena.Settings;
 /// <summary>What may be set on a topic: a known name, a value of its type, and nothing that Milena would have to ignore.</summary>
 public static class TopicSettingRules
 {
-    /// <summary>Settings whose feature does not exist here yet, with the one value of each that asks for nothing.</summary>
+    /// <summary>Settings whose feature does not exist here yet, each with the only accepted value, which turns the feature off.</summary>
     private static readonly Dictionary<string, string> Refused = new()
     {
         ["remote.log.copy.disable"] = "false",
@@ -32,9 +32,9 @@ public static class TopicSettingRules
 
     private const string Tiered = "remote.storage.enable";
 
-    /// <summary>Rules for tiered storage, with Kafka's words.</summary>
+    /// <summary>Rules for tiered storage, with Kafka's error messages.</summary>
     /// <param name="before">The settings that the topic has; none for a new one.</param>
-    /// <param name="configs">Those that it is to have. Values have passed <see cref="Check"/>.</param>
+    /// <param name="configs">The topic's new settings. Values have passed <see cref="Check"/>.</param>
     public static string? CheckTier(IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> configs, StaticSettings brokers)
     {
         if (!IsTrue(configs, Tiered))
@@ -64,25 +64,31 @@ public static class TopicSettingRules
             var (local, whole) = (long.Parse(localText, CultureInfo.InvariantCulture), long.Parse(wholeText, CultureInfo.InvariantCulture));
             return whole < 0 || local == -2 ? null
                 : local == -1 ? $"Invalid value {local} for configuration {localName}: Value must not be -1 as {wholeName} value is set as {whole}."
-                : local > whole ? $"Invalid value {local} for configuration {localName}: Value must not be more than {wholeName} property value: {whole}"
+                : local > whole
+                    ? $"Invalid value {local} for configuration {localName}: Value must not be more than {wholeName} property value: {whole}"
                 : null;
         }
     }
 
-    private static bool IsTrue(IReadOnlyDictionary<string, string> configs, string name) => configs.TryGetValue(name, out var value) && bool.Parse(value);
+    private static bool IsTrue(IReadOnlyDictionary<string, string> configs, string name) =>
+        configs.TryGetValue(name, out var value) && bool.Parse(value);
 
     /// <summary>Rules that bind several settings of one topic. Values have passed <see cref="Check"/>.</summary>
     public static string? CheckTogether(IReadOnlyDictionary<string, string> configs)
     {
         long Get(string name) => long.Parse(
             configs.GetValueOrDefault(name) ?? SettingTable.Topic.Find(name)!.Default!, CultureInfo.InvariantCulture);
-        if (configs.GetValueOrDefault("milena.schema.validation") == "full" && !IsTrue(configs, "confluent.key.schema.validation") && !IsTrue(configs, "confluent.value.schema.validation"))
+        if (configs.GetValueOrDefault("milena.schema.validation") == "full"
+            && !IsTrue(configs, "confluent.key.schema.validation")
+            && !IsTrue(configs, "confluent.value.schema.validation"))
         {
-            return "milena.schema.validation=full has no effect alone: set confluent.value.schema.validation or confluent.key.schema.validation to true as well";
+            return "milena.schema.validation=full has no effect alone: "
+                + "set confluent.value.schema.validation or confluent.key.schema.validation to true as well";
         }
 
         return Get("min.compaction.lag.ms") > Get("max.compaction.lag.ms")
-            ? $"conflict topic config setting min.compaction.lag.ms ({Get("min.compaction.lag.ms")}) > max.compaction.lag.ms ({Get("max.compaction.lag.ms")})"
+            ? $"conflict topic config setting min.compaction.lag.ms ({Get("min.compaction.lag.ms")}) "
+                + $"> max.compaction.lag.ms ({Get("max.compaction.lag.ms")})"
             : null;
     }
 }
