@@ -49,11 +49,11 @@ public readonly struct BatchValidation
     /// <summary>A sentence for the client; null without an error.</summary>
     public string? Message { get; init; }
 
-    /// <summary>Null unless single records are to blame.</summary>
+    /// <summary>Null unless individual records caused the error.</summary>
     public IReadOnlyList<RecordError>? RecordErrors { get; init; }
     public long MaxTimestamp { get; init; }
 
-    /// <summary>Of the first record with the maximum timestamp; the last record's for LogAppendTime.</summary>
+    /// <summary>The offset delta of the first record with the maximum timestamp; of the last record for LogAppendTime.</summary>
     public int OffsetDeltaOfMaxTimestamp { get; init; }
     public int RecordCount { get; init; }
 

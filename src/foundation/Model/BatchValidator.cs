@@ -161,7 +161,7 @@ public static class BatchValidator
     {
         var appendTime = rules.TimestampType == TimestampType.LogAppendTime;
         var maxTimestamp = appendTime ? rules.NowMs : walk.MaxTimestamp;
-        // A marker is read by brokers without unpacking: it stays as its coordinator wrote it.
+        // Never compress a control batch: brokers read markers without decompressing.
         var codec = header.IsControl ? header.Codec : rules.TargetCodec ?? header.Codec;
         var attributes = (short)((header.Attributes & ~(RecordBatchHeader.CodecMask | RecordBatchHeader.TimestampTypeBit))
             | (int)codec | (appendTime ? RecordBatchHeader.TimestampTypeBit : 0));

@@ -4,9 +4,9 @@ namespace Milena.Model;
 
 /// <summary>The pool for buffers whose size a peer decides: requests, answers and record batches.</summary>
 /// <remarks>
-/// .NET's shared pool keeps dozens of arrays of each size for up to a minute, also while an allocation fails for want of that memory. So only
-/// arrays of up to <see cref="MaxSharedBytes"/> go there. Of larger ones, at most <see cref="MostLarge"/> wait for their next use, and only
-/// until the garbage collector wants their memory.
+/// .NET's shared pool keeps dozens of arrays of each size for up to a minute, even while other allocations run out of memory. So
+/// it is used only for arrays of up to <see cref="MaxSharedBytes"/>. At most <see cref="MostLarge"/> larger arrays are kept for
+/// reuse, by weak references that the garbage collector can clear.
 /// </remarks>
 internal static class BytePool
 {
@@ -27,7 +27,7 @@ internal static class BytePool
         {
             foreach (var place in Large)
             {
-                // A much larger one would hold memory that the limits of its user do not count.
+                // Skip a much larger array: the caller's memory limits would not count the excess.
                 if (place.TryGetTarget(out var array) && array.Length >= minimumLength && array.Length / 2 <= minimumLength)
                 {
                     place.SetTarget(null);
@@ -36,7 +36,7 @@ internal static class BytePool
             }
         }
 
-        // In whole steps, so that it fits the next message of about this size.
+        // Round up to whole steps, so that the array fits the next message of about this size.
         var steps = ((long)minimumLength + MaxSharedBytes - 1) / MaxSharedBytes;
         return GC.AllocateUninitializedArray<byte>((int)Math.Max(minimumLength, Math.Min(Array.MaxLength, steps * MaxSharedBytes)));
     }

@@ -13,16 +13,19 @@ public enum CompressionCodec
     Zstd = 4,
 }
 
-/// <summary>The records section of a batch in and out of its codec, in pooled buffers and never beyond a named bound.</summary>
+/// <summary>Compresses and decompresses the records section of a batch, in pooled buffers and with a limit on the output size.</summary>
 public static class Compression
 {
-    /// <summary>What any compressed batch may unpack to, however small it is.</summary>
+    /// <summary>The decompressed size that is allowed for every batch, however small.</summary>
     public const int MinDecompressedBound = 16 << 20;
 
-    /// <summary>Unpacked bytes allowed for each packed one above that: as many as any codec reaches, which is zstd with 128 KiB of one byte in a block of 4 bytes.</summary>
+    /// <summary>
+    /// The allowed ratio of decompressed to compressed size. It is the highest that any codec reaches: zstd encodes 128 KiB of
+    /// one byte in a block of 4 bytes.
+    /// </summary>
     public const int MaxExpansion = 32 << 10;
 
-    /// <summary>What no batch may unpack beyond.</summary>
+    /// <summary>The upper limit on the decompressed size of any batch.</summary>
     public const int MaxDecompressedBound = 256 << 20;
 
     public const int DefaultGzipLevel = -1;
@@ -172,5 +175,5 @@ public static class Compression
     }
 }
 
-/// <summary>Ends the unpacking of a payload at its bound, however deep in a codec; <see cref="Compression.Decompress"/> turns it into an error code.</summary>
+/// <summary>Aborts decompression at the size limit from within a codec. <see cref="Compression.Decompress"/> turns it into an error code.</summary>
 internal sealed class PayloadTooLargeException(int maxOutputBytes) : Exception($"The payload unpacks to more than {maxOutputBytes} bytes.");

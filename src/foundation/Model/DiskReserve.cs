@@ -1,9 +1,9 @@
 namespace Milena.Model;
 
-/// <summary>How much of the disk of a log directory clients may not fill.</summary>
+/// <summary>The space on a log directory's disk that clients may not fill.</summary>
 public static class DiskReserve
 {
-    /// <summary>In bytes. 0 for nothing; -1 has the size of the disk decide.</summary>
+    /// <summary>In bytes. 0 for no reserve; -1 to derive it from the disk's size.</summary>
     public const string Setting = "milena.disk.reserve.bytes";
 
     private const long MostByDefault = 1L << 30;

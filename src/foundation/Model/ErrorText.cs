@@ -1,6 +1,6 @@
 namespace Milena.Model;
 
-/// <summary>Texts that go with an error code and quote what the client sent, which may be as long as a string of the protocol can be.</summary>
+/// <summary>Limits the length of error messages. They quote what the client sent, which may already be as long as a protocol string can be.</summary>
 public static class ErrorText
 {
     /// <summary>Characters that an error text may have: in UTF-8 still short enough for a string of the protocol.</summary>
@@ -18,7 +18,7 @@ public static class ErrorText
         }
 
         var kept = MaxLength - Ellipsis.Length;
-        // Half a surrogate pair is no text.
+        // Do not cut a surrogate pair in half.
         return string.Concat(text.AsSpan(0, char.IsHighSurrogate(text[kept - 1]) ? kept - 1 : kept), Ellipsis);
     }
 }

@@ -1,8 +1,10 @@
 namespace Milena.Model;
 
-/// <summary>A tiered storage that has records of the cluster's topics, though its brokers are set to use another one.</summary>
+/// <summary>
+/// A former tiered storage that still holds records of the cluster's topics, although the brokers are configured to use another one.
+/// </summary>
 public static class LeftTierStore
 {
-    /// <summary>By this name a broker tells which one it is, where there is one. It cannot be set.</summary>
+    /// <summary>The read-only setting in which a broker reports that storage, if there is one.</summary>
     public const string Setting = "milena.tier.left.url";
 }

@@ -1,6 +1,6 @@
 namespace Milena.Model;
 
-/// <summary>A growable byte buffer from a pool. Whoever holds it last disposes it, once.</summary>
+/// <summary>A growable byte buffer from a pool. Its last owner must dispose it, exactly once.</summary>
 public sealed class PooledBytes : IDisposable
 {
     private byte[] _array;

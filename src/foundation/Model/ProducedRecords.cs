@@ -5,10 +5,10 @@ namespace Milena.Model;
 /// <summary>The records field of a produce request, before its batch is validated.</summary>
 public static class ProducedRecords
 {
-    // A length below the smallest message of any format is no length at all; one between that and a v2 header is the validator's to refuse.
+    // A length below the smallest message of any format is corrupt. A length between that and a v2 header is left for the validator to refuse.
     private const int SmallestMessage = 14;
 
-    /// <summary>Whether the field begins with a length and a magic that some format has: what is looked at before anything else.</summary>
+    /// <summary>Whether the field begins with a length and a magic that are possible in some format. This is checked before anything else.</summary>
     public static bool BeginsWell(ReadOnlySpan<byte> records) => NextLength(records, out _) == ErrorCode.None;
 
     /// <summary>Finds the one batch that Produce v3 and up must hold, as Kafka splits the field.</summary>

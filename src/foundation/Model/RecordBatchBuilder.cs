@@ -44,7 +44,7 @@ public sealed class RecordBatchBuilder : IDisposable
     /// <summary>The records as they lie in a batch without compression, for <see cref="RecordReader"/>. Valid until one is added.</summary>
     public ReadOnlySpan<byte> Records => _batch.Span[RecordBatchHeader.Size..];
 
-    /// <summary>One record of a single control batch that ends a producer's transaction.</summary>
+    /// <summary>Builds a control batch with one record: the marker that ends a producer's transaction.</summary>
     public static byte[] BuildMarker(EndTransactionMarker marker, long timestampMs, long producerId, short producerEpoch, long baseOffset = 0)
     {
         using var builder = new RecordBatchBuilder
@@ -64,7 +64,7 @@ public sealed class RecordBatchBuilder : IDisposable
         long timestampMs, byte[]? key, byte[]? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null) =>
         Add(timestampMs, key, key is null, value, value is null, headers);
 
-    /// <summary>As above, without arrays. The bytes of a null count for nothing.</summary>
+    /// <summary>Like the overload above, with spans. The span of a null key or value is ignored.</summary>
     public RecordBatchBuilder Add(
         long timestampMs,
         ReadOnlySpan<byte> key,

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Milena.Model;
 
-/// <summary>One record of an uncompressed records section. Spans point into the section; a null key or value is told from an empty one.</summary>
+/// <summary>One record of an uncompressed records section. Spans point into the section. A null key or value differs from an empty one.</summary>
 public readonly ref struct RecordView
 {
     public long TimestampDelta { get; init; }

@@ -1,6 +1,6 @@
 namespace Milena.Model;
 
-/// <summary>Runs a background loop so that no exception ends it unnoticed: the loop starts again after a pause, or its owner is told.</summary>
+/// <summary>Runs a background loop so that no exception ends it unnoticed: the loop restarts after a pause, or its owner is notified.</summary>
 /// <remarks>
 /// <code>
 /// _running = SupervisedLoop.GoesOn((error, pause) => Failed(_logger, error, pause)).Start(RunAsync, _stopping.Token);
@@ -36,10 +36,13 @@ internal sealed record SupervisedLoop
     /// <param name="tellOwner">Gets the failure. It logs it or fails whatever waits for the loop.</param>
     public static SupervisedLoop Ends(Action<Exception> tellOwner) => new() { IsFinal = _ => true, TellOwner = tellOwner };
 
-    /// <summary>Some failures end the loop. These go to the owner and not to the log.</summary>
-    public SupervisedLoop Unless(Func<Exception, bool> isFinal, Action<Exception> tellOwner) => this with { IsFinal = isFinal, TellOwner = tellOwner };
+    /// <summary>Makes some failures end the loop. They are passed to the owner and are not logged.</summary>
+    public SupervisedLoop Unless(Func<Exception, bool> isFinal, Action<Exception> tellOwner) =>
+        this with { IsFinal = isFinal, TellOwner = tellOwner };
 
-    /// <summary>Each pause is twice the one before, up to the longest. After a run of twice the longest pause, they begin with the first.</summary>
+    /// <summary>
+    /// Each pause doubles, up to the longest. After a run that lasted twice the longest pause, the pauses start again from the first.
+    /// </summary>
     public SupervisedLoop Pausing(TimeSpan first, TimeSpan longest, TimeProvider? time = null) =>
         this with { FirstPause = first, LongestPause = longest, Time = time ?? TimeProvider.System };
 
@@ -127,7 +130,7 @@ internal sealed record SupervisedLoop
         }
         catch (Exception)
         {
-            // A full disk or a lack of memory fails the loop and its log alike. Nothing is left to tell, and the loop has to outlive both.
+            // A full disk or a lack of memory can fail both the loop and its logging. The error cannot be reported, and the loop must survive.
         }
 
         return true;
