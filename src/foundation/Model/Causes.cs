@@ -8,10 +8,10 @@ internal static class Causes
         error is not null
         && (isIt(error) || (error is AggregateException all ? all.InnerExceptions.Any(one => Any(one, isIt)) : Any(error.InnerException, isIt)));
 
-    /// <summary>Whether memory has run out. That is no fault of a record, so no record may be passed over for it.</summary>
+    /// <summary>Whether memory has run out. This is not the record's fault, so no record may be skipped because of it.</summary>
     /// <remarks>
-    /// .NET throws the same exception for an array that no machine can hold, as a decoder asks for that believes a damaged length. Only the
-    /// message tells the two apart.
+    /// A decoder that trusts a damaged length may ask for an array that no machine can hold. .NET throws the same exception then, and only
+    /// its message differs.
     /// </remarks>
     public static bool IsLackOfMemory(Exception? error) =>
         Any(error, static cause => cause is OutOfMemoryException && !cause.Message.StartsWith("Array dimensions", StringComparison.Ordinal));
