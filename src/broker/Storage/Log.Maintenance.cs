@@ -117,7 +117,7 @@ public sealed partial class Log
             if (end > highWatermark || (last && segment.Size == 0)) break;
             var aged = deletes && IsAged(segment, now);
             var exceeds = deletes && retentionBytes >= 0 && excess - segment.Size >= 0;
-            var below = end <= _logStartOffset && !last;
+            var below = end <= _logStartOffset;
             if (!aged && !exceeds && !below) break;
             excess -= segment.Size;
             count++;

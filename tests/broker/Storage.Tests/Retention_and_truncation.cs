@@ -108,6 +108,15 @@ public sealed class Retention_and_truncation
     }
 
     [Fact]
+    public void Deleting_all_records_frees_the_active_segment_at_the_next_check_of_retention()
+    {
+        var fixture = Filled(Small, batches: 20);
+        fixture.Log.AdvanceLogStartOffset(20);
+        Assert.Equal(1, fixture.Log.DeleteExpiredSegments(highWatermark: 20));
+        Assert.Equal((0L, 20L), (fixture.Log.SizeInBytes, fixture.Log.LogEndOffset));
+    }
+
+    [Fact]
     public void Truncation_drops_batches_epochs_and_index_entries_from_the_offset_on()
     {
         for (var offset = 0; offset <= 20; offset++)
