@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups;
 
-/// <summary>A group of any kind: what offsets and administration have to know of it.</summary>
+/// <summary>A group of any kind, as offset handling and administration see it.</summary>
 internal abstract class Group(string id)
 {
     public string Id { get; } = id;
@@ -14,12 +14,14 @@ internal abstract class Group(string id)
 
     public virtual GroupState State { get; protected set; } = GroupState.Empty;
 
-    /// <summary>What the members speak with each other, or with the coordinator; null until somebody joins.</summary>
+    /// <summary>The protocol that the members use with each other or with the coordinator; null until a member joins.</summary>
     public string? ProtocolType { get; set; }
 
     public GroupOffsets Offsets { get; private set; } = new();
 
-    /// <summary>Since when the group has no members, UTC milliseconds since 1970, if its offsets are kept from then on; null where they are kept from their commits on.</summary>
+    /// <summary>
+    /// When the group became empty, in UTC milliseconds since 1970, if offset retention counts from then. Null if retention counts from each commit.
+    /// </summary>
     public virtual long? EmptySinceMs => null;
 
     /// <summary>Whether a client is about to join, so that an empty group must not be removed.</summary>
@@ -33,8 +35,8 @@ internal abstract class Group(string id)
 
     public abstract bool IsSubscribedTo(string topic);
 
-    /// <summary>Whether the sender of an OffsetCommit may commit. Outside of transactions.</summary>
-    /// <param name="version">Of the request.</param>
+    /// <summary>Checks whether the sender of an OffsetCommit may commit. Not used for transactions.</summary>
+    /// <param name="version">The version of the request.</param>
     public abstract ErrorCode CheckCommit(OffsetCommitRequest request, short version);
 
     /// <summary>Whether the sender of a TxnOffsetCommit may commit, if it says which member it is.</summary>
@@ -49,16 +51,19 @@ internal abstract class Group(string id)
     {
     }
 
-    /// <summary>Called before an administrator's deletion of the group, again with each attempt.</summary>
-    /// <returns>False while something has to be done elsewhere first, which has begun.</returns>
+    /// <summary>Called before each attempt of an administrator to delete the group.</summary>
+    /// <returns>False while state on other coordinators must be deleted first. That work has then been started.</returns>
     public virtual bool IsReadyToGo(in Step step) => true;
 
     /// <summary>The group is removed: appends the tombstones of its own records, and cancels its timers. Its offsets are gone already.</summary>
     public abstract void Remove(in Step step);
 
-    /// <summary>What the log says of the group, without its offsets.</summary>
+    /// <summary>The recorded state of the group, without its offsets.</summary>
     public abstract GroupSnapshot Snapshot();
 
-    /// <summary>A new record describes the group, or it is of another kind now; its offsets have records of their own, and stay.</summary>
+    /// <summary>
+    /// Takes over the offsets of the group that this one replaces, after a new record or a change of kind. Offsets have their own records, so they
+    /// stay.
+    /// </summary>
     public void TakeOffsets(Group former) => Offsets = former.Offsets;
 }

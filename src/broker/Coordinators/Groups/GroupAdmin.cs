@@ -6,7 +6,7 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Groups;
 
 /// <summary>ListGroups, versions 0 to 5, and DeleteGroups, versions 0 to 2.</summary>
-/// <remarks>Which of the groups a principal may see is the caller's to fill in.</remarks>
+/// <remarks>The caller hides the groups that the principal may not see.</remarks>
 internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
 {
     public void Handle(in CoordinatorRequest envelope, ListGroupsRequest request, in Step step)
@@ -49,9 +49,9 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
     }
 
     /// <returns>
-    /// <see cref="ErrorCode.CoordinatorLoadInProgress"/>, upon which clients try again, when the group has more offsets than one batch can
-    /// remove: each try removes as many as it can. Also while its states elsewhere are being deleted: with those left, a group of the same
-    /// name would begin where this one ended.
+    /// <see cref="ErrorCode.CoordinatorLoadInProgress"/>, which clients retry, if the group has more offsets than one batch can remove: each attempt
+    /// removes as many as fit. The same error is returned while the group's share states are being deleted. If they stayed, a new group of the same
+    /// name would start where this one ended.
     /// </returns>
     private ErrorCode Delete(string groupId, ref long budget, in Step step)
     {
@@ -102,7 +102,7 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
             }
         }
 
-        // What open transactions have committed must not come back with their end.
+        // Also delete the offsets of open transactions, or they would reappear when those transactions commit.
         foreach (var (topic, partition) in groups.InTransactions.Of(group.Id))
         {
             budget -= OffsetRecords.MaxBytesOfTombstone(group.Id, topic);

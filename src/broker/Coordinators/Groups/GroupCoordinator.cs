@@ -11,10 +11,10 @@ namespace Milena.Coordinators.Groups;
 
 /// <summary>The groups of one partition of <c>__consumer_offsets</c>, of all kinds, and their committed offsets.</summary>
 /// <remarks>
-/// State changes when a request is handled, before its records are committed; the answer waits for them. A runtime whose append fails
-/// therefore drops the instance, answers what is parked (<see cref="Unload"/>) and replays the log into a new one. What is known only
-/// between two generations (who has rejoined, member ids handed out) is not recorded: after a change of leader a group is back in its last
-/// recorded generation, and its members find out by their heartbeats.
+/// State changes when a request is handled, before its records are committed; the response waits for the commit. If an append fails, the runtime
+/// therefore drops the instance, answers parked requests (<see cref="Unload"/>) and replays the log into a new instance. State between two
+/// generations (rejoined members, issued member ids) is not recorded: after a change of leader, a group is back in its last recorded generation, and
+/// its members learn that from their heartbeats.
 /// </remarks>
 public sealed class GroupCoordinator : ICoordinator
 {
@@ -29,7 +29,7 @@ public sealed class GroupCoordinator : ICoordinator
     private readonly OffsetExpiry _expiry;
     private readonly GroupAdmin _admin;
 
-    /// <param name="newGuid">Member ids are made of it; seeded in tests.</param>
+    /// <param name="newGuid">The source of member ids; seeded in tests.</param>
     /// <param name="cluster">The latest metadata, read at each step; without it there are no topics to assign.</param>
     public GroupCoordinator(GroupSettings settings, Func<Guid> newGuid, Func<MetadataImage>? cluster = null)
     {
@@ -44,16 +44,18 @@ public sealed class GroupCoordinator : ICoordinator
         _admin = new GroupAdmin(settings, _groups);
     }
 
-    /// <summary>Records of kinds that this program does not know, and that were passed over in the replay.</summary>
+    /// <summary>The number of records of unknown types that the replay skipped.</summary>
     public long UnknownRecords { get; private set; }
 
-    /// <summary>Records of known kinds that could not be read, and were passed over in the replay.</summary>
+    /// <summary>The number of unreadable records of known types that the replay skipped.</summary>
     public long MalformedRecords { get; private set; }
 
     public int GroupCount => _groups.All.Count;
 
-    /// <summary>The partition of the offsets topic that a group belongs to: the absolute value of Java's hash of the string, modulo.</summary>
-    /// <remarks>Not the hash without its sign bit, which keys of records go by. The least integer has no absolute value and counts as 0.</remarks>
+    /// <summary>The partition of the offsets topic for a group: the absolute value of Java's string hash, modulo the partition count.</summary>
+    /// <remarks>
+    /// This differs from record keys, whose hash has its sign bit cleared. The smallest integer has no absolute value and counts as 0.
+    /// </remarks>
     public static int PartitionFor(string groupId, int partitionCount)
     {
         var hash = 0;
@@ -87,14 +89,19 @@ public sealed class GroupCoordinator : ICoordinator
 
     public void ReplayInTransaction(TransactionalProducer producer, byte[] key, byte[]? value, DateTimeOffset recordTime)
     {
-        if (!RecordPrefix.TrySplit(key, out var keyType, out var keyBody) || keyType != OffsetRecords.KeyType || !_offsetReplay.ReplayInTransaction(producer, keyBody, value))
+        if (!RecordPrefix.TrySplit(key, out var keyType, out var keyBody) || keyType != OffsetRecords.KeyType
+            || !_offsetReplay.ReplayInTransaction(producer, keyBody, value))
         {
             MalformedRecords++;
         }
     }
 
     public void ReplayMarker(TransactionalProducer producer, EndTransactionMarker marker, DateTimeOffset recordTime) =>
-        _groups.InTransactions.End(producer, marker.CoordinatorEpoch, recordTime.ToUnixTimeMilliseconds(), marker.Type == ControlRecordType.Commit ? _offsetReplay.Commit : null);
+        _groups.InTransactions.End(
+            producer,
+            marker.CoordinatorEpoch,
+            recordTime.ToUnixTimeMilliseconds(),
+            marker.Type == ControlRecordType.Commit ? _offsetReplay.Commit : null);
 
     public void Loaded(DateTimeOffset now, CoordinatorEffects effects)
     {
@@ -166,10 +173,10 @@ public sealed class GroupCoordinator : ICoordinator
         }
     }
 
-    /// <summary>The share coordinators have done what a share group wanted of them.</summary>
+    /// <summary>Handles the end of a call that a share group made to the share coordinators.</summary>
     public void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) => _shares.Returned((ShareStateCall)call, StepAt(now, effects));
 
-    /// <summary>Topics were deleted: their offsets go too, in this step or, if there are many, in steps that timers bring.</summary>
+    /// <summary>Removes the offsets of deleted topics. If there are many, timers continue the work in later steps.</summary>
     /// <returns>How many offsets were removed in this step.</returns>
     public int TopicsDeleted(IReadOnlyCollection<DeletedTopic> topics, DateTimeOffset now, CoordinatorEffects effects) =>
         _expiry.Purge(topics, StepAt(now, effects));
@@ -178,7 +185,9 @@ public sealed class GroupCoordinator : ICoordinator
     public int TopicsDeleted(IReadOnlyCollection<string> names, DateTimeOffset now, CoordinatorEffects effects) =>
         TopicsDeleted([.. names.Select(name => new DeletedTopic(name))], now, effects);
 
-    /// <summary>This node leads the partition no more: requests that wait for a rebalance are told so. The instance is not used again.</summary>
+    /// <summary>
+    /// Called when this node no longer leads the partition. Fails the requests that wait for a rebalance. The instance is not used again.
+    /// </summary>
     public void Unload(DateTimeOffset now, CoordinatorEffects effects)
     {
         foreach (var kind in _kinds)
@@ -193,7 +202,9 @@ public sealed class GroupCoordinator : ICoordinator
 
     private Step StepAt(DateTimeOffset now, CoordinatorEffects effects) => new(now, _cluster(), effects);
 
-    /// <summary>Writes the marker of a transaction that has committed offsets in this partition: they count from now on, or never.</summary>
+    /// <summary>
+    /// Writes the marker of a transaction that has committed offsets in this partition. The offsets now take effect or are discarded.
+    /// </summary>
     private void EndTransaction(in CoordinatorRequest request, WriteTxnMarkersRequest.WritableTxnMarker end, in Step step)
     {
         var producer = new TransactionalProducer(end.ProducerId, end.ProducerEpoch);

@@ -4,7 +4,7 @@ using Milena.Settings;
 
 namespace Milena.Coordinators.Groups;
 
-/// <summary>The broker settings that rule groups and their offsets, with Kafka's defaults; each says which key it is made from.</summary>
+/// <summary>The broker settings for groups and their offsets, with Kafka's defaults.</summary>
 public sealed record GroupSettings
 {
     public static readonly GroupSettings Default = new();
@@ -36,10 +36,10 @@ public sealed record GroupSettings
     /// </summary>
     public int MaxBatchBytes { get; init; } = 1_048_588;
 
-    /// <summary>Of groups whose partitions the coordinator assigns to consumers.</summary>
+    /// <summary>The settings for groups of the consumer protocol.</summary>
     public ConsumerGroupSettings Consumer { get; init; } = new();
 
-    /// <summary>Of the members of share groups.</summary>
+    /// <summary>The settings for members of share groups.</summary>
     public ShareMembershipSettings Share { get; init; } = new();
 
     public static GroupSettings From(StaticSettings settings) => new()

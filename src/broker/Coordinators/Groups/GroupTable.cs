@@ -24,7 +24,7 @@ internal sealed class GroupTable
         return group is not null;
     }
 
-    /// <summary>Puts a group in the place of any other that has its id, whose offsets it takes over.</summary>
+    /// <summary>Adds a group. If another group has the same id, the new group replaces it and takes over its offsets.</summary>
     public void Set(Group group)
     {
         if (_groups.TryGetValue(group.Id, out var former) && !ReferenceEquals(former, group))
@@ -47,7 +47,7 @@ internal sealed class GroupTable
         return group;
     }
 
-    /// <summary>The log says that a group of one kind is gone. Offsets that it still has are those of the kind that follows.</summary>
+    /// <summary>Removes a group of the given kind. Its remaining offsets are kept for the group of another kind that replaces it.</summary>
     public void Forget<TGroup>(string groupId)
         where TGroup : Group
     {

@@ -4,15 +4,15 @@ namespace Milena.Coordinators.Groups;
 
 /// <summary>One kind of group on a coordinator: the requests of its members, its records and its timers.</summary>
 /// <remarks>
-/// The coordinator asks its kinds in their order. A kind leaves to the others what is about a group of another kind. State is changed when a
-/// request is handled; a replay of the records that were appended meanwhile must give the same state.
+/// The coordinator offers a request to each kind in order. A kind declines requests for groups of other kinds. State changes when a request is
+/// handled; replaying the appended records must give the same state.
 /// </remarks>
 internal interface IGroupKind
 {
     /// <summary>The types of the keys of the kind's records.</summary>
     IReadOnlyCollection<short> KeyTypes { get; }
 
-    /// <returns>False if the request is no affair of this kind.</returns>
+    /// <returns>False if this kind does not handle the request.</returns>
     bool TryHandle(in CoordinatorRequest request, in Step step);
 
     /// <param name="key">Without its leading int16.</param>
@@ -23,7 +23,7 @@ internal interface IGroupKind
     /// <summary>All records are replayed: sets the timers of the kind's groups.</summary>
     void Loaded(in Step step);
 
-    /// <returns>False if the timer is none of this kind.</returns>
+    /// <returns>False if the timer does not belong to this kind.</returns>
     bool TryFire(TimerName timer, in Step step);
 
     /// <summary>The coordinator ends: answers the requests that are parked.</summary>

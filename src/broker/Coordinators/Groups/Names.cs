@@ -6,7 +6,7 @@ namespace Milena.Coordinators.Groups;
 internal static class Names
 {
     /// <summary>
-    /// In UTF-8. Names are stored, and answered, as strings whose length has 15 bits, and a member id is a name with a uuid behind it; the
+    /// The limit in UTF-8 bytes. Records and responses hold names as strings with a 15-bit length, and a member id is a name followed by a UUID. The
     /// compact strings of newer requests could be longer.
     /// </summary>
     public const int MaxBytes = 32_000;

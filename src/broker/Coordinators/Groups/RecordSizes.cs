@@ -6,7 +6,7 @@ namespace Milena.Coordinators.Groups;
 /// <summary>Upper bounds of what records take in a batch: a step whose batch would be too large is refused before it changes the state.</summary>
 internal static class RecordSizes
 {
-    /// <summary>What a record and its fields take besides the text and bytes in them; generous, for it guards a bound.</summary>
+    /// <summary>The bytes of a record apart from its strings and byte arrays. The value is generous, because it must be an upper bound.</summary>
     public const int Fixed = 96;
 
     public static long OfText(string? text) => text is null ? 0 : Encoding.UTF8.GetByteCount(text);

@@ -4,13 +4,13 @@ using Milena.Metadata.Image;
 namespace Milena.Coordinators.Groups;
 
 /// <summary>One call of the coordinator: its time, the cluster as it is now, and where its effects go.</summary>
-/// <param name="Cluster">Its topics, and the settings of groups.</param>
+/// <param name="Cluster">The metadata image, for topics and group settings.</param>
 internal readonly record struct Step(DateTimeOffset Now, MetadataImage Cluster, CoordinatorEffects Effects)
 {
     public long NowMs => Now.ToUnixTimeMilliseconds();
 }
 
-/// <summary>A request that is parked until the rebalance goes on: whom to answer, in which version.</summary>
+/// <summary>A request that is parked until the rebalance continues: its reply target and its version.</summary>
 internal sealed record Waiting(object ReplyTo, short ApiVersion);
 
 /// <summary>The kinds of timers that groups set. Owner is the group id, Member the member id where there is one.</summary>
@@ -28,7 +28,7 @@ internal static class TimerKinds
     /// <summary>Look for offsets that have expired; owned by no group.</summary>
     public const string Expiry = "group-offset-expiry";
 
-    /// <summary>Go on removing the offsets of deleted topics; owned by no group.</summary>
+    /// <summary>Continue removing the offsets of deleted topics; owned by no group.</summary>
     public const string Purge = "group-offset-purge";
 
     public static TimerName SessionOf(string groupId, string memberId) => new(Session, groupId, memberId);

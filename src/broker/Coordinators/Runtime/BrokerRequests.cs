@@ -4,8 +4,12 @@ using Milena.Replication;
 
 namespace Milena.Coordinators.Runtime;
 
-/// <summary>The requests that this broker makes to others for its coordinators and their clients. Connections are kept, and serve one request at a time.</summary>
-/// <remarks>Safe for several threads. A request that has to wait at the other broker does not hold up those behind it, unless there are very many.</remarks>
+/// <summary>
+/// The requests that this broker makes to others for its coordinators and their clients. Connections are kept, and serve one request at a time.
+/// </summary>
+/// <remarks>
+/// Safe for several threads. A request that has to wait at the other broker does not hold up those behind it, unless there are very many.
+/// </remarks>
 public sealed class BrokerRequests(ReplicaHost replicas, ILeaderConnector connector) : IAsyncDisposable
 {
     private const int ConnectionsPerBroker = 16;
@@ -17,17 +21,18 @@ public sealed class BrokerRequests(ReplicaHost replicas, ILeaderConnector connec
     {
         public SemaphoreSlim Lanes { get; } = new(ConnectionsPerBroker);
 
-        /// <summary>The latest first, so that few connections serve a broker that is asked seldom.</summary>
+        /// <summary>The idle connections, most recently used first, so that a broker that is seldom asked needs few connections.</summary>
         public ConcurrentStack<(ILeaderConnection Connection, long BrokerEpoch)> Idle { get; } = new();
     }
 
-    /// <summary>Whether an exception of <see cref="AskAsync"/> says that there was no answer. The request may have had its effect.</summary>
+    /// <summary>Whether an exception of <see cref="AskAsync"/> means that no response came. The request may still have taken effect.</summary>
     public static bool IsNoAnswer(Exception exception) => exception is IOException or TimeoutException or InvalidDataException;
 
     /// <exception cref="IOException">The broker cannot be reached.</exception>
     /// <exception cref="TimeoutException">It did not answer in time.</exception>
     /// <exception cref="InvalidDataException">Its answer cannot be read, or it does not know such requests.</exception>
-    public async Task<TResponse> AskAsync<TResponse>(int broker, ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<TResponse> AskAsync<TResponse>(
+        int broker, ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
         where TResponse : IResponseMessage
     {
         var peer = _peers.GetOrAdd(broker, _ => new Peer());
@@ -35,7 +40,8 @@ public sealed class BrokerRequests(ReplicaHost replicas, ILeaderConnector connec
         try
         {
             var registration = replicas.BrokerOf(broker);
-            var endPoint = registration?.EndPoint(replicas.Settings.ListenerName) ?? throw new IOException($"Broker {broker} is not registered with a listener {replicas.Settings.ListenerName}.");
+            var endPoint = registration?.EndPoint(replicas.Settings.ListenerName)
+                ?? throw new IOException($"Broker {broker} is not registered with a listener {replicas.Settings.ListenerName}.");
             var connection = await TakeIdleAsync(peer, registration.Epoch).ConfigureAwait(false)
                 ?? await connector.ConnectAsync(broker, endPoint, timeout, cancellation).ConfigureAwait(false);
             var isWell = false;
@@ -75,7 +81,10 @@ public sealed class BrokerRequests(ReplicaHost replicas, ILeaderConnector connec
         }
     }
 
-    /// <summary>A connection to the broker as it is registered now: one that has started again has closed the others, and may have another address.</summary>
+    /// <summary>
+    /// Takes an idle connection of the broker's current registration. A restarted broker has closed the older connections, and may have a new
+    /// address.
+    /// </summary>
     private static async Task<ILeaderConnection?> TakeIdleAsync(Peer peer, long brokerEpoch)
     {
         while (peer.Idle.TryPop(out var idle))

@@ -7,10 +7,12 @@ using Milena.Storage;
 
 namespace Milena.Coordinators.Runtime;
 
-/// <summary>Runs one coordinator while this broker leads its partition: replays the log, then feeds it requests and timers, and appends its records.</summary>
+/// <summary>
+/// Runs one coordinator while this broker leads its partition: replays the log, then feeds it requests and timers, and appends its records.
+/// </summary>
 /// <remarks>
-/// Answers leave when the records they rest on are committed. An append that fails drops the state machine, tells everybody who waits, and
-/// replays the log into a new one. So does a step that throws, since it may have changed half of the state.
+/// Responses are sent when the records they depend on are committed. If an append fails, the actor drops the state machine, fails all waiting
+/// requests and replays the log into a new one. It does the same if a step throws, because the step may have left the state half changed.
 /// </remarks>
 public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 {
@@ -27,7 +29,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 
     private sealed record Loaded(ICoordinator Coordinator, long Records) : INoSerializationVerificationNeeded;
 
-    /// <summary>This broker leads the partition no longer, or in another epoch: whoever runs this actor ends it.</summary>
+    /// <summary>This broker no longer leads the partition in this epoch. The parent stops this actor.</summary>
     private sealed record Deposed : INoSerializationVerificationNeeded;
 
     private sealed record LoadFailed(Exception Cause) : INoSerializationVerificationNeeded;
@@ -38,18 +40,20 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 
     private sealed record Appended(long Step, AppendOutcome Outcome, int Life) : INoSerializationVerificationNeeded;
 
-    /// <summary>What every coordinator of a kind is run with.</summary>
+    /// <summary>The configuration that all coordinators of one kind share.</summary>
     /// <param name="Create">A new, empty state machine.</param>
-    /// <param name="Codec">Of the batches that it writes.</param>
-    /// <param name="Contact">The broker's.</param>
+    /// <param name="Codec">The compression of the batches that the coordinator writes.</param>
+    /// <param name="Contact">The broker's contact with the controller.</param>
     public sealed record Kind(string Topic, Func<ICoordinator> Create, CompressionCodec Codec, ControllerContact Contact, TimeProvider Time)
     {
         private const int MostReaders = 4;
 
-        /// <summary>Does what the coordinators ask for outside of their partitions; null for a kind that asks for nothing.</summary>
+        /// <summary>Carries out the coordinators' calls outside of their partitions; null for a kind that makes no calls.</summary>
         public ICoordinatorCalls? Calls { get; init; }
 
-        /// <summary>For reading logs: after a fail-over many coordinators may read at once, and wait for the disk, which the shared threads must not do.</summary>
+        /// <summary>
+        /// Threads for reading logs. After a failover many coordinators may wait for the disk at once, which must not block the shared thread pool.
+        /// </summary>
         internal DiskThreads Readers { get; } = new("coordinator-log", MostReaders);
     }
 
@@ -69,10 +73,13 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     private ICoordinator? _coordinator;
     private CancellationTokenSource _calls = new();
 
-    /// <summary>Numbers the state machines, so that what was appended for an earlier one is not taken for a step of this one. Akka keeps the messages of an actor that it starts anew.</summary>
+    /// <summary>
+    /// Numbers the state machines, so that an append of an earlier one is not mistaken for a step of this one. The counter is static because Akka
+    /// keeps the mailbox of a restarted actor.
+    /// </summary>
     private int _life = Interlocked.Increment(ref _lives);
 
-    /// <summary>For what has to do with this machine and not with records, whose clock a test may move.</summary>
+    /// <summary>Timers for the actor's own retries. They use real time, unlike the timers for records, whose clock a test may move.</summary>
     public ITimerScheduler Timers { get; set; } = null!;
 
     public CoordinatorActor(Kind kind, Replica replica, int leaderEpoch, CoordinatorDirectory directory)
@@ -94,11 +101,16 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 
     private DateTimeOffset Now => _kind.Time.GetUtcNow();
 
-    /// <param name="leaderEpoch">In which this broker leads the partition: what the state rests on may be gone in a later one.</param>
+    /// <param name="leaderEpoch">
+    /// The epoch in which this broker leads the partition. In a later epoch, the records behind the state may be gone.
+    /// </param>
     public static Props Props(Kind kind, Replica replica, int leaderEpoch, CoordinatorDirectory directory) =>
         Akka.Actor.Props.Create(() => new CoordinatorActor(kind, replica, leaderEpoch, directory));
 
-    /// <remarks>Akka's restart would forget what waits for the loading, and repeat a step that follows each loading without a pause.</remarks>
+    /// <remarks>
+    /// Handles exceptions without Akka's restart, which would lose the changes queued during loading, and would repeat without a pause a step that
+    /// fails after each load.
+    /// </remarks>
     protected override bool AroundReceive(Receive receive, object message)
     {
         try
@@ -108,9 +120,9 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         catch (Exception e)
         {
             _logger.Error(e, "{0}: the coordinator has failed on {1}; it reads its log again", _replica.TopicPartition, NameOf(message));
-            // No error after which the client asks again: each time would cost all groups of the partition their coordinator.
+            // Use an error that clients do not retry: each retry would take the coordinator away from all groups of the partition.
             ((message as Serve)?.Request.ReplyTo as CoordinatorReply)?.Fail(ErrorCode.UnknownServerError);
-            // The state is not asked for the requests that it has parked: it may be broken.
+            // Do not let the state machine answer its parked requests: its state may be broken.
             _coordinator = null;
             Drop(ErrorCode.CoordinatorNotAvailable);
             Timers.StartSingleTimer(nameof(Load), new Load(), message is Serve ? TimeSpan.Zero : RetryLoadAfter);
@@ -136,14 +148,15 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     {
         if (_coordinator is null)
         {
-            // What a leader waits for that hears nothing of the quorum may never be committed here: clients that wait with it would not look for the next one.
+            // A leader that has lost contact with the quorum may never finish loading. NOT_COORDINATOR makes clients look for the next coordinator
+            // instead of waiting here.
             ((CoordinatorReply)request.ReplyTo).Fail(_kind.Contact.IsLost ? ErrorCode.NotCoordinator : ErrorCode.CoordinatorLoadInProgress);
             return;
         }
 
         if (request is { Producer: { } producer, Entry: { } entry } && HasEnded(producer, entry))
         {
-            // A client that still waits asks again, and hears what became of its transaction.
+            // A client that still waits retries, and then learns what happened to its transaction.
             ((CoordinatorReply)request.ReplyTo).Fail(ErrorCode.CoordinatorLoadInProgress);
             return;
         }
@@ -153,7 +166,10 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         Run((coordinator, now, effects) => coordinator.Handle(asked, now, effects));
     }
 
-    /// <summary>Whether the transaction that was open at the entry has ended here. What it wrote now would be a part of the producer's next one, or wait for that.</summary>
+    /// <summary>
+    /// Whether the transaction that was open at the entry has ended in this partition. A write now would become part of the producer's next
+    /// transaction, or wait for it.
+    /// </summary>
     private bool HasEnded(TransactionalProducer producer, long entry) =>
         _pending.Ends(producer.Id) || _replica.Log.TransactionOf(producer.Id, producer.Epoch).Entry != entry;
 
@@ -161,10 +177,13 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     {
         if (_timers.Take(due))
         {
-            // What a group or a member waits for comes not earlier than its time, whatever the clock says: it would wait again, for as long as the clock was set back.
-            // What looks through everything goes by the clock. To any other time, what has begun since would be old, and be aborted or forgotten.
+            // A timer of a group or member runs with at least its due time. Otherwise, after the clock was set back, it would be set again for that
+            // difference. Timers without an owner scan all state and use the clock: against any other time, recent entries would look old and be
+            // aborted or expired.
             var now = Now;
-            Run(due.Name.Owner.Length > 0 && due.At > now ? due.At : now, (coordinator, at, effects) => coordinator.TimerFired(due.Name, at, effects));
+            Run(
+                due.Name.Owner.Length > 0 && due.At > now ? due.At : now,
+                (coordinator, at, effects) => coordinator.TimerFired(due.Name, at, effects));
         }
     }
 
@@ -211,11 +230,13 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         var batch = CoordinatorRecords.ToBatch(_effects, Now.ToUnixTimeMilliseconds(), _kind.Codec);
         var completion = AppendCompletion.Rent();
         var outcome = completion.Task;
-        _replica.Actor.Tell(new ReplicaActor.Append(batch, -1, completion, LeaderEpoch: _leaderEpoch, Origin: AppendOrigin.Coordinator), ActorRefs.NoSender);
+        _replica.Actor.Tell(
+            new ReplicaActor.Append(batch, -1, completion, LeaderEpoch: _leaderEpoch, Origin: AppendOrigin.Coordinator), ActorRefs.NoSender);
         PipeAsync(outcome, step, _life).PipeTo(Self);
     }
 
-    private static async Task<Appended> PipeAsync(ValueTask<AppendOutcome> outcome, long step, int life) => new(step, await outcome.ConfigureAwait(false), life);
+    private static async Task<Appended> PipeAsync(ValueTask<AppendOutcome> outcome, long step, int life) =>
+        new(step, await outcome.ConfigureAwait(false), life);
 
     private void OnAppended(Appended appended)
     {
@@ -230,8 +251,11 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
             return;
         }
 
-        _logger.Warning("{0}: records could not be appended ({1}); the coordinator reads its log again", _replica.TopicPartition, appended.Outcome.Error);
-        Drop(appended.Outcome.Error is ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError ? ErrorCode.NotCoordinator : ErrorCode.CoordinatorNotAvailable);
+        _logger.Warning(
+            "{0}: records could not be appended ({1}); the coordinator reads its log again", _replica.TopicPartition, appended.Outcome.Error);
+        Drop(appended.Outcome.Error is ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError
+            ? ErrorCode.NotCoordinator
+            : ErrorCode.CoordinatorNotAvailable);
         StartLoading();
     }
 
@@ -316,8 +340,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
             return;
         }
 
-        // What a former state machine had sent off must be in the log before it is read. A long log takes its time; the mailbox
-        // meanwhile answers that the coordinator is loading.
+        // The barrier makes sure that the appends of a former state machine are in the log before it is read. Reading a long log takes time;
+        // meanwhile the actor answers COORDINATOR_LOAD_IN_PROGRESS.
         var written = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
         _replica.Actor.Tell(new ReplicaActor.Barrier(written), ActorRefs.NoSender);
         ReplayAsync(_kind, _replica, _leaderEpoch, written.Task).PipeTo(Self, failure: cause => new LoadFailed(cause));
@@ -327,7 +351,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     private static async Task<object> ReplayAsync(Kind kind, Replica replica, int leaderEpoch, Task<long> written)
     {
         var end = await written.ConfigureAwait(false);
-        // A state that rests on what another change of leader could still take back must not be told to anybody.
+        // Wait until the whole log is committed: clients must not see state that another change of leader could truncate.
         if (!await replica.WhenCommittedAsync(end, leaderEpoch).ConfigureAwait(false))
         {
             return new Deposed();
@@ -377,7 +401,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 
     private void OnLoadFailed(LoadFailed failed)
     {
-        _logger.Error(failed.Cause, "{0}: the coordinator cannot read its log; it tries again in {1} s", _replica.TopicPartition, RetryLoadAfter.TotalSeconds);
+        _logger.Error(
+            failed.Cause, "{0}: the coordinator cannot read its log; it tries again in {1} s", _replica.TopicPartition, RetryLoadAfter.TotalSeconds);
         Timers.StartSingleTimer(nameof(Load), new Load(), RetryLoadAfter);
     }
 }

@@ -14,7 +14,8 @@ public sealed class CoordinatorDirectory
 
     /// <summary>Asks the coordinator of a partition.</summary>
     /// <returns>NOT_COORDINATOR where it does not run here; COORDINATOR_LOAD_IN_PROGRESS while it reads its log. Never faults.</returns>
-    public Task<CoordinatorAnswer> AskAsync(TopicPartition partition, IRequestMessage request, short apiVersion, string clientId, string clientHost) =>
+    public Task<CoordinatorAnswer> AskAsync(
+        TopicPartition partition, IRequestMessage request, short apiVersion, string clientId, string clientHost) =>
         AskAsync(partition, new CoordinatorRequest(request, apiVersion, clientId, clientHost, ReplyTo: null!));
 
     /// <inheritdoc cref="AskAsync(TopicPartition, IRequestMessage, short, string, string)"/>
@@ -43,7 +44,7 @@ public readonly record struct CoordinatorAnswer(ErrorCode Error, IResponseMessag
     public static CoordinatorAnswer Failed(ErrorCode error) => new(error, null);
 }
 
-/// <summary>Who asked. Completed once; a second answer, such as one given while the actor stops, is ignored.</summary>
+/// <summary>The reply slot of a request. It is completed once; a second response, such as one given while the actor stops, is ignored.</summary>
 public sealed class CoordinatorReply
 {
     private readonly TaskCompletionSource<CoordinatorAnswer> _source = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -17,14 +17,17 @@ public readonly record struct CoordinatorRequest(
     /// <summary>The producer in whose transaction the request writes; null outside of transactions.</summary>
     public TransactionalProducer? Producer { get; init; }
 
-    /// <summary>What the partition's log said of <see cref="Producer"/> before its transaction was found to be open: a request that comes after the end of that one is refused.</summary>
-    /// <remarks>Null where the producer's epoch tells one transaction from the next.</remarks>
+    /// <summary>
+    /// What the partition's log reported for <see cref="Producer"/> before its transaction was verified as open. A request that arrives after the end
+    /// of that transaction is refused.
+    /// </summary>
+    /// <remarks>Null if the producer epoch distinguishes one transaction from the next.</remarks>
     public long? Entry { get; init; }
 
-    /// <summary>An unused producer id, for a coordinator that gives them out; null where there was none to be had.</summary>
+    /// <summary>An unused producer id, for a coordinator that issues them; null if none was available.</summary>
     public long? SpareProducerId { get; init; }
 
-    /// <summary>Whether the client may know of a topic, for requests that may find topics by a regular expression; null where it may know of all.</summary>
+    /// <summary>Whether the client may see a topic, for requests that match topics by a regular expression; null if it may see all topics.</summary>
     public Func<string, bool>? MaySeeTopic { get; init; }
 }
 
@@ -33,9 +36,9 @@ public readonly record struct TransactionalProducer(long Id, short Epoch);
 
 /// <summary>What one step of a coordinator asks its runtime to do.</summary>
 /// <remarks>
-/// The records of a step are appended as one atomic batch. Answers that were given in the same step as records leave when those records
-/// are committed, so that no client is told what a crash could undo; answers of a step without records leave when all earlier records
-/// are. Calls begin when the step's answers leave. Timers have names; setting one replaces the earlier of that name.
+/// The records of a step are appended as one atomic batch. The step's responses are sent when its records are committed, so that no client sees what
+/// a crash could undo. Responses of a step without records are sent when all earlier records are committed. Calls start when the step's responses are
+/// sent. Timers have names; setting a timer replaces the earlier one of that name.
 /// </remarks>
 public sealed class CoordinatorEffects
 {
@@ -43,7 +46,10 @@ public sealed class CoordinatorEffects
     public List<(object ReplyTo, IResponseMessage Response)> Replies { get; } = [];
     public List<(TimerName Timer, TimeSpan? Due)> Timers { get; } = [];
 
-    /// <summary>What the runtime is to do outside of the partition, such as to ask other brokers. <see cref="ICoordinator.Returned"/> hears of each that is done.</summary>
+    /// <summary>
+    /// Work for the runtime outside of the partition, such as requests to other brokers. <see cref="ICoordinator.Returned"/> is called for each
+    /// finished call.
+    /// </summary>
     public List<object> Calls { get; } = [];
 
     /// <summary>The producer in whose transaction the step's records, or its marker, are written; null outside of transactions.</summary>
@@ -85,7 +91,9 @@ public interface ICoordinator
 {
     /// <summary>Applies one record of the log, at start or after a change of leader. No effects.</summary>
     /// <param name="key">With its leading int16.</param>
-    /// <param name="value">With its leading int16; null for a tombstone. An array, because null converts to a <see cref="ReadOnlyMemory{T}"/> that is merely empty.</param>
+    /// <param name="value">
+    /// With its leading int16; null for a tombstone. An array, because null converts to a <see cref="ReadOnlyMemory{T}"/> that is merely empty.
+    /// </param>
     void Replay(byte[] key, byte[]? value, DateTimeOffset recordTime);
 
     /// <summary>Applies one record that was written in a transaction: it counts when the transaction's marker commits it.</summary>
@@ -106,7 +114,8 @@ public interface ICoordinator
     void TimerFired(TimerName timer, DateTimeOffset now, CoordinatorEffects effects);
 
     /// <summary>One of <see cref="CoordinatorEffects.Calls"/> is done.</summary>
-    void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) => throw new InvalidOperationException($"{GetType().Name} makes no calls.");
+    void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) =>
+        throw new InvalidOperationException($"{GetType().Name} makes no calls.");
 
     /// <summary>The instance is not used again: answers the requests that it has parked.</summary>
     void Unload(DateTimeOffset now, CoordinatorEffects effects);

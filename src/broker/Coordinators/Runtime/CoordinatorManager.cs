@@ -11,7 +11,7 @@ public sealed class CoordinatorManager : ReceiveActor
     private sealed record LeadershipMoved(Replica Replica) : INoSerializationVerificationNeeded;
 
     /// <summary>Topics are gone from the committed metadata.</summary>
-    /// <param name="Change">What that does to each coordinator.</param>
+    /// <param name="Change">The change to apply to each coordinator.</param>
     public sealed record TopicsDeleted(Action<ICoordinator, DateTimeOffset, CoordinatorEffects> Change) : INoSerializationVerificationNeeded;
 
     private readonly CoordinatorActor.Kind _kind;
@@ -64,7 +64,7 @@ public sealed class CoordinatorManager : ReceiveActor
                 return;
             }
 
-            // News of a replica that was replaced meanwhile says nothing about its successor.
+            // Ignore a report about a replica that was replaced meanwhile: it does not apply to the successor.
             if (!leadership.IsLeader && !ReferenceEquals(running.Replica, replica))
             {
                 return;

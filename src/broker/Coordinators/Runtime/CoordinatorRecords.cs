@@ -29,14 +29,17 @@ public static class CoordinatorRecords
         };
         foreach (var record in records)
         {
-            // Keys of coordinator topics are never evolved: each has one version, 0, and its type tells them apart.
-            builder.Add(nowMs, Encode(record.KeyType, record.Key, 0), record.Value is { } value ? Encode(record.ValueVersion, value, record.ValueVersion) : null);
+            // Keys of coordinator topics have only version 0. The prefix is the key's type.
+            builder.Add(
+                nowMs,
+                Encode(record.KeyType, record.Key, 0),
+                record.Value is { } value ? Encode(record.ValueVersion, value, record.ValueVersion) : null);
         }
 
         return builder.Build();
     }
 
-    /// <summary>Tells a state machine the records of a stretch of its log.</summary>
+    /// <summary>Replays a range of the log into a state machine.</summary>
     /// <param name="from">The first offset wanted.</param>
     /// <param name="toExclusive">A batch boundary.</param>
     /// <returns>How many records there were.</returns>
@@ -50,7 +53,8 @@ public static class CoordinatorRecords
             (in RecordBatchHeader header, in RecordView record) =>
             {
                 records++;
-                var (key, value, time) = (record.Key.ToArray(), record.HasValue ? record.Value.ToArray() : null, TimeOf(header.BaseTimestamp + record.TimestampDelta));
+                var (key, value, time) = (
+                    record.Key.ToArray(), record.HasValue ? record.Value.ToArray() : null, TimeOf(header.BaseTimestamp + record.TimestampDelta));
                 if (header.IsTransactional)
                 {
                     coordinator.ReplayInTransaction(new(header.ProducerId, header.ProducerEpoch), key, value, time);

@@ -2,12 +2,18 @@ using Akka.Actor;
 
 namespace Milena.Coordinators.Runtime;
 
-/// <summary>The timers of one coordinator, by the clock that it reads: sessions and offsets expire when that clock says so, also where a test moves it.</summary>
-/// <remarks>Used by the coordinator's actor alone. A timer that was cancelled, or set anew, is not heard of any more, even where its message was on the way.</remarks>
+/// <summary>
+/// The timers of one coordinator, by the clock that it reads: sessions and offsets expire when that clock says so, also where a test moves it.
+/// </summary>
+/// <remarks>
+/// Only the coordinator's actor uses this class. A timer that was cancelled or replaced is ignored, even if its message was already sent.
+/// </remarks>
 internal sealed class CoordinatorTimers(TimeProvider time, IActorRef coordinator)
 {
-    /// <summary>A timer's time has come, as far as the sender knows: <see cref="Take"/> says whether it counts.</summary>
-    /// <param name="At">By the time of the step that set it. A clock that was set back meanwhile tells an earlier one.</param>
+    /// <summary>A timer has fired. <see cref="Take"/> decides whether it is still valid.</summary>
+    /// <param name="At">
+    /// The due time, computed from the time of the step that set the timer. A clock that was set back meanwhile shows an earlier time.
+    /// </param>
     /// <param name="Left">What is left of a time that was too long for one timer.</param>
     public sealed record Due(TimerName Name, DateTimeOffset At, TimeSpan Left) : INoSerializationVerificationNeeded;
 

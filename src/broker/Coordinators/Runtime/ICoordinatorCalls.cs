@@ -3,8 +3,12 @@ namespace Milena.Coordinators.Runtime;
 /// <summary>Does what coordinators ask for outside of their own partitions (<see cref="CoordinatorEffects.Calls"/>).</summary>
 public interface ICoordinatorCalls
 {
-    /// <summary>Completes when it is done. What may pass is tried again inside: a failure has the coordinator read its log anew.</summary>
-    /// <param name="leaderEpoch">In which the broker leads the coordinator's partition: others refuse what comes from an earlier one.</param>
-    /// <param name="dropped">The coordinator that asked is gone. What it wanted is in the log, where its successor finds it.</param>
+    /// <summary>
+    /// Completes when the call was carried out. Temporary errors are retried here. If the task fails, the coordinator reloads its state from the log.
+    /// </summary>
+    /// <param name="leaderEpoch">
+    /// The epoch in which the broker leads the coordinator's partition. Other brokers refuse calls from an earlier epoch.
+    /// </param>
+    /// <param name="dropped">Cancelled when the calling coordinator is dropped. Its successor finds the unfinished work in the log.</param>
     Task RunAsync(object call, int leaderEpoch, CancellationToken dropped);
 }

@@ -3,7 +3,7 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Runtime;
 
-/// <summary>Steps whose answers and calls wait for records, their own or earlier ones', to be committed; in the order in which they were taken.</summary>
+/// <summary>Steps whose responses and calls wait until their own or earlier records are committed, in the order in which the steps ran.</summary>
 /// <param name="start">Begins a call.</param>
 internal sealed class PendingSteps(Action<object> start)
 {
@@ -26,17 +26,18 @@ internal sealed class PendingSteps(Action<object> start)
 
     public bool IsEmpty => _waiting.Count == 0;
 
-    /// <summary>A request goes to the state machine.</summary>
+    /// <summary>Registers a request before it is passed to the state machine.</summary>
     public void Expect(CoordinatorReply reply) => _unanswered.Add(reply);
 
     /// <summary>Whether a producer's transaction has ended with a marker that may not be in the log yet.</summary>
     public bool Ends(long producerId) => _waiting.Any(step => step.Ended == producerId);
 
-    /// <param name="appends">The step's records are on their way; else it waits only for those before it.</param>
+    /// <param name="appends">True if the step appends records. Otherwise it waits only for the earlier steps.</param>
     /// <returns>The step's number, for <see cref="Committed"/>.</returns>
     public long Add(bool appends, CoordinatorEffects effects)
     {
-        _waiting.Enqueue(new Step(++_lastNumber, !appends, effects.Marker is null ? null : effects.Producer?.Id, [.. effects.Replies], [.. effects.Calls]));
+        _waiting.Enqueue(
+            new Step(++_lastNumber, !appends, effects.Marker is null ? null : effects.Producer?.Id, [.. effects.Replies], [.. effects.Calls]));
         return _lastNumber;
     }
 
@@ -57,7 +58,7 @@ internal sealed class PendingSteps(Action<object> start)
         }
     }
 
-    /// <summary>Nothing is in the way of a step's answers and calls.</summary>
+    /// <summary>Sends a step's responses and starts its calls.</summary>
     public void Finish(IReadOnlyList<(object ReplyTo, IResponseMessage Response)> replies, IReadOnlyList<object> calls)
     {
         Answer(replies);

@@ -3,13 +3,14 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Share;
 
-/// <summary>What the share coordinator refuses, and what it tells without changing anything.</summary>
+/// <summary>The share coordinator's request checks and read-only responses.</summary>
 internal sealed class ShareAnswers(IReadOnlyDictionary<SharePartitionId, ShareState> states)
 {
     private const int Unknown = -1;
 
-    /// <summary>More was asked for at once than one batch of the log takes.</summary>
-    public static (ErrorCode Error, string? Message) TooMuch { get; } = (ErrorCode.CoordinatorLoadInProgress, "The request is too large to be done at once. Ask again for what is left.");
+    /// <summary>The error for a request whose records do not fit into one batch.</summary>
+    public static (ErrorCode Error, string? Message) TooMuch { get; } =
+        (ErrorCode.CoordinatorLoadInProgress, "The request is too large to be done at once. Ask again for what is left.");
 
     private static (ErrorCode Error, string? Message) Fine => (ErrorCode.None, null);
 
@@ -21,23 +22,30 @@ internal sealed class ShareAnswers(IReadOnlyDictionary<SharePartitionId, ShareSt
     /// <summary>Whether a partition's leader may read the state.</summary>
     public static (ErrorCode Error, string? Message) CheckReader(in SharePartitionId id, ShareState? state, int leaderEpoch) =>
         CheckPartition(id) is { Error: not ErrorCode.None } wrong ? wrong
-        : state is null ? (ErrorCode.InvalidRequest, "The share partition has no state. Its group's coordinator makes one when the group subscribes to the topic.")
-        : state.LeaderEpoch > leaderEpoch ? (ErrorCode.FencedLeaderEpoch, $"A leader of epoch {state.LeaderEpoch} has read the state, which is later than {leaderEpoch}.")
+        : state is null
+            ? (ErrorCode.InvalidRequest,
+                "The share partition has no state. Its group's coordinator makes one when the group subscribes to the topic.")
+        : state.LeaderEpoch > leaderEpoch
+            ? (ErrorCode.FencedLeaderEpoch, $"A leader of epoch {state.LeaderEpoch} has read the state, which is later than {leaderEpoch}.")
         : Fine;
 
-    public static (ErrorCode Error, string? Message) Check(in SharePartitionId id, ShareState? state, WriteShareGroupStateRequest.PartitionData asked, IReadOnlyList<StateBatch> batches) =>
+    public static (ErrorCode Error, string? Message) Check(
+        in SharePartitionId id, ShareState? state, WriteShareGroupStateRequest.PartitionData asked, IReadOnlyList<StateBatch> batches) =>
         CheckReader(id, state, asked.LeaderEpoch) is { Error: not ErrorCode.None } wrong ? wrong
-        : state!.StateEpoch > asked.StateEpoch ? (ErrorCode.FencedStateEpoch, $"The state has epoch {state.StateEpoch}, which is later than {asked.StateEpoch}.")
-        : !StateBatches.AreInOrder(batches) ? (ErrorCode.InvalidRequest, "The state batches are not in the order of their offsets, or name a state that is not written down.")
+        : state!.StateEpoch > asked.StateEpoch
+            ? (ErrorCode.FencedStateEpoch, $"The state has epoch {state.StateEpoch}, which is later than {asked.StateEpoch}.")
+        : !StateBatches.AreInOrder(batches)
+            ? (ErrorCode.InvalidRequest, "The state batches are not in the order of their offsets, or name a state that is not written down.")
         : Fine;
 
-    /// <summary>Administrators see how far a group has come; a partition that it has not begun is no error.</summary>
+    /// <summary>Reports a group's progress to administrators. A partition that the group has not started is no error.</summary>
     public ReadShareGroupStateSummaryResponse Summarize(ReadShareGroupStateSummaryRequest request) => new()
     {
         Results = request.Topics.ConvertAll(topic => new ReadShareGroupStateSummaryResponse.ReadStateSummaryResult
         {
             TopicId = topic.TopicId,
-            Partitions = topic.Partitions.ConvertAll(partition => Summarize(new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition))),
+            Partitions = topic.Partitions.ConvertAll(
+                partition => Summarize(new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition))),
         }),
     };
 

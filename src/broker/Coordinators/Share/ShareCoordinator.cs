@@ -4,14 +4,14 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Share;
 
-/// <summary>How far share groups have come in their partitions: the states in one partition of <c>__share_group_state</c>.</summary>
+/// <summary>The progress of share groups: the states in one partition of <c>__share_group_state</c>.</summary>
 /// <remarks>
-/// The leaders of the partitions read and write them, the coordinators of the groups make and delete them. As with groups, the state changes when a request is
-/// handled, and the answer waits until its record is committed.
+/// Partition leaders read and write the states; group coordinators create and delete them. As with groups, the state changes when a request is
+/// handled, and the response waits until its record is committed.
 /// </remarks>
 public sealed class ShareCoordinator : ICoordinator
 {
-    /// <summary>More states of deleted topics are to be removed.</summary>
+    /// <summary>The timer that continues removing the states of deleted topics.</summary>
     private static readonly TimerName Deletion = new("share-deleted-topics", "");
 
     private readonly Dictionary<SharePartitionId, ShareState> _states = [];
@@ -27,7 +27,7 @@ public sealed class ShareCoordinator : ICoordinator
         _pruning = new SharePruning(settings, _states);
     }
 
-    /// <summary>Records that could not be read, and were passed over in the replay.</summary>
+    /// <summary>The number of unreadable records that the replay skipped.</summary>
     public long MalformedRecords { get; private set; }
 
     public int Count => _states.Count;
@@ -43,7 +43,7 @@ public sealed class ShareCoordinator : ICoordinator
     public void Handle(in CoordinatorRequest request, DateTimeOffset now, CoordinatorEffects effects)
     {
         var nowMs = now.ToUnixTimeMilliseconds();
-        // The records of a step are one batch: what does not fit is asked for again.
+        // The records of a step must fit into one batch. The sender retries the partitions that do not fit.
         var room = new Room(_settings.MaxBatchBytes);
         effects.Reply(request.ReplyTo, request.Request switch
         {
@@ -61,7 +61,8 @@ public sealed class ShareCoordinator : ICoordinator
                 Results = write.Topics.ConvertAll(topic => new WriteShareGroupStateResponse.WriteStateResult
                 {
                     TopicId = topic.TopicId,
-                    Partitions = topic.Partitions.ConvertAll(partition => Write(new(write.GroupId, topic.TopicId, partition.Partition), partition, nowMs, effects, room)),
+                    Partitions = topic.Partitions.ConvertAll(
+                        partition => Write(new(write.GroupId, topic.TopicId, partition.Partition), partition, nowMs, effects, room)),
                 }),
             },
             DeleteShareGroupStateRequest delete => new DeleteShareGroupStateResponse
@@ -69,7 +70,8 @@ public sealed class ShareCoordinator : ICoordinator
                 Results = delete.Topics.ConvertAll(topic => new DeleteShareGroupStateResponse.DeleteStateResult
                 {
                     TopicId = topic.TopicId,
-                    Partitions = topic.Partitions.ConvertAll(partition => Delete(new(delete.GroupId, topic.TopicId, partition.Partition), effects, room)),
+                    Partitions = topic.Partitions.ConvertAll(
+                        partition => Delete(new(delete.GroupId, topic.TopicId, partition.Partition), effects, room)),
                 }),
             },
             ReadShareGroupStateRequest read => new ReadShareGroupStateResponse
@@ -77,7 +79,8 @@ public sealed class ShareCoordinator : ICoordinator
                 Results = read.Topics.ConvertAll(topic => new ReadShareGroupStateResponse.ReadStateResult
                 {
                     TopicId = topic.TopicId,
-                    Partitions = topic.Partitions.ConvertAll(partition => Read(new(read.GroupId, topic.TopicId, partition.Partition), partition.LeaderEpoch, effects, room)),
+                    Partitions = topic.Partitions.ConvertAll(
+                        partition => Read(new(read.GroupId, topic.TopicId, partition.Partition), partition.LeaderEpoch, effects, room)),
                 }),
             },
             ReadShareGroupStateSummaryRequest summary => _answers.Summarize(summary),
@@ -85,7 +88,7 @@ public sealed class ShareCoordinator : ICoordinator
         });
     }
 
-    /// <summary>Topics are gone, and with them what groups had consumed of them.</summary>
+    /// <summary>Removes the states of deleted topics.</summary>
     public void TopicsDeleted(IEnumerable<Guid> topicIds, CoordinatorEffects effects)
     {
         _deletedTopics.UnionWith(topicIds);
@@ -111,7 +114,7 @@ public sealed class ShareCoordinator : ICoordinator
         // Every request is answered in the step that handles it.
     }
 
-    /// <summary>What the state says, a line for each share partition in order; for tests that compare two of them.</summary>
+    /// <summary>The state as text, one sorted line per share partition, for tests that compare two coordinators.</summary>
     public IReadOnlyList<string> Snapshot() => [.. _states.Select(state => $"{state.Key}: {state.Value}").Order(StringComparer.Ordinal)];
 
     private InitializeShareGroupStateResponse.PartitionResult Initialize(
@@ -125,7 +128,7 @@ public sealed class ShareCoordinator : ICoordinator
         }
         else if (error == ErrorCode.None && current is { StartOffset: >= 0 } && current.StateEpoch == asked.StateEpoch)
         {
-            // The group has gone on since: this request comes late. A reset has a later epoch.
+            // Ignore a late request: the group has made progress since. A reset would have a later epoch.
             return new() { Partition = id.Partition };
         }
         else if (error == ErrorCode.None && !room.Takes(id, 0))
@@ -135,7 +138,8 @@ public sealed class ShareCoordinator : ICoordinator
 
         if (error == ErrorCode.None)
         {
-            var state = new ShareState((current?.SnapshotEpoch ?? -1) + 1, asked.StateEpoch, current?.LeaderEpoch ?? 0, asked.StartOffset, 0, nowMs, nowMs, []);
+            var state = new ShareState(
+                (current?.SnapshotEpoch ?? -1) + 1, asked.StateEpoch, current?.LeaderEpoch ?? 0, asked.StartOffset, 0, nowMs, nowMs, []);
             _states[id] = state;
             Append(ShareRecords.Snapshot(id, state), effects);
         }
@@ -146,7 +150,8 @@ public sealed class ShareCoordinator : ICoordinator
     private WriteShareGroupStateResponse.PartitionResult Write(
         in SharePartitionId id, WriteShareGroupStateRequest.PartitionData asked, long nowMs, CoordinatorEffects effects, Room room)
     {
-        var batches = asked.StateBatches.ConvertAll(batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
+        var batches = asked.StateBatches.ConvertAll(
+            batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
         var state = _states.GetValueOrDefault(id);
         var (error, message) = ShareAnswers.Check(id, state, asked, batches);
         if (error == ErrorCode.None && !room.Takes(id, state!.Batches.Count + batches.Count))
@@ -156,8 +161,12 @@ public sealed class ShareCoordinator : ICoordinator
 
         if (error == ErrorCode.None)
         {
-            var next = state!.With(asked.LeaderEpoch, asked.StartOffset, asked.DeliveryCompleteCount, batches) with { StateEpoch = Math.Max(state.StateEpoch, asked.StateEpoch) };
-            // An update knows no state epoch, and a reader of the log could not tell what came before a later one.
+            var next = state!.With(asked.LeaderEpoch, asked.StartOffset, asked.DeliveryCompleteCount, batches) with
+            {
+                StateEpoch = Math.Max(state.StateEpoch, asked.StateEpoch)
+            };
+            // A new state epoch needs a snapshot: an update record has no state epoch, so a replay could not tell which updates precede the new
+            // epoch.
             var isSnapshot = next.Updates > _settings.UpdatesPerSnapshot || next.StateEpoch != state.StateEpoch;
             _states[id] = next = isSnapshot ? next with { SnapshotEpoch = state.SnapshotEpoch + 1, WrittenMs = nowMs, Updates = 0 } : next;
             Append(isSnapshot ? ShareRecords.Snapshot(id, next) : ShareRecords.Update(id, next, batches), effects);
@@ -172,7 +181,7 @@ public sealed class ShareCoordinator : ICoordinator
         var (error, message) = ShareAnswers.CheckReader(id, state, leaderEpoch);
         if (error == ErrorCode.None && leaderEpoch > state!.LeaderEpoch)
         {
-            // The former leader must not write any more once the next one has read.
+            // Record the new leader epoch: the former leader must not write after the new leader has read.
             if (room.Takes(id, 0))
             {
                 _states[id] = state = state.With(leaderEpoch, state.StartOffset, state.CompleteCount, []);
@@ -193,7 +202,13 @@ public sealed class ShareCoordinator : ICoordinator
                 StartOffset = state.StartOffset,
                 StateBatches =
                 [
-                    .. state.Batches.Select(batch => new ReadShareGroupStateResponse.StateBatch { FirstOffset = batch.First, LastOffset = batch.Last, DeliveryState = batch.State, DeliveryCount = batch.DeliveryCount }),
+                    .. state.Batches.Select(batch => new ReadShareGroupStateResponse.StateBatch
+                    {
+                        FirstOffset = batch.First,
+                        LastOffset = batch.Last,
+                        DeliveryState = batch.State,
+                        DeliveryCount = batch.DeliveryCount
+                    }),
                 ],
             };
     }

@@ -6,7 +6,7 @@ namespace Milena.Coordinators.Share;
 /// <summary>A partition of a topic as one share group consumes it.</summary>
 public readonly record struct SharePartitionId(string Group, Guid TopicId, int Partition)
 {
-    /// <summary>By which clients of FindCoordinator name it.</summary>
+    /// <summary>The key that names the share partition in FindCoordinator.</summary>
     public string CoordinatorKey => $"{Group}:{Uuid.ToText(TopicId)}:{Partition}";
 
     public override string ToString() => CoordinatorKey;
@@ -20,7 +20,8 @@ public readonly record struct SharePartitionId(string Group, Guid TopicId, int P
         id = default;
         var last = key.LastIndexOf(':');
         var middle = last > 0 ? key.LastIndexOf(':', last - 1) : -1;
-        if (middle <= 0 || !int.TryParse(key.AsSpan(last + 1), out var partition) || partition < 0 || !Uuid.TryParse(key.AsSpan(middle + 1, last - middle - 1), out var topic))
+        if (middle <= 0 || !int.TryParse(key.AsSpan(last + 1), out var partition) || partition < 0
+            || !Uuid.TryParse(key.AsSpan(middle + 1, last - middle - 1), out var topic))
         {
             return false;
         }

@@ -3,21 +3,23 @@ using Milena.Coordinators.Runtime;
 namespace Milena.Coordinators.Share;
 
 /// <summary>Asks the runtime to help with shortening the log of the coordinator that has this share partition's state.</summary>
-/// <param name="Example">Any share partition whose state is in that log.</param>
+/// <param name="Example">Any share partition whose state is in that log. It identifies the log.</param>
 public sealed record PruneShareLog(SharePartitionId Example)
 {
-    /// <summary>Null asks where the log ends now; an offset has everything below it deleted.</summary>
+    /// <summary>Null asks for the log end offset. An offset deletes all records below it.</summary>
     public long? Before { get; init; }
 
     /// <summary>Set by the runtime: where the log ended.</summary>
     public long LogEnd { get; set; }
 }
 
-/// <summary>Keeps the log short: updates add to snapshots, so compaction cannot take them, and nothing else ever would.</summary>
-/// <remarks>First the coordinator notes where its log ends, then it writes a snapshot of every state, and then what lies before the noted offset is superfluous.</remarks>
+/// <summary>Keeps the log short. Updates add to snapshots, so compaction cannot remove them, and nothing else would.</summary>
+/// <remarks>
+/// The coordinator notes its log end offset, writes a snapshot of every state, and then deletes the records before the noted offset.
+/// </remarks>
 internal sealed class SharePruning(ShareSettings settings, Dictionary<SharePartitionId, ShareState> states)
 {
-    /// <summary>Not worth the effort below that.</summary>
+    /// <summary>Pruning is not worth the effort for fewer records than this.</summary>
     private const int FewRecords = 1_000;
 
     private static readonly TimerName Look = new("share-prune", "");
@@ -40,7 +42,7 @@ internal sealed class SharePruning(ShareSettings settings, Dictionary<ShareParti
             return;
         }
 
-        // Each record that is written anew must have taken the place of at least one other, or a quiet cluster would write for ever.
+        // Prune only if each rewritten snapshot replaces at least one more record. Otherwise an idle cluster would write forever.
         if (_noted is null && states.Count > 0 && _records > FewRecords + (2L * states.Count))
         {
             effects.Calls.Add(new PruneShareLog(states.Keys.First()));
@@ -89,7 +91,7 @@ internal sealed class SharePruning(ShareSettings settings, Dictionary<ShareParti
             _rewrites.Dequeue();
         }
 
-        // Begins when the snapshots are committed.
+        // This call starts only when the snapshots are committed.
         effects.Calls.Add(_noted! with { Before = _noted.LogEnd });
     }
 }

@@ -4,7 +4,9 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Share;
 
-/// <summary>The states of share partitions as records of <c>__share_group_state</c>, in Kafka's schemas: a snapshot, and updates that add to it.</summary>
+/// <summary>
+/// The states of share partitions as records of <c>__share_group_state</c>, in Kafka's schemas: a snapshot, and updates that add to it.
+/// </summary>
 internal static class ShareRecords
 {
     private const int PrefixBytes = 2;
@@ -27,12 +29,18 @@ internal static class ShareRecords
             WriteTimestamp = state.WrittenMs,
             StateBatches =
             [
-                .. state.Batches.Select(batch => new ShareSnapshotValue.StateBatch { FirstOffset = batch.First, LastOffset = batch.Last, DeliveryState = batch.State, DeliveryCount = batch.DeliveryCount }),
+                .. state.Batches.Select(batch => new ShareSnapshotValue.StateBatch
+                {
+                    FirstOffset = batch.First,
+                    LastOffset = batch.Last,
+                    DeliveryState = batch.State,
+                    DeliveryCount = batch.DeliveryCount
+                }),
             ],
         },
         Version);
 
-    /// <param name="batches">Those that have changed.</param>
+    /// <param name="batches">The batches that have changed.</param>
     public static CoordinatorRecord Update(in SharePartitionId id, ShareState state, IReadOnlyList<StateBatch> batches) => new(
         ShareUpdateKey.ApiKey,
         new ShareUpdateKey { GroupId = id.Group, TopicId = id.TopicId, Partition = id.Partition },
@@ -44,7 +52,13 @@ internal static class ShareRecords
             DeliveryCompleteCount = state.CompleteCount,
             StateBatches =
             [
-                .. batches.Select(batch => new ShareUpdateValue.StateBatch { FirstOffset = batch.First, LastOffset = batch.Last, DeliveryState = batch.State, DeliveryCount = batch.DeliveryCount }),
+                .. batches.Select(batch => new ShareUpdateValue.StateBatch
+                {
+                    FirstOffset = batch.First,
+                    LastOffset = batch.Last,
+                    DeliveryState = batch.State,
+                    DeliveryCount = batch.DeliveryCount
+                }),
             ],
         },
         Version);
@@ -88,14 +102,16 @@ internal static class ShareRecords
             return false;
         }
 
-        var batches = read.StateBatches.ConvertAll(batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
+        var batches = read.StateBatches.ConvertAll(
+            batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
         if (!StateBatches.AreInOrder(batches))
         {
             return false;
         }
 
         states[id] = new ShareState(
-            read.SnapshotEpoch, read.StateEpoch, read.LeaderEpoch, read.StartOffset, read.DeliveryCompleteCount, read.CreateTimestamp, read.WriteTimestamp, batches);
+            read.SnapshotEpoch, read.StateEpoch, read.LeaderEpoch, read.StartOffset, read.DeliveryCompleteCount, read.CreateTimestamp,
+            read.WriteTimestamp, batches);
         return true;
     }
 
@@ -111,7 +127,8 @@ internal static class ShareRecords
             return false;
         }
 
-        var batches = read.StateBatches.ConvertAll(batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
+        var batches = read.StateBatches.ConvertAll(
+            batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
         // An update whose snapshot was pruned belongs to a state that was deleted.
         if (!StateBatches.AreInOrder(batches) || !states.TryGetValue(id, out var state))
         {

@@ -1,13 +1,14 @@
 namespace Milena.Coordinators.Share;
 
-/// <summary>How far a share group has come in one partition.</summary>
+/// <summary>The progress of a share group in one partition.</summary>
 /// <param name="SnapshotEpoch">Counts the snapshots.</param>
-/// <param name="StateEpoch">Grows when an administrator sets the state anew.</param>
-/// <param name="LeaderEpoch">Of the partition's leader that wrote last: an earlier one may not write any more.</param>
-/// <param name="StartOffset">Everything below is done with; -1 where the group's first fetch decides.</param>
-/// <param name="CompleteCount">How many records from the start offset on are done with; -1 where unknown.</param>
+/// <param name="StateEpoch">Grows when an administrator resets the state.</param>
+/// <param name="LeaderEpoch">The epoch of the partition leader that wrote last. Earlier leaders are fenced.</param>
+/// <param name="StartOffset">All records below it are complete; -1 if the group's first fetch decides.</param>
+/// <param name="CompleteCount">The number of complete records from the start offset on; -1 if unknown.</param>
 internal sealed record ShareState(
-    int SnapshotEpoch, int StateEpoch, int LeaderEpoch, long StartOffset, int CompleteCount, long CreatedMs, long WrittenMs, IReadOnlyList<StateBatch> Batches)
+    int SnapshotEpoch, int StateEpoch, int LeaderEpoch, long StartOffset, int CompleteCount, long CreatedMs, long WrittenMs,
+    IReadOnlyList<StateBatch> Batches)
 {
     public const long NoStartOffset = -1;
 
@@ -15,10 +16,10 @@ internal sealed record ShareState(
     public int Updates { get; init; }
 
     /// <summary>The state after an update.</summary>
-    /// <param name="startOffset">As the next two, -1 for no change.</param>
+    /// <param name="startOffset">The new start offset; -1 for no change.</param>
     public ShareState With(int leaderEpoch, long startOffset, int completeCount, IReadOnlyList<StateBatch> batches)
     {
-        // Never back: an update may come late.
+        // The start offset never moves back, because an update may arrive late.
         var start = Math.Max(StartOffset, startOffset);
         return this with
         {
@@ -31,5 +32,6 @@ internal sealed record ShareState(
     }
 
     public override string ToString() =>
-        $"snapshot {SnapshotEpoch}+{Updates}, state epoch {StateEpoch}, leader epoch {LeaderEpoch}, from {StartOffset}, {CompleteCount} complete, {string.Join(' ', Batches.Select(batch => $"{batch.First}-{batch.Last}:{batch.State}/{batch.DeliveryCount}"))}";
+        $"snapshot {SnapshotEpoch}+{Updates}, state epoch {StateEpoch}, leader epoch {LeaderEpoch}, from {StartOffset}, {CompleteCount} complete, "
+            + $"{string.Join(' ', Batches.Select(batch => $"{batch.First}-{batch.Last}:{batch.State}/{batch.DeliveryCount}"))}";
 }

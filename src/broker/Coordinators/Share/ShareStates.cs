@@ -5,10 +5,11 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Share;
 
-/// <summary>The way to the states of share partitions, whichever broker keeps them.</summary>
-/// <param name="brokerId">This broker's, whose coordinators are asked without a request.</param>
+/// <summary>Sends requests to the share coordinator of a share partition, on whichever broker it runs.</summary>
+/// <param name="brokerId">This broker's id. Local coordinators are called directly.</param>
 /// <param name="makeTopic">Makes the state topic at its first use.</param>
-public sealed class ShareStates(int brokerId, MetadataStore metadata, CoordinatorDirectory coordinators, BrokerRequests others, Func<Task<ErrorCode>> makeTopic)
+public sealed class ShareStates(
+    int brokerId, MetadataStore metadata, CoordinatorDirectory coordinators, BrokerRequests others, Func<Task<ErrorCode>> makeTopic)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
@@ -19,7 +20,7 @@ public sealed class ShareStates(int brokerId, MetadataStore metadata, Coordinato
 
     /// <summary>Asks the coordinator of one share partition.</summary>
     /// <param name="request">About that share partition alone.</param>
-    /// <returns>No answer, and why, where the coordinator could not be asked; it may be elsewhere the next time.</returns>
+    /// <returns>An error without a response if the coordinator could not be reached. It may be on another broker at the next attempt.</returns>
     public async Task<CoordinatorAnswer> AskAsync<TResponse>(SharePartitionId id, ApiKey key, IRequestMessage request, CancellationToken cancellation)
         where TResponse : IResponseMessage
     {
@@ -42,7 +43,8 @@ public sealed class ShareStates(int brokerId, MetadataStore metadata, Coordinato
 
         try
         {
-            return new CoordinatorAnswer(ErrorCode.None, await others.AskAsync<TResponse>(leader.Value, key, request, Timeout, cancellation).ConfigureAwait(false));
+            return new CoordinatorAnswer(
+                ErrorCode.None, await others.AskAsync<TResponse>(leader.Value, key, request, Timeout, cancellation).ConfigureAwait(false));
         }
         catch (Exception e) when (BrokerRequests.IsNoAnswer(e))
         {
@@ -50,7 +52,7 @@ public sealed class ShareStates(int brokerId, MetadataStore metadata, Coordinato
         }
     }
 
-    /// <summary>Whether the same may succeed a little later, perhaps at another broker.</summary>
+    /// <summary>Whether the error is temporary: a retry may succeed, perhaps at another broker.</summary>
     public static bool IsPassing(ErrorCode error) =>
         error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress;
 }

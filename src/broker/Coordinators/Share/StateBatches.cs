@@ -1,33 +1,34 @@
 namespace Milena.Coordinators.Share;
 
-/// <summary>What became of some records that were given to consumers.</summary>
+/// <summary>The delivery state of a range of records.</summary>
 /// <param name="Last">Inclusive.</param>
 /// <param name="State">One of <see cref="DeliveryStates"/>.</param>
 /// <param name="DeliveryCount">How often they were given to a consumer.</param>
 public readonly record struct StateBatch(long First, long Last, sbyte State, short DeliveryCount);
 
-/// <summary>The states of records that are written down, in Kafka's numbers.</summary>
+/// <summary>The delivery states that are stored in the log, with Kafka's numbers.</summary>
 public static class DeliveryStates
 {
     public const sbyte Available = 0;
     public const sbyte Acknowledged = 2;
 
-    /// <summary>Given up: rejected, delivered too often, or no record at all.</summary>
+    /// <summary>Not delivered again: the record was rejected or delivered too often, or the offset has no record.</summary>
     public const sbyte Archived = 4;
 
     public static bool IsKnown(sbyte state) => state is Available or Acknowledged or Archived;
 }
 
-/// <summary>Lists of <see cref="StateBatch"/> in order of their offsets, none of which is in two of them.</summary>
+/// <summary>Operations on lists of <see cref="StateBatch"/> that are sorted by offset and do not overlap.</summary>
 public static class StateBatches
 {
-    /// <summary>Whether a list that came from elsewhere is one.</summary>
+    /// <summary>Checks that a list from a request or a record is sorted, does not overlap and has valid values.</summary>
     public static bool AreInOrder(IReadOnlyList<StateBatch> batches)
     {
         var next = 0L;
         foreach (var batch in batches)
         {
-            if (batch.First < next || batch.Last < batch.First || batch.Last == long.MaxValue || batch.DeliveryCount < 0 || !DeliveryStates.IsKnown(batch.State))
+            if (batch.First < next || batch.Last < batch.First || batch.Last == long.MaxValue || batch.DeliveryCount < 0
+                || !DeliveryStates.IsKnown(batch.State))
             {
                 return false;
             }
@@ -38,7 +39,7 @@ public static class StateBatches
         return true;
     }
 
-    /// <summary>What <paramref name="newer"/> says counts, and what <paramref name="older"/> says of other offsets; nothing below the start offset.</summary>
+    /// <summary>Merges two lists; <paramref name="newer"/> overrides <paramref name="older"/>. Offsets below the start offset are dropped.</summary>
     public static List<StateBatch> Merge(IReadOnlyList<StateBatch> older, IReadOnlyList<StateBatch> newer, long startOffset)
     {
         var merged = new List<StateBatch>(older.Count + newer.Count);
@@ -68,7 +69,7 @@ public static class StateBatches
 
         return merged;
 
-        // Goes on with what the older batches say from that offset on.
+        // Advances in the older batches to the given offset.
         void Skip(long offset)
         {
             if (rest.Last >= offset)
@@ -90,7 +91,8 @@ public static class StateBatches
         }
 
         batch = batch with { First = Math.Max(batch.First, startOffset) };
-        if (batches.Count > 0 && batches[^1] is var last && last.Last + 1 == batch.First && (last.State, last.DeliveryCount) == (batch.State, batch.DeliveryCount))
+        if (batches.Count > 0 && batches[^1] is var last && last.Last + 1 == batch.First
+            && (last.State, last.DeliveryCount) == (batch.State, batch.DeliveryCount))
         {
             batches[^1] = last with { Last = batch.Last };
         }

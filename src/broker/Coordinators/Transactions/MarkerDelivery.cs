@@ -5,15 +5,18 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Transactions;
 
-/// <summary>Has all partitions of a transaction hear of its end, whichever brokers lead them, and tries again until each has.</summary>
-/// <remarks>Markers for the same broker go out together: those that come while its requests are under way are in the next one.</remarks>
-/// <param name="brokerId">This broker's, whose partitions are written without a request.</param>
-/// <param name="time">Of the pauses.</param>
-public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerWriter own, BrokerRequests others, TimeProvider time) : ICoordinatorCalls
+/// <summary>
+/// Writes a transaction's markers to all its partitions, on whichever brokers lead them, and retries until each partition has its marker.
+/// </summary>
+/// <remarks>Markers for the same broker are batched: those that arrive while its requests are in flight go into the next request.</remarks>
+/// <param name="brokerId">This broker's id. Local partitions are written directly.</param>
+/// <param name="time">The clock for the pauses between retries.</param>
+public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerWriter own, BrokerRequests others, TimeProvider time)
+    : ICoordinatorCalls
 {
     private const int NoLeader = -1;
 
-    /// <summary>At once to one broker. One request may wait for a partition whose followers are slow; the others go on.</summary>
+    /// <summary>The most requests in flight to one broker. While one waits for a partition with slow followers, the others continue.</summary>
     private const int MostRequests = 4;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -24,9 +27,10 @@ public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerW
     private readonly Dictionary<int, Route> _routes = [];
 
     /// <summary>What one broker is to write for one transaction.</summary>
-    private sealed record Parcel(WriteTxnMarkersRequest.WritableTxnMarker Marker, TaskCompletionSource<WriteTxnMarkersResponse.WritableTxnMarkerResult?> Answer);
+    private sealed record Parcel(
+        WriteTxnMarkersRequest.WritableTxnMarker Marker, TaskCompletionSource<WriteTxnMarkersResponse.WritableTxnMarkerResult?> Answer);
 
-    /// <summary>The way to one broker.</summary>
+    /// <summary>The queue and the request count for one broker.</summary>
     private sealed class Route
     {
         public List<Parcel> Queued { get; set; } = [];
@@ -43,8 +47,10 @@ public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerW
             var image = metadata.Current;
             // A deleted topic needs no marker.
             open.RemoveWhere(partition => image.FindTopic(partition.Topic)?.Find(partition.Partition) is null);
-            var asked = open.GroupBy(partition => image.FindTopic(partition.Topic)!.Find(partition.Partition)!.Leader).Where(leader => leader.Key != NoLeader);
-            foreach (var written in await Task.WhenAll(asked.Select(leader => WriteAsync(leader.Key, end, leaderEpoch, [.. leader]))).ConfigureAwait(false))
+            var asked = open.GroupBy(partition => image.FindTopic(partition.Topic)!.Find(partition.Partition)!.Leader)
+                .Where(leader => leader.Key != NoLeader);
+            foreach (var written in await Task.WhenAll(
+                asked.Select(leader => WriteAsync(leader.Key, end, leaderEpoch, [.. leader]))).ConfigureAwait(false))
             {
                 open.ExceptWith(written);
             }
@@ -58,7 +64,7 @@ public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerW
         }
     }
 
-    /// <returns>The partitions that need not be told again.</returns>
+    /// <returns>The partitions that need no further attempt.</returns>
     private async Task<IEnumerable<TopicPartition>> WriteAsync(int leader, WriteMarkers end, int coordinatorEpoch, List<TopicPartition> partitions)
     {
         if (leader != brokerId)
@@ -67,7 +73,8 @@ public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerW
         }
 
         var marker = new EndTransactionMarker(end.Commit ? ControlRecordType.Commit : ControlRecordType.Abort, coordinatorEpoch);
-        var errors = await Task.WhenAll(partitions.Select(partition => own.WriteAsync(partition, new(end.ProducerId, end.Epoch), marker, end.Version))).ConfigureAwait(false);
+        var errors = await Task.WhenAll(
+            partitions.Select(partition => own.WriteAsync(partition, new(end.ProducerId, end.Epoch), marker, end.Version))).ConfigureAwait(false);
         return partitions.Where((_, index) => IsDone(errors[index]));
     }
 
@@ -81,7 +88,11 @@ public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerW
                 TransactionResult = end.Commit,
                 CoordinatorEpoch = coordinatorEpoch,
                 TransactionVersion = (sbyte)end.Version,
-                Topics = [.. partitions.GroupBy(partition => partition.Topic).Select(topic => new WriteTxnMarkersRequest.WritableTxnMarkerTopic { Name = topic.Key, PartitionIndexes = [.. topic.Select(partition => partition.Partition)] })],
+                Topics = [.. partitions.GroupBy(partition => partition.Topic).Select(topic => new WriteTxnMarkersRequest.WritableTxnMarkerTopic
+                {
+                    Name = topic.Key,
+                    PartitionIndexes = [.. topic.Select(partition => partition.Partition)]
+                })],
             },
             new(TaskCreationOptions.RunContinuationsAsynchronously));
         lock (_gate)
@@ -100,10 +111,14 @@ public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerW
         }
 
         var answer = await parcel.Answer.Task.ConfigureAwait(false);
-        return answer is null ? [] : answer.Topics.SelectMany(topic => topic.Partitions.Where(one => IsDone(one.ErrorCode)).Select(one => new TopicPartition(topic.Name, one.PartitionIndex)));
+        return answer is null ? [] : answer.Topics.SelectMany(topic =>
+            topic.Partitions.Where(one => IsDone(one.ErrorCode)).Select(one => new TopicPartition(topic.Name, one.PartitionIndex)));
     }
 
-    /// <summary>Sends what is queued for a broker until there is nothing left. A parcel without an answer goes back to its transaction, which looks for the leaders again.</summary>
+    /// <summary>
+    /// Sends what is queued for a broker until there is nothing left. A parcel without an answer goes back to its transaction, which looks for the
+    /// leaders again.
+    /// </summary>
     private async Task SendAsync(int leader, Route route)
     {
         while (TakeQueued(route) is { } parcels)
@@ -112,11 +127,12 @@ public sealed class MarkerDelivery(int brokerId, MetadataStore metadata, MarkerW
             try
             {
                 var request = new WriteTxnMarkersRequest { Markers = [.. parcels.Select(parcel => parcel.Marker)] };
-                response = await others.AskAsync<WriteTxnMarkersResponse>(leader, ApiKey.WriteTxnMarkers, request, Timeout, CancellationToken.None).ConfigureAwait(false);
+                response = await others.AskAsync<WriteTxnMarkersResponse>(
+                    leader, ApiKey.WriteTxnMarkers, request, Timeout, CancellationToken.None).ConfigureAwait(false);
             }
             catch (Exception)
             {
-                // Whatever it was, it is as good as an answer that names no partition, and each parcel must have one.
+                // Treat any failure like a response that names no partition: each parcel must be answered, and is then retried.
             }
 
             foreach (var parcel in parcels)

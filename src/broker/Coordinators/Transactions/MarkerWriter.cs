@@ -14,10 +14,12 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
     /// <summary>How long one attempt waits for the followers. Markers of other partitions may wait with it.</summary>
     private const int TimeoutMs = 5_000;
 
-    /// <param name="version">Of the protocol that the transaction's client speaks.</param>
+    /// <param name="version">The transaction protocol version of the client.</param>
     /// <returns>None when the marker is committed.</returns>
     public Task<ErrorCode> WriteAsync(TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker, short version) =>
-        partition.Topic == TopicNames.ConsumerOffsets ? AskGroupsAsync(partition, producer, marker, version) : AppendAsync(partition, producer, marker, version);
+        partition.Topic == TopicNames.ConsumerOffsets
+            ? AskGroupsAsync(partition, producer, marker, version)
+            : AppendAsync(partition, producer, marker, version);
 
     private async Task<ErrorCode> AskGroupsAsync(TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker, short version)
     {
@@ -57,7 +59,8 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
         var completion = AppendCompletion.Rent();
         var outcome = completion.Task;
         var entry = version >= TransactionRecords.BumpingVersion ? Log.EarlierEpoch : Log.AnyTransaction;
-        replica.Actor.Tell(new ReplicaActor.Append(batch, -1, completion, TimeoutMs, Origin: AppendOrigin.Coordinator, Entry: entry), ActorRefs.NoSender);
+        replica.Actor.Tell(
+            new ReplicaActor.Append(batch, -1, completion, TimeoutMs, Origin: AppendOrigin.Coordinator, Entry: entry), ActorRefs.NoSender);
         return (await outcome.ConfigureAwait(false)).Error;
     }
 }

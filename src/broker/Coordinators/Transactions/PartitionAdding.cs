@@ -3,10 +3,10 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Transactions;
 
-/// <summary>AddPartitionsToTxn in the form of versions 4 and 5: takes partitions into a transaction, or tells whether they are in it.</summary>
+/// <summary>AddPartitionsToTxn in the form of versions 4 and 5: adds partitions to a transaction, or verifies that they are in it.</summary>
 internal sealed class PartitionAdding(TransactionSettings settings)
 {
-    /// <returns>One answer for all partitions, but for those that are only looked up.</returns>
+    /// <returns>The same result for all partitions, unless the request only verifies them.</returns>
     public AddPartitionsToTxnResponse.AddPartitionsToTxnResult Add(
         Transaction? transaction, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, short version, in TransactionStep step)
     {
@@ -23,13 +23,15 @@ internal sealed class PartitionAdding(TransactionSettings settings)
 
     private static ErrorCode Check(Transaction? transaction, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked) =>
         transaction is null ? ErrorCode.InvalidProducerIdMapping
-        : transaction.IsEnding && transaction.NextProducerId != Transaction.NoProducerId && transaction.NextProducerId == asked.ProducerId ? ErrorCode.ConcurrentTransactions
+        : transaction.IsEnding && transaction.NextProducerId != Transaction.NoProducerId && transaction.NextProducerId == asked.ProducerId
+            ? ErrorCode.ConcurrentTransactions
         : transaction.ProducerId != asked.ProducerId ? ErrorCode.InvalidProducerIdMapping
         : transaction.Epoch != asked.ProducerEpoch ? ErrorCode.ProducerFenced
         : transaction.IsEnding ? ErrorCode.ConcurrentTransactions
         : ErrorCode.None;
 
-    private ErrorCode Take(Transaction transaction, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, short version, in TransactionStep step)
+    private ErrorCode Take(
+        Transaction transaction, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, short version, in TransactionStep step)
     {
         var added = asked.Topics.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition)))
             .Where(partition => !transaction.Partitions.Contains(partition)).ToHashSet();

@@ -6,7 +6,7 @@ namespace Milena.Coordinators.Transactions;
 /// <summary>InitProducerId, versions 0 to 5: a producer takes over a transactional id, and every earlier one is fenced by the new epoch.</summary>
 internal sealed class ProducerInitiation(TransactionSettings settings, Dictionary<string, Transaction> transactions)
 {
-    /// <returns>Null where the open transaction of the id was aborted first, and the request is to be looked at again after that.</returns>
+    /// <returns>Null if the id's open transaction is being aborted first. The request must be handled again after that.</returns>
     public InitProducerIdResponse? Initiate(InitProducerIdRequest request, long? spareProducerId, in TransactionStep step)
     {
         if (request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > settings.MaxTimeout.TotalMilliseconds)
@@ -36,7 +36,7 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
         {
             if (isKnown)
             {
-                // Looked at again, the request is still that of the latest producer.
+                // Do not fence: when the request is handled again, it must still count as that of the latest producer.
                 TransactionEnding.AbortForSameProducer(transaction, step);
             }
             else
@@ -47,7 +47,8 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
             return null;
         }
 
-        if (isKnown && transaction.Epoch <= Transaction.LastEpochForClients && (transaction.ProducerId != request.ProducerId || transaction.Epoch != request.ProducerEpoch))
+        if (isKnown && transaction.Epoch <= Transaction.LastEpochForClients
+            && (transaction.ProducerId != request.ProducerId || transaction.Epoch != request.ProducerEpoch))
         {
             // The answer to the same request was lost.
             return new() { ProducerId = transaction.ProducerId, ProducerEpoch = transaction.Epoch };
@@ -65,16 +66,19 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
             return Refuse(ErrorCode.CoordinatorNotAvailable);
         }
 
-        (transaction.PreviousProducerId, transaction.ProducerId, transaction.Epoch) = (isKnown ? transaction.ProducerId : Transaction.NoProducerId, spareProducerId.Value, 0);
+        (transaction.PreviousProducerId, transaction.ProducerId, transaction.Epoch) =
+            (isKnown ? transaction.ProducerId : Transaction.NoProducerId, spareProducerId.Value, 0);
         return Empty(transaction, request, step);
     }
 
-    /// <summary>Whether a producer that goes on after an error is the latest one of its id (KIP-360).</summary>
+    /// <summary>Checks that a producer that recovers from an error is the latest producer of its transactional id (KIP-360).</summary>
     private static ErrorCode Check(Transaction transaction, InitProducerIdRequest request)
     {
         var isLatest = transaction.ProducerId == request.ProducerId && transaction.Epoch == request.ProducerEpoch;
-        // Both tell of a request that has had its effect, and whose answer was lost. After a producer that came since, there is no last epoch.
-        var isRepeated = transaction.Status != TransactionStatus.Ongoing && transaction.LastEpoch == request.ProducerEpoch && request.ProducerEpoch != Transaction.NoEpoch
+        // The last epoch and its producer id identify a request that took effect, but whose response was lost. If another producer has taken over
+        // since, there is no last epoch.
+        var isRepeated = transaction.Status != TransactionStatus.Ongoing && transaction.LastEpoch == request.ProducerEpoch
+            && request.ProducerEpoch != Transaction.NoEpoch
             && request.ProducerId == (transaction.Epoch == 0 ? transaction.PreviousProducerId : transaction.ProducerId);
         return isLatest || isRepeated ? ErrorCode.None : ErrorCode.ProducerFenced;
     }
@@ -89,5 +93,6 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
         return new() { ProducerId = transaction.ProducerId, ProducerEpoch = transaction.Epoch };
     }
 
-    private static InitProducerIdResponse Refuse(ErrorCode error) => new() { ErrorCode = error, ProducerId = Transaction.NoProducerId, ProducerEpoch = Transaction.NoEpoch };
+    private static InitProducerIdResponse Refuse(ErrorCode error) =>
+        new() { ErrorCode = error, ProducerId = Transaction.NoProducerId, ProducerEpoch = Transaction.NoEpoch };
 }

@@ -3,10 +3,10 @@ using Milena.Model;
 
 namespace Milena.Coordinators.Transactions;
 
-/// <summary>One transactional id: its producer, and its latest transaction. Knows the rules that need no clock and answer nobody.</summary>
+/// <summary>One transactional id: its producer and its latest transaction. Holds the rules that need no clock and send no response.</summary>
 /// <remarks>
-/// Invariants: partitions are only in an open transaction, or in one whose partitions are still to hear of its end; the epoch never descends
-/// while the producer id stays.
+/// Invariants: a transaction has partitions only while it is open or its markers are being written; the epoch never decreases while the producer id
+/// stays the same.
 /// </remarks>
 internal sealed class Transaction(string id)
 {
@@ -22,16 +22,19 @@ internal sealed class Transaction(string id)
 
     public short Epoch { get; set; } = NoEpoch;
 
-    /// <summary>The producer id of <see cref="LastEpoch"/>, to recognise a request that is repeated because its answer was lost. None for a producer that has just taken over.</summary>
+    /// <summary>
+    /// The producer id of <see cref="LastEpoch"/>, to recognise a request that is repeated because its answer was lost. None for a producer that has
+    /// just taken over.
+    /// </summary>
     public long PreviousProducerId { get; set; } = NoProducerId;
 
-    /// <summary>The producer id that the client goes on with when the transaction has ended, because the epochs of this one are used up.</summary>
+    /// <summary>The producer id that the client uses after this transaction, because the epochs of the current id are exhausted.</summary>
     public long NextProducerId { get; set; } = NoProducerId;
 
     /// <summary>The epoch before this one, if the same client was given both: it may ask for this one again (KIP-360).</summary>
     /// <remarks>
-    /// Records have no field for it. It follows from the others, so that the next coordinator knows it too. The end of a transaction that raises the epoch does so for its own client; a fence
-    /// raises the epoch twice, so that no client was given the one before it.
+    /// Records have no field for it. It is derived from the other fields, so that the next coordinator knows it too. When the end of a transaction
+    /// raises the epoch, the same client gets the new one. A fence raises the epoch twice, so no client had the epoch before it.
     /// </remarks>
     public short LastEpoch
     {
@@ -42,7 +45,8 @@ internal sealed class Transaction(string id)
                 return Epoch == 0 && PreviousProducerId != NoProducerId ? LastEpochForClients : NoEpoch;
             }
 
-            var isOfEnd = BumpsEpochs && Status is not (TransactionStatus.Empty or TransactionStatus.Ongoing) && (Epoch <= LastEpochForClients || NextProducerId != NoProducerId);
+            var isOfEnd = BumpsEpochs && Status is not (TransactionStatus.Empty or TransactionStatus.Ongoing)
+                && (Epoch <= LastEpochForClients || NextProducerId != NoProducerId);
             return isOfEnd || PreviousProducerId == ProducerId ? (short)(Epoch - 1) : NoEpoch;
         }
     }
@@ -51,7 +55,7 @@ internal sealed class Transaction(string id)
 
     public TransactionStatus Status { get; set; }
 
-    /// <summary>Where the transaction has written, or is about to.</summary>
+    /// <summary>The partitions that the transaction has written to, or is about to write to.</summary>
     public HashSet<TopicPartition> Partitions { get; } = [];
 
     /// <summary>What the names in <see cref="Partitions"/> may take in a record.</summary>
@@ -62,10 +66,10 @@ internal sealed class Transaction(string id)
 
     public long UpdateMs { get; set; }
 
-    /// <summary>The flow that the client speaks: 2 where each transaction has an epoch of its own (KIP-890), else 0.</summary>
+    /// <summary>The client's transaction protocol version: 2 if each transaction has its own epoch (KIP-890), otherwise 0.</summary>
     public short Version { get; set; }
 
-    /// <summary>Requests that wait until the partitions have heard of the transaction's end.</summary>
+    /// <summary>Requests that wait until the transaction's markers are written.</summary>
     public List<CoordinatorRequest> Waiting { get; } = [];
 
     public bool BumpsEpochs => Version >= TransactionRecords.BumpingVersion;

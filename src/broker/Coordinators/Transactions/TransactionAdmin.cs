@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Transactions;
 
-/// <summary>ListTransactions, versions 0 to 2, and DescribeTransactions. Which ids a principal may see is the caller's to decide.</summary>
+/// <summary>ListTransactions, versions 0 to 2, and DescribeTransactions. The caller hides the ids that the principal may not see.</summary>
 internal sealed class TransactionAdmin(Dictionary<string, Transaction> transactions)
 {
     private const int MaxPatternLength = 1_000;
@@ -34,7 +34,8 @@ internal sealed class TransactionAdmin(Dictionary<string, Transaction> transacti
                 && (request.DurationFilter < 0 || nowMs - transaction.StartMs > request.DurationFilter)
                 && pattern?.IsMatch(transaction.Id) != false)
             {
-                response.TransactionStates.Add(new() { TransactionalId = transaction.Id, ProducerId = transaction.ProducerId, TransactionState = state });
+                response.TransactionStates.Add(
+                    new() { TransactionalId = transaction.Id, ProducerId = transaction.ProducerId, TransactionState = state });
             }
         }
 
@@ -59,7 +60,11 @@ internal sealed class TransactionAdmin(Dictionary<string, Transaction> transacti
         Topics =
         [
             .. transaction.Partitions.GroupBy(partition => partition.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal)
-                .Select(topic => new DescribeTransactionsResponse.TopicData { Topic = topic.Key, Partitions = [.. topic.Select(partition => partition.Partition).Order()] }),
+                .Select(topic => new DescribeTransactionsResponse.TopicData
+                {
+                    Topic = topic.Key,
+                    Partitions = [.. topic.Select(partition => partition.Partition).Order()]
+                }),
         ],
     };
 
@@ -74,7 +79,9 @@ internal sealed class TransactionAdmin(Dictionary<string, Transaction> transacti
 
         try
         {
-            pattern = text.Length <= MaxPatternLength ? new Regex($"^(?:{text})\\z", RegexOptions.NonBacktracking | RegexOptions.CultureInvariant) : null;
+            pattern = text.Length <= MaxPatternLength
+                ? new Regex($"^(?:{text})\\z", RegexOptions.NonBacktracking | RegexOptions.CultureInvariant)
+                : null;
             return pattern is not null;
         }
         catch (Exception e) when (e is ArgumentException or NotSupportedException)

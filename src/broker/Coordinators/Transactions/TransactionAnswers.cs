@@ -7,7 +7,8 @@ namespace Milena.Coordinators.Transactions;
 public static class TransactionAnswers
 {
     /// <summary>The answer for one transaction.</summary>
-    public static AddPartitionsToTxnResponse.AddPartitionsToTxnResult Of(AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, Func<TopicPartition, ErrorCode> errorOf)
+    public static AddPartitionsToTxnResponse.AddPartitionsToTxnResult Of(
+        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, Func<TopicPartition, ErrorCode> errorOf)
     {
         return new() { TransactionalId = asked.TransactionalId, TopicResults = asked.Topics.ConvertAll(OfTopic) };
 

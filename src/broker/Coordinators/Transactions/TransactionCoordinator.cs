@@ -4,19 +4,23 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Transactions;
 
-/// <summary>The transactional ids of one partition of <c>__transaction_state</c>: their producers, and the transactions that these have open.</summary>
+/// <summary>
+/// The transactional ids of one partition of <c>__transaction_state</c>: their producers, and the transactions that these have open.
+/// </summary>
 /// <remarks>
-/// As with groups, the state changes when a request is handled, and answers and calls wait until its record is committed. Whatever a crash
-/// interrupts is either not in the log, and was not answered, or it is there and goes on with the next coordinator (<see cref="Loaded"/>).
+/// As with groups, the state changes when a request is handled, and responses and calls wait until its record is committed. Work that a crash
+/// interrupts is either not in the log and was not answered, or is in the log and is continued by the next coordinator (<see cref="Loaded"/>).
 /// </remarks>
 public sealed class TransactionCoordinator : ICoordinator
 {
-    /// <summary>How long a request waits for the partitions to hear of the end of the last transaction, before the client has to ask again.</summary>
+    /// <summary>How long a request waits for the markers of the previous transaction, before the client has to retry.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     private const int MaxWaiting = 16;
 
-    /// <summary>From this version on brokers ask, and for clients of the second version of the protocol they also add.</summary>
+    /// <summary>
+    /// From this version on, brokers send AddPartitionsToTxn. For clients of transaction protocol version 2 they also add the partitions.
+    /// </summary>
     private const short BrokersAdd = 4;
 
     private readonly Dictionary<string, Transaction> _transactions = new(StringComparer.Ordinal);
@@ -33,7 +37,7 @@ public sealed class TransactionCoordinator : ICoordinator
         _admin = new TransactionAdmin(_transactions);
     }
 
-    /// <summary>Records that could not be read, and were passed over in the replay.</summary>
+    /// <summary>The number of unreadable records that the replay skipped.</summary>
     public long MalformedRecords { get; private set; }
 
     public int Count => _transactions.Count;
@@ -77,7 +81,10 @@ public sealed class TransactionCoordinator : ICoordinator
                 Add(request, add, step);
                 break;
             case EndTxnRequest end:
-                effects.Reply(request.ReplyTo, TransactionEnding.End(_transactions.GetValueOrDefault(end.TransactionalId), end, request.ApiVersion, request.SpareProducerId, step));
+                effects.Reply(
+                    request.ReplyTo,
+                    TransactionEnding.End(
+                        _transactions.GetValueOrDefault(end.TransactionalId), end, request.ApiVersion, request.SpareProducerId, step));
                 break;
             case ListTransactionsRequest list:
                 effects.Reply(request.ReplyTo, _admin.List(list, step.NowMs));
@@ -131,12 +138,14 @@ public sealed class TransactionCoordinator : ICoordinator
         }
     }
 
-    /// <summary>What the state says, a line for each id in order; for tests that compare two of them.</summary>
+    /// <summary>The state as text, one sorted line per id, for tests that compare two coordinators.</summary>
     public IReadOnlyList<string> Snapshot() =>
     [
         .. _transactions.Values.OrderBy(transaction => transaction.Id, StringComparer.Ordinal).Select(transaction =>
-            $"{transaction.Id}: {transaction.Status} {transaction.ProducerId}/{transaction.Epoch} v{transaction.Version} after {transaction.LastEpoch} {transaction.TimeoutMs} ms since {transaction.StartMs}, "
-            + $"before {transaction.PreviousProducerId}, next {transaction.NextProducerId}, {string.Join(' ', transaction.Partitions.Select(partition => partition.ToString()).Order(StringComparer.Ordinal))}"),
+            $"{transaction.Id}: {transaction.Status} {transaction.ProducerId}/{transaction.Epoch} v{transaction.Version} after "
+                + $"{transaction.LastEpoch} {transaction.TimeoutMs} ms since {transaction.StartMs}, "
+            + $"before {transaction.PreviousProducerId}, next {transaction.NextProducerId}, "
+            + $"{string.Join(' ', transaction.Partitions.Select(partition => partition.ToString()).Order(StringComparer.Ordinal))}"),
     ];
 
     private void Initiate(in CoordinatorRequest request, InitProducerIdRequest initiate, in TransactionStep step)
@@ -155,7 +164,7 @@ public sealed class TransactionCoordinator : ICoordinator
         }
     }
 
-    /// <summary>The requests that have waited take a step each, for the records of a step are one batch.</summary>
+    /// <summary>Handles the next waiting request. Each request gets its own step, because the records of a step are one batch.</summary>
     private void HandleNext(Transaction transaction, DateTimeOffset now, CoordinatorEffects effects)
     {
         if (transaction.Waiting.Count == 0)
@@ -173,15 +182,17 @@ public sealed class TransactionCoordinator : ICoordinator
         Handle(next, now, effects);
     }
 
-    /// <summary>The request is about one transaction: the caller has made one of each.</summary>
+    /// <summary>Handles a request for one transaction. The caller has split a request for several transactions.</summary>
     private void Add(in CoordinatorRequest request, AddPartitionsToTxnRequest add, in TransactionStep step)
     {
         var asked = add.Transactions[0];
         var transaction = _transactions.GetValueOrDefault(asked.TransactionalId);
         var answer = _adding.Add(transaction, asked, request.ApiVersion >= BrokersAdd ? TransactionRecords.BumpingVersion : (short)0, step);
-        if (!asked.VerifyOnly && transaction is { IsEnding: true } && answer.TopicResults.Exists(topic => topic.ResultsByPartition.Exists(one => one.PartitionErrorCode == ErrorCode.ConcurrentTransactions)))
+        if (!asked.VerifyOnly && transaction is { IsEnding: true } && answer.TopicResults.Exists(topic =>
+            topic.ResultsByPartition.Exists(one => one.PartitionErrorCode == ErrorCode.ConcurrentTransactions)))
         {
-            // Producers go on with their next transaction as soon as they hear that the last one is committed, which is before its partitions hear of it.
+            // Wait instead of refusing: producers start the next transaction as soon as the commit is confirmed, which is before its markers are
+            // written.
             Wait(transaction, request, step);
             return;
         }
@@ -189,7 +200,7 @@ public sealed class TransactionCoordinator : ICoordinator
         step.Effects.Reply(request.ReplyTo, new AddPartitionsToTxnResponse { ResultsByTransaction = [answer] });
     }
 
-    /// <summary>Looks at a request again when the last transaction of its id has ended.</summary>
+    /// <summary>Parks a request until the previous transaction of its id has ended.</summary>
     private static void Wait(Transaction transaction, in CoordinatorRequest request, in TransactionStep step)
     {
         if (transaction.Waiting.Count == MaxWaiting)
@@ -216,17 +227,20 @@ public sealed class TransactionCoordinator : ICoordinator
         transaction.Waiting.Clear();
     }
 
-    private static void Refuse(in CoordinatorRequest request, ErrorCode error, CoordinatorEffects effects) => effects.Reply(request.ReplyTo, request.Request switch
-    {
-        AddPartitionsToTxnRequest add => new AddPartitionsToTxnResponse { ResultsByTransaction = [TransactionAnswers.Of(add.Transactions[0], _ => error)] },
-        _ => new InitProducerIdResponse { ErrorCode = error, ProducerId = Transaction.NoProducerId, ProducerEpoch = Transaction.NoEpoch },
-    });
+    private static void Refuse(in CoordinatorRequest request, ErrorCode error, CoordinatorEffects effects) =>
+        effects.Reply(request.ReplyTo, request.Request switch
+        {
+            AddPartitionsToTxnRequest add =>
+                new AddPartitionsToTxnResponse { ResultsByTransaction = [TransactionAnswers.Of(add.Transactions[0], _ => error)] },
+            _ => new InitProducerIdResponse { ErrorCode = error, ProducerId = Transaction.NoProducerId, ProducerEpoch = Transaction.NoEpoch },
+        });
 
     private void AbortLate(in TransactionStep step)
     {
         var nowMs = step.NowMs;
         var bytes = 0L;
-        foreach (var transaction in _transactions.Values.Where(one => one.Status == TransactionStatus.Ongoing && nowMs - one.StartMs >= one.TimeoutMs))
+        foreach (var transaction in _transactions.Values.Where(
+            one => one.Status == TransactionStatus.Ongoing && nowMs - one.StartMs >= one.TimeoutMs))
         {
             bytes += transaction.PartitionBytes + TransactionRecords.MaxBytesOf(transaction.Id);
             if (bytes > _settings.MaxBatchBytes)
@@ -245,7 +259,9 @@ public sealed class TransactionCoordinator : ICoordinator
     {
         var before = step.NowMs - (long)_settings.IdExpiration.TotalMilliseconds;
         var bytes = 0L;
-        foreach (var transaction in _transactions.Values.Where(one => !one.IsEnding && one.Status != TransactionStatus.Ongoing && one.UpdateMs <= before).ToList())
+        foreach (var transaction in _transactions.Values
+            .Where(one => !one.IsEnding && one.Status != TransactionStatus.Ongoing && one.UpdateMs <= before)
+            .ToList())
         {
             bytes += TransactionRecords.MaxBytesOf(transaction.Id);
             if (bytes > _settings.MaxBatchBytes)

@@ -3,17 +3,20 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Transactions;
 
-/// <summary>Ends transactions: at their client's wish (EndTxn, versions 0 to 5), because another producer takes over, or because their time is up.</summary>
+/// <summary>
+/// Ends transactions: at their client's wish (EndTxn, versions 0 to 5), because another producer takes over, or because their time is up.
+/// </summary>
 /// <remarks>
-/// A transaction is committed or aborted when the first of two records says so. Then its partitions hear of it, and the second record
-/// follows. A new coordinator finds the first record and goes on from there.
+/// The first of two records decides whether a transaction is committed or aborted. Then the markers are written to its partitions, and the second
+/// record follows. A new coordinator finds the first record and continues from there.
 /// </remarks>
 internal sealed class TransactionEnding
 {
-    /// <summary>From this version on the answer tells the producer id and epoch of the next transaction (KIP-890).</summary>
+    /// <summary>From this version on, the response carries the producer id and epoch of the next transaction (KIP-890).</summary>
     public const short BumpingRequest = 5;
 
-    public static EndTxnResponse End(Transaction? transaction, EndTxnRequest request, short apiVersion, long? spareProducerId, in TransactionStep step)
+    public static EndTxnResponse End(
+        Transaction? transaction, EndTxnRequest request, short apiVersion, long? spareProducerId, in TransactionStep step)
     {
         if (transaction is null)
         {
@@ -21,14 +24,16 @@ internal sealed class TransactionEnding
         }
 
         var bumps = apiVersion >= BumpingRequest;
-        // The client has not heard of the end of its transaction, which gave it a new epoch or, after the last one, a new producer id.
-        var isRepeated = bumps && transaction.BumpsEpochs && !transaction.IsEnding && transaction.Status is not (TransactionStatus.Ongoing or TransactionStatus.Empty)
+        // A retry: the client missed the response that gave it a new epoch or, after the last epoch, a new producer id.
+        var isRepeated = bumps && transaction.BumpsEpochs && !transaction.IsEnding
+            && transaction.Status is not (TransactionStatus.Ongoing or TransactionStatus.Empty)
             && (transaction.ProducerId == request.ProducerId
                 ? transaction.Epoch == request.ProducerEpoch + 1 && transaction.Epoch <= Transaction.LastEpochForClients
-                : transaction.PreviousProducerId == request.ProducerId && request.ProducerEpoch == Transaction.LastEpochForClients && transaction.Epoch == 0);
+                : transaction.PreviousProducerId == request.ProducerId && request.ProducerEpoch == Transaction.LastEpochForClients
+                    && transaction.Epoch == 0);
         if (transaction.ProducerId != request.ProducerId && !isRepeated)
         {
-            // The client may have its next producer id already, and end the transaction after this one.
+            // The client may already have its next producer id, and be ending the following transaction.
             return Refuse(transaction.IsEnding && transaction.NextProducerId == request.ProducerId && request.ProducerId != Transaction.NoProducerId
                 ? ErrorCode.ConcurrentTransactions
                 : ErrorCode.InvalidProducerIdMapping);
@@ -36,7 +41,7 @@ internal sealed class TransactionEnding
 
         if (transaction.Epoch != request.ProducerEpoch && !isRepeated)
         {
-            // While the transaction ends its epoch is already the next one: the same request, sent again.
+            // While a transaction ends, its epoch is already raised. A request with the epoch before that is a retry.
             return Refuse(bumps && transaction.BumpsEpochs && transaction.IsEnding && transaction.Epoch == request.ProducerEpoch + 1
                 ? WhileEnding(transaction, request.Committed)
                 : ErrorCode.ProducerFenced);
@@ -47,12 +52,14 @@ internal sealed class TransactionEnding
             case TransactionStatus.Ongoing:
                 break;
             case TransactionStatus.PrepareCommit or TransactionStatus.PrepareAbort:
-                // With the epoch that a client has for its next transaction, the request is about that one.
+                // If the epoch was raised, a request that carries the new epoch is about the client's next transaction.
                 return Refuse(bumps && transaction.BumpsEpochs ? ErrorCode.ConcurrentTransactions : WhileEnding(transaction, request.Committed));
             case TransactionStatus.CompleteCommit or TransactionStatus.CompleteAbort when isRepeated || !bumps:
-                return request.Committed == (transaction.Status == TransactionStatus.CompleteCommit) ? Answer(transaction) : Refuse(ErrorCode.InvalidTxnState);
+                return request.Committed == (transaction.Status == TransactionStatus.CompleteCommit)
+                    ? Answer(transaction)
+                    : Refuse(ErrorCode.InvalidTxnState);
             default:
-                // Clients of the second version abort what may not have begun, and rely on the new epoch.
+                // Clients of protocol version 2 may abort a transaction that never began, and rely on getting a new epoch.
                 if (!bumps || request.Committed)
                 {
                     return Refuse(ErrorCode.InvalidTxnState);
@@ -80,7 +87,7 @@ internal sealed class TransactionEnding
         Begin(transaction, commit: false, spareProducerId: null, step);
     }
 
-    /// <summary>Aborts an open transaction that its own producer has given up, and which goes on with the next epoch.</summary>
+    /// <summary>Aborts an open transaction that its own producer has abandoned. The producer continues with the next epoch.</summary>
     public static void AbortForSameProducer(Transaction transaction, in TransactionStep step)
     {
         transaction.PreviousProducerId = transaction.ProducerId;
@@ -88,14 +95,17 @@ internal sealed class TransactionEnding
         Begin(transaction, commit: false, spareProducerId: null, step);
     }
 
-    /// <summary>Has the transaction's partitions told, which is repeated by each new coordinator until it is done.</summary>
+    /// <summary>Requests the markers for the transaction's partitions. Each new coordinator repeats this until they are written.</summary>
     public static void Tell(Transaction transaction, in TransactionStep step) => step.Effects.Calls.Add(new WriteMarkers(
-        transaction.Id, transaction.ProducerId, transaction.Epoch, transaction.Status == TransactionStatus.PrepareCommit, transaction.Version, [.. transaction.Partitions]));
+        transaction.Id, transaction.ProducerId, transaction.Epoch, transaction.Status == TransactionStatus.PrepareCommit, transaction.Version,
+        [.. transaction.Partitions]));
 
-    /// <summary>All partitions have heard of the transaction's end.</summary>
+    /// <summary>Completes a transaction whose markers are all written.</summary>
     public static void Complete(Transaction transaction, in TransactionStep step)
     {
-        transaction.Status = transaction.Status == TransactionStatus.PrepareCommit ? TransactionStatus.CompleteCommit : TransactionStatus.CompleteAbort;
+        transaction.Status = transaction.Status == TransactionStatus.PrepareCommit
+            ? TransactionStatus.CompleteCommit
+            : TransactionStatus.CompleteAbort;
         transaction.Clear();
         if (transaction.NextProducerId != Transaction.NoProducerId)
         {
@@ -132,7 +142,7 @@ internal sealed class TransactionEnding
     private static ErrorCode WhileEnding(Transaction transaction, bool commit) =>
         commit == (transaction.Status == TransactionStatus.PrepareCommit) ? ErrorCode.ConcurrentTransactions : ErrorCode.InvalidTxnState;
 
-    /// <summary>With the producer id and epoch that the next transaction has.</summary>
+    /// <summary>The response, with the producer id and epoch of the next transaction.</summary>
     private static EndTxnResponse Answer(Transaction transaction) => transaction.NextProducerId == Transaction.NoProducerId
         ? new() { ProducerId = transaction.ProducerId, ProducerEpoch = transaction.Epoch }
         : new() { ProducerId = transaction.NextProducerId, ProducerEpoch = 0 };

@@ -25,7 +25,11 @@ internal static class TransactionRecords
         TransactionPartitions = transaction.Status == TransactionStatus.Empty ? null :
         [
             .. transaction.Partitions.GroupBy(partition => partition.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal)
-                .Select(topic => new TransactionLogValue.PartitionsSchema { Topic = topic.Key, PartitionIds = [.. topic.Select(partition => partition.Partition).Order()] }),
+                .Select(topic => new TransactionLogValue.PartitionsSchema
+                {
+                    Topic = topic.Key,
+                    PartitionIds = [.. topic.Select(partition => partition.Partition).Order()]
+                }),
         ],
         TransactionLastUpdateTimestampMs = transaction.UpdateMs,
         TransactionStartTimestampMs = transaction.StartMs,
@@ -44,7 +48,8 @@ internal static class TransactionRecords
     public static bool TryRead(byte[] key, byte[]? value, out string id, out Transaction? transaction)
     {
         (id, transaction) = ("", null);
-        if (key.Length < PrefixBytes || BinaryPrimitives.ReadInt16BigEndian(key) != TransactionLogKey.ApiKey || !TransactionLogKey.TryRead(key.AsMemory(PrefixBytes), 0, out var read))
+        if (key.Length < PrefixBytes || BinaryPrimitives.ReadInt16BigEndian(key) != TransactionLogKey.ApiKey
+            || !TransactionLogKey.TryRead(key.AsMemory(PrefixBytes), 0, out var read))
         {
             return false;
         }
@@ -56,7 +61,8 @@ internal static class TransactionRecords
         }
 
         if (value.Length < PrefixBytes
-            || BinaryPrimitives.ReadInt16BigEndian(value) is var version && version is < TransactionLogValue.LowestVersion or > TransactionLogValue.HighestVersion
+            || BinaryPrimitives.ReadInt16BigEndian(value) is var version
+                && version is < TransactionLogValue.LowestVersion or > TransactionLogValue.HighestVersion
             || !TransactionLogValue.TryRead(value.AsMemory(PrefixBytes), version, out var recorded)
             || !Enum.IsDefined((TransactionStatus)recorded.TransactionStatus))
         {

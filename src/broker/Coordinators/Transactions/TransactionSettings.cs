@@ -2,13 +2,16 @@ using Milena.Settings;
 
 namespace Milena.Coordinators.Transactions;
 
-/// <summary>The broker settings that rule transactions, with Kafka's defaults; each says which key it is made from.</summary>
+/// <summary>The broker settings for transactions, with Kafka's defaults.</summary>
 public sealed record TransactionSettings
 {
     /// <summary><c>transaction.max.timeout.ms</c>: the longest time-out that a producer may ask for.</summary>
     public TimeSpan MaxTimeout { get; init; } = TimeSpan.FromMilliseconds(900_000);
 
-    /// <summary><c>transaction.abort.timed.out.transaction.cleanup.interval.ms</c>: how often the coordinator looks for transactions that are open for too long.</summary>
+    /// <summary>
+    /// <c>transaction.abort.timed.out.transaction.cleanup.interval.ms</c>: how often the coordinator looks for transactions that are open for too
+    /// long.
+    /// </summary>
     public TimeSpan TimeoutCheckInterval { get; init; } = TimeSpan.FromMilliseconds(10_000);
 
     /// <summary><c>transactional.id.expiration.ms</c>: how long an id without a transaction is remembered.</summary>

@@ -4,15 +4,15 @@ using Milena.Metadata.Image;
 
 namespace Milena.Coordinators.Groups.Assigned;
 
-/// <summary>A group whose partitions the coordinator assigns (KIP-848): its epochs, its members, and what each is to have in the end.</summary>
+/// <summary>A group whose partitions the coordinator assigns (KIP-848): its epochs, its members and their target assignments.</summary>
 /// <remarks>
-/// The group's epoch grows with each change of members, subscriptions or subscribed topics. A target assignment is made for an epoch, and each
-/// member comes to it by its own heartbeats. The class knows neither clocks nor records: its user writes down what it changes.
+/// The group epoch grows with each change of members, subscriptions or subscribed topics. A target assignment is computed for an epoch, and each
+/// member reaches it through its own heartbeats. The class uses no clock and writes no records: the caller must record what it changes.
 /// </remarks>
 internal abstract class AssignedGroup<TMember>(string id) : Group(id)
     where TMember : AssignedMember
 {
-    /// <summary>Any odd number with bits all over would do.</summary>
+    /// <summary>The multiplier of the topic hash. Any odd number with well-spread bits works.</summary>
     private const ulong Mixer = 0x9E3779B97F4A7C15;
 
     private readonly OrderedDictionary<string, TMember> _members = new(StringComparer.Ordinal);
@@ -20,7 +20,7 @@ internal abstract class AssignedGroup<TMember>(string id) : Group(id)
     private readonly Dictionary<string, int> _subscribers = new(StringComparer.Ordinal);
     private ImmutableDictionary<string, TopicImage>? _topicsSeen;
 
-    /// <summary>In the order in which they came.</summary>
+    /// <summary>The members, in the order in which they joined.</summary>
     public IReadOnlyList<TMember> Members => (IReadOnlyList<TMember>)_members.Values;
 
     public int Epoch { get; set; }
@@ -34,7 +34,7 @@ internal abstract class AssignedGroup<TMember>(string id) : Group(id)
     /// <summary>A hash of the topics that members subscribe to, as of the group's epoch; 0 where there are none.</summary>
     public long TopicsHash { get; set; }
 
-    /// <summary>What each member is to have in the end. Members without a share may be missing.</summary>
+    /// <summary>The target assignment of each member. Members without partitions may be missing.</summary>
     public IReadOnlyDictionary<string, PartitionSet> Targets => _targets;
 
     public IReadOnlyCollection<string> SubscribedTopics => _subscribers.Keys;
@@ -49,7 +49,7 @@ internal abstract class AssignedGroup<TMember>(string id) : Group(id)
 
     public PartitionSet TargetOf(string memberId) => _targets.GetValueOrDefault(memberId, PartitionSet.Empty);
 
-    /// <summary>An empty share is as good as none.</summary>
+    /// <summary>Sets a member's target assignment. An empty assignment is treated like none.</summary>
     public void SetTarget(string memberId, PartitionSet? share)
     {
         if (share is { Count: > 0 })
@@ -62,7 +62,7 @@ internal abstract class AssignedGroup<TMember>(string id) : Group(id)
         }
     }
 
-    /// <summary>Adds a member, or puts a changed one in the place of its former self.</summary>
+    /// <summary>Adds a member, or replaces the member that has the same id.</summary>
     public virtual void Set(TMember member)
     {
         if (_members.TryGetValue(member.Id, out var former))
@@ -86,8 +86,10 @@ internal abstract class AssignedGroup<TMember>(string id) : Group(id)
         return true;
     }
 
-    /// <summary>Compares the subscribed topics with those that the group's epoch knows.</summary>
-    /// <returns>Whether the group needs a new epoch. False at once if the cluster's topics are those of the last call, unless subscriptions have changed.</returns>
+    /// <summary>Compares the subscribed topics with their hash at the current group epoch.</summary>
+    /// <returns>
+    /// Whether the group needs a new epoch. False at once if the cluster's topics are those of the last call, unless subscriptions have changed.
+    /// </returns>
     public bool HaveTopicsChanged(MetadataImage cluster, bool subscriptionsChanged, out long hash)
     {
         hash = TopicsHash;
@@ -101,10 +103,10 @@ internal abstract class AssignedGroup<TMember>(string id) : Group(id)
         return hash != TopicsHash;
     }
 
-    /// <summary>The topics that a member subscribes to; a kind of group may know more than their names.</summary>
+    /// <summary>The topics that a member subscribes to. A subclass may add topics that the member does not name.</summary>
     protected virtual IEnumerable<string> TopicsOf(TMember member) => member.Topics;
 
-    /// <summary>What members subscribe to is counted anew, where it depends on more than the members.</summary>
+    /// <summary>Counts the subscribers of each topic again. Needed when subscriptions change without a change of the members.</summary>
     protected void Recount()
     {
         _subscribers.Clear();
@@ -114,7 +116,10 @@ internal abstract class AssignedGroup<TMember>(string id) : Group(id)
         }
     }
 
-    /// <summary>The same on all nodes, whatever the order of the names. Only what an assignor sees counts: names, ids and numbers of partitions.</summary>
+    /// <summary>
+    /// A hash that is equal on all nodes and independent of the order of the names. It covers only what an assignor sees: the topics and their
+    /// partition counts.
+    /// </summary>
     private static long HashOf(IEnumerable<string> topics, MetadataImage cluster)
     {
         var sum = 0UL;

@@ -1,8 +1,10 @@
 namespace Milena.Coordinators.Groups.Assigned;
 
-/// <summary>A member of a group whose partitions the coordinator assigns. A change makes a new instance, so that it can be compared with the former.</summary>
-/// <param name="Epoch">Which assignment the member has come to: it grows until it is the group's.</param>
-/// <param name="PreviousEpoch">The epoch before, by which a repeated request is known.</param>
+/// <summary>
+/// A member of a group whose partitions the coordinator assigns. A change makes a new instance, so that it can be compared with the former.
+/// </summary>
+/// <param name="Epoch">The epoch of the assignment that the member has reached. It grows until it equals the group's.</param>
+/// <param name="PreviousEpoch">The member's previous epoch, used to recognize a repeated request.</param>
 /// <param name="Topics">The names that the member subscribes to, in ascending order, each once.</param>
 /// <param name="Share">The partitions that the member may use now.</param>
 internal abstract record AssignedMember(
@@ -19,5 +21,6 @@ internal abstract record AssignedMember(
     public string? InstanceId { get; init; }
 
     /// <summary>Whether the member subscribes to the topics that the other one does.</summary>
-    public bool HasTopicsOf(AssignedMember other) => ReferenceEquals(Topics, other.Topics) || Topics.SequenceEqual(other.Topics, StringComparer.Ordinal);
+    public bool HasTopicsOf(AssignedMember other) =>
+        ReferenceEquals(Topics, other.Topics) || Topics.SequenceEqual(other.Topics, StringComparer.Ordinal);
 }

@@ -2,7 +2,7 @@ using System.Collections;
 
 namespace Milena.Coordinators.Groups.Assigned;
 
-/// <summary>One partition of a topic, by the topic's id: a topic that is created anew is another one.</summary>
+/// <summary>One partition of a topic. It uses the topic id, because a topic that is deleted and created again is a different topic.</summary>
 internal readonly record struct PartitionId(Guid Topic, int Partition) : IComparable<PartitionId>
 {
     public int CompareTo(PartitionId other) => Topic.CompareTo(other.Topic) is var order and not 0 ? order : Partition.CompareTo(other.Partition);
@@ -21,7 +21,7 @@ internal sealed class PartitionSet : IReadOnlyList<PartitionId>, IEquatable<Part
 
     public PartitionId this[int index] => _sorted[index];
 
-    /// <summary>By topic, as messages and records have them.</summary>
+    /// <summary>The partitions grouped by topic, as messages and records list them.</summary>
     public IEnumerable<(Guid Topic, List<int> Partitions)> ByTopic
     {
         get
@@ -40,7 +40,7 @@ internal sealed class PartitionSet : IReadOnlyList<PartitionId>, IEquatable<Part
         }
     }
 
-    /// <summary>In any order; what comes twice counts once.</summary>
+    /// <summary>Creates a set from partitions in any order. Duplicates are removed.</summary>
     public static PartitionSet Of(IEnumerable<PartitionId> partitions)
     {
         var sorted = partitions.Distinct().ToArray();
@@ -63,7 +63,7 @@ internal sealed class PartitionSet : IReadOnlyList<PartitionId>, IEquatable<Part
 
     public PartitionSet Union(PartitionSet other) => other.Count == 0 ? this : Count == 0 ? other : Of(_sorted.Concat(other._sorted));
 
-    /// <returns>The same instance if all pass, so that what has not changed is found fast.</returns>
+    /// <returns>The same instance if all partitions match, so that an unchanged set is fast to compare.</returns>
     public PartitionSet Where(Predicate<PartitionId> predicate)
     {
         var kept = Array.FindAll(_sorted, predicate);

@@ -2,15 +2,15 @@ using Milena.Coordinators.Runtime;
 
 namespace Milena.Coordinators.Groups.Assigned;
 
-/// <summary>Until when something is expected of members, such as their next heartbeat. Not recorded: it begins anew after a change of leader.</summary>
-/// <param name="kind">Of the timers.</param>
+/// <summary>Deadlines for members, such as for their next heartbeat. They are not recorded, so they start again after a change of leader.</summary>
+/// <param name="kind">The kind of the timers that this instance sets.</param>
 internal sealed class Sessions(string kind)
 {
     private readonly Dictionary<TimerName, (DateTimeOffset Deadline, DateTimeOffset TimerDue)> _sessions = [];
 
     public bool Has(string groupId, string memberId) => _sessions.ContainsKey(new TimerName(kind, groupId, memberId));
 
-    /// <summary>Begins or prolongs. Sets a timer only if none is set that fires in time: most calls move the deadline alone.</summary>
+    /// <summary>Starts or extends a session. Sets a timer only if no timer fires by the deadline, so most calls only move the deadline.</summary>
     public void Begin(string groupId, string memberId, TimeSpan timeout, in Step step)
     {
         var timer = new TimerName(kind, groupId, memberId);
@@ -34,8 +34,8 @@ internal sealed class Sessions(string kind)
         }
     }
 
-    /// <summary>The timer has fired.</summary>
-    /// <returns>Whether the time is up. Else another timer is set.</returns>
+    /// <summary>Handles a timer that has fired.</summary>
+    /// <returns>True if the deadline has passed. If the deadline was moved, another timer is set.</returns>
     public bool IsOver(TimerName timer, in Step step)
     {
         if (!_sessions.TryGetValue(timer, out var session))

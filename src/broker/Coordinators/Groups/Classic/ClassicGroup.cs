@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Classic;
 
-/// <summary>One classic group: its members, state, generation and offsets. Knows the rules that need no clock and answer nobody.</summary>
+/// <summary>One classic group: its members, state, generation and offsets. Holds the rules that need no clock and send no response.</summary>
 /// <remarks>
 /// Members keep the order in which they came, so that elections are the same on every run. Invariants: the leader is a member, or null in a
 /// group without members; each static instance has one member; the counts of protocols and of waiting members follow from the members.
@@ -35,10 +35,10 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     public int MembersAwaitingJoin { get; private set; }
 
-    /// <summary>Member ids that were handed out with MEMBER_ID_REQUIRED and not used yet, and when each lapses.</summary>
+    /// <summary>Member ids that were issued with MEMBER_ID_REQUIRED and are not used yet, with the time at which each expires.</summary>
     public Dictionary<string, DateTimeOffset> PendingJoins { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Members that were told the generation and have not sent SyncGroup.</summary>
+    /// <summary>Members that have received the generation and have not sent SyncGroup yet.</summary>
     public HashSet<string> PendingSyncs { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The topics that members of the consumer protocol subscribe to; null where that is not known.</summary>
@@ -47,7 +47,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
     /// <summary>When the time for joining is up; null outside PreparingRebalance.</summary>
     public DateTimeOffset? JoinDeadline { get; set; }
 
-    /// <summary>The first rebalance of an empty group, as long as it may still be extended; else null.</summary>
+    /// <summary>The delay of an empty group's first rebalance, while it may still be extended; otherwise null.</summary>
     public InitialDelay? InitialDelay { get; set; }
 
     public DateTimeOffset? SyncDeadline { get; set; }
@@ -60,13 +60,16 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     public bool UsesConsumerProtocol => ProtocolType == "consumer";
 
-    /// <summary>Retention runs from when the last member left; where there never was one, or there still are, from the commit.</summary>
+    /// <summary>
+    /// Offset retention counts from when the last member left. If the group has members, or never had any, it counts from the commit.
+    /// </summary>
     public override long? EmptySinceMs => ProtocolType is not null && State == GroupState.Empty ? StateTimestampMs : null;
 
     public override bool IsAwaited => PendingJoins.Count > 0;
 
-    /// <summary>A group with members keeps its offsets, but for topics that no member of a stable consumer group subscribes to any more.</summary>
-    public override bool KnowsSubscriptions => State == GroupState.Empty || (State == GroupState.Stable && UsesConsumerProtocol && SubscribedTopics is not null);
+    /// <summary>A group with members keeps its offsets, except for topics that no member of a stable consumer group subscribes to any more.</summary>
+    public override bool KnowsSubscriptions =>
+        State == GroupState.Empty || (State == GroupState.Stable && UsesConsumerProtocol && SubscribedTopics is not null);
 
     public override bool AllowsOffsetDeletion => State == GroupState.Empty || UsesConsumerProtocol;
 
@@ -74,7 +77,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     public bool CanRebalance => State is GroupState.Empty or GroupState.CompletingRebalance or GroupState.Stable;
 
-    /// <summary>The slowest member's.</summary>
+    /// <summary>The longest rebalance timeout of all members.</summary>
     public TimeSpan RebalanceTimeout
     {
         get
@@ -115,7 +118,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     public bool IsLeader(ClassicMember member) => LeaderId == member.Id;
 
-    /// <summary>Whether the sender of a request is who it says.</summary>
+    /// <summary>Checks that the sender of a request is a current member, and that its instance id belongs to its member id.</summary>
     public ErrorCode Validate(string memberId, string? instanceId)
     {
         if (instanceId is not null)
@@ -174,7 +177,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
         }
     }
 
-    /// <summary>A static member came back under a new id, in the old one's place: it keeps the assignment.</summary>
+    /// <summary>Replaces a static member that has rejoined under a new id. It keeps its position and its assignment.</summary>
     public ClassicMember Replace(ClassicMember old, string newMemberId)
     {
         var member = new ClassicMember(newMemberId, old.InstanceId, old.ClientId, old.ClientHost)
@@ -226,7 +229,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
     }
 
     /// <summary>Each member votes for the first of its protocols that all members know; most votes win, and the earlier voter breaks a tie.</summary>
-    /// <returns>Null if there is no such protocol, which <see cref="Supports"/> keeps from happening.</returns>
+    /// <returns>Null if the members have no common protocol, which <see cref="Supports"/> prevents.</returns>
     public string? SelectProtocol()
     {
         var votes = new OrderedDictionary<string, int>(StringComparer.Ordinal);
@@ -245,7 +248,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
         return votes.Count == 0 ? null : votes.MaxBy(vote => vote.Value).Key;
     }
 
-    /// <summary>The leader must be there to assign: one that did not rejoin gives way to a member that did.</summary>
+    /// <summary>Replaces a leader that did not rejoin with a member that did, because the leader must be present to assign.</summary>
     /// <returns>False if no member joined.</returns>
     public bool ElectLeaderAmongJoined()
     {
@@ -277,8 +280,8 @@ internal sealed class ClassicGroup(string id) : Group(id)
     {
         var generation = request.GenerationIdOrMemberEpoch;
 
-        // Without a generation the offsets are an administrator's, or a consumer's that assigns its partitions itself: then nobody may be
-        // in the group whose offsets they are.
+        // A commit without a generation comes from an administrator, or from a consumer that assigns its partitions itself. It is allowed only while
+        // the group is empty.
         if (generation < 0 && State == GroupState.Empty)
         {
             return ErrorCode.None;
@@ -302,7 +305,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
         return State == GroupState.CompletingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
     }
 
-    /// <summary>Members may go on with their transaction while the group rebalances: a new assignment waits for what is open (KIP-447).</summary>
+    /// <summary>Members may continue their transaction while the group rebalances: a new assignment waits for open transactions (KIP-447).</summary>
     public override ErrorCode CheckTransactionalCommit(OffsetCommitRequest request) =>
         Validate(request.MemberId, request.GroupInstanceId) is var error and not ErrorCode.None ? error
         : Generation != request.GenerationIdOrMemberEpoch ? ErrorCode.IllegalGeneration
@@ -345,8 +348,10 @@ internal sealed class ClassicGroup(string id) : Group(id)
     }
 }
 
-/// <summary>The wait before an empty group's first rebalance (KIP-134): extended as long as members come, within the rebalance timeout.</summary>
-/// <param name="Current">The stretch that is running.</param>
-/// <param name="Remaining">What may still be added to it.</param>
-/// <param name="MemberAdded">Whether somebody came during this stretch.</param>
+/// <summary>
+/// The delay before an empty group's first rebalance (KIP-134). It is extended while new members join, up to the rebalance timeout.
+/// </summary>
+/// <param name="Current">The length of the current waiting period.</param>
+/// <param name="Remaining">The time by which the delay may still be extended.</param>
+/// <param name="MemberAdded">Whether a member joined during the current period.</param>
 internal readonly record struct InitialDelay(TimeSpan Current, TimeSpan Remaining, bool MemberAdded);

@@ -75,7 +75,7 @@ internal sealed class ClassicGroups(GroupSettings settings, GroupTable groups, F
 
             if (group.Members.Count > settings.MaxSize)
             {
-                // The limit was lowered while no coordinator ran; a rebalance lets the members commit before some are left out.
+                // The size limit was lowered while no coordinator ran. A rebalance lets the members commit before some of them are removed.
                 _rebalancing.Prepare(group, step);
             }
         }

@@ -1,6 +1,6 @@
 namespace Milena.Coordinators.Groups.Classic;
 
-/// <summary>One assignor that a member offers, with the bytes that it would have the leader see.</summary>
+/// <summary>One assignor that a member offers, with the metadata that the member passes to the leader.</summary>
 internal readonly record struct GroupProtocol(string Name, ReadOnlyMemory<byte> Metadata)
 {
     public bool Matches(in GroupProtocol other) => Name == other.Name && Metadata.Span.SequenceEqual(other.Metadata.Span);
@@ -27,21 +27,24 @@ internal sealed class ClassicMember(string id, string? instanceId, string client
 
     public ReadOnlyMemory<byte> Assignment { get; set; }
 
-    /// <summary>Has not been answered a JoinGroup yet, so it cannot send heartbeats.</summary>
+    /// <summary>True until the member's first JoinGroup is answered. It cannot send heartbeats before that.</summary>
     public bool IsNew { get; set; }
 
-    /// <summary>Set through <see cref="ClassicGroup.SetAwaitingJoin"/>, which counts.</summary>
+    /// <summary>Set it through <see cref="ClassicGroup.SetAwaitingJoin"/>, which counts the waiting members.</summary>
     public Waiting? AwaitingJoin { get; internal set; }
 
     public Waiting? AwaitingSync { get; set; }
 
-    /// <summary>When the member is given up, unless it is heard of before.</summary>
+    /// <summary>When the member is removed, unless it sends a request before that.</summary>
     public DateTimeOffset Deadline { get; set; }
 
-    /// <summary>When the timer that is set for it fires, which may be earlier than the deadline: heartbeats move only the deadline.</summary>
+    /// <summary>When the member's session timer fires. This may be before the deadline, because heartbeats move only the deadline.</summary>
     public DateTimeOffset? TimerDue { get; set; }
 
-    /// <summary>A member that waits for an answer cannot send heartbeats; a new one is given up all the same, for its client may be gone.</summary>
+    /// <summary>
+    /// A member that waits for a response cannot send heartbeats, so its session does not expire. A new member still expires, because its client may
+    /// be gone.
+    /// </summary>
     public bool IsExcused => !IsNew && (AwaitingJoin is not null || AwaitingSync is not null);
 
     public bool Offers(IReadOnlyList<GroupProtocol> protocols)

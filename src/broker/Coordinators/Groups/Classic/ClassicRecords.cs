@@ -39,7 +39,7 @@ internal static class ClassicRecords
         return new CoordinatorRecord(KeyType, new GroupMetadataKey { Group = group.Id }, value, ValueVersion);
     }
 
-    /// <summary>A group that somebody knocked at: it exists, and a restart must not forget that.</summary>
+    /// <summary>The record of a group that a client has begun to join. The group exists from then on, also after a restart.</summary>
     public static CoordinatorRecord OfNewGroup(string groupId, long nowMs) => new(
         KeyType,
         new GroupMetadataKey { Group = groupId },
@@ -51,10 +51,12 @@ internal static class ClassicRecords
     /// <summary>An upper bound of what the group's record takes in a batch.</summary>
     public static long MaxBytesOf(ClassicGroup group)
     {
-        var bytes = RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(group.ProtocolType) + RecordSizes.OfText(group.ProtocolName) + RecordSizes.OfText(group.LeaderId);
+        var bytes = RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(group.ProtocolType) + RecordSizes.OfText(group.ProtocolName)
+            + RecordSizes.OfText(group.LeaderId);
         foreach (var member in group.Members)
         {
-            bytes += RecordSizes.Fixed + RecordSizes.OfText(member.Id) + RecordSizes.OfText(member.InstanceId) + RecordSizes.OfText(member.ClientId) + RecordSizes.OfText(member.ClientHost)
+            bytes += RecordSizes.Fixed + RecordSizes.OfText(member.Id) + RecordSizes.OfText(member.InstanceId) + RecordSizes.OfText(member.ClientId)
+                + RecordSizes.OfText(member.ClientHost)
                 + member.MetadataFor(group.ProtocolName).Length + member.Assignment.Length;
         }
 

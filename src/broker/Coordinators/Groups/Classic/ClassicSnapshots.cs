@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Milena.Coordinators.Groups.Classic;
 
-/// <summary>What the log says of a classic group, in comparable text.</summary>
+/// <summary>The recorded state of a classic group, as text that can be compared.</summary>
 internal static class ClassicSnapshots
 {
     public static GroupSnapshot Of(ClassicGroup group) => new(

@@ -5,10 +5,10 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Groups.Classic;
 
 /// <summary>DescribeGroups, versions 0 to 6. Groups of other kinds are not found by it.</summary>
-/// <remarks>Authorized operations are the caller's to fill in.</remarks>
+/// <remarks>The caller fills in the authorized operations.</remarks>
 internal sealed class DescribeHandling(GroupTable groups)
 {
-    /// <summary>From this version on an unknown group is an error; before, it was a dead one (KIP-1043).</summary>
+    /// <summary>From this version on, an unknown group is an error. Earlier versions describe it as Dead (KIP-1043).</summary>
     private const short KnowsGroupIdNotFound = 6;
 
     public void Handle(in CoordinatorRequest envelope, DescribeGroupsRequest request, in Step step)

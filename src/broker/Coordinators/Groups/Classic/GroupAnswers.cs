@@ -15,7 +15,7 @@ internal static class GroupAnswers
     /// <summary>From this version on the leader can be told not to assign (KIP-814).</summary>
     public const short JoinCanSkipAssignment = 9;
 
-    /// <summary>There is no protocol to name: null where the version allows it, else empty.</summary>
+    /// <summary>Answers a JoinGroup with an error. The protocol name is null if the version allows that, and otherwise empty.</summary>
     public static void JoinFailed(this in Step step, Waiting waiting, string memberId, ErrorCode error) =>
         step.Effects.Reply(waiting.ReplyTo, new JoinGroupResponse
         {
@@ -24,7 +24,7 @@ internal static class GroupAnswers
             ProtocolName = waiting.ApiVersion >= JoinProtocolNameIsNullable ? null : "",
         });
 
-    /// <summary>The generation as this member sees it; only the leader sees the others.</summary>
+    /// <summary>Answers a JoinGroup with the new generation. Only the leader receives the list of members.</summary>
     public static void Joined(this in Step step, Waiting waiting, ClassicGroup group, ClassicMember member)
     {
         var response = NewGeneration(waiting, group, member.Id, group.LeaderId ?? "");
@@ -37,8 +37,8 @@ internal static class GroupAnswers
     }
 
     /// <summary>
-    /// A static member came back and nothing changes. A leader must not assign again: it is told so where the version allows it, and else
-    /// that its former id leads, so that it takes itself for a follower.
+    /// Answers a static member that rejoined without a rebalance. A leader must not assign again: newer versions get SkipAssignment, and older
+    /// versions get the member's former id as the leader, so that the client acts as a follower.
     /// </summary>
     public static void JoinedAgain(this in Step step, Waiting waiting, ClassicGroup group, ClassicMember member, string? formerLeader)
     {

@@ -4,17 +4,19 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Classic;
 
-/// <summary>JoinGroup, versions 0 to 9: who may become a member, and when that begins a rebalance.</summary>
+/// <summary>JoinGroup, versions 0 to 9: decides which clients become members, and when a join starts a rebalance.</summary>
 internal sealed class JoinHandling(GroupSettings settings, GroupTable groups, Rebalancing rebalancing, Func<Guid> newGuid)
 {
-    /// <summary>How many member ids one group may have handed out that were not used yet, or a client could fill the memory.</summary>
+    /// <summary>The most unused member ids that one group may have issued. Without a limit, a client could fill the memory.</summary>
     public const int MaxPendingJoins = 10_000;
 
     private readonly record struct Join(JoinGroupRequest Request, List<GroupProtocol> Protocols, string ClientId, string ClientHost, Waiting Waiting)
     {
         public TimeSpan SessionTimeout => TimeSpan.FromMilliseconds(Request.SessionTimeoutMs);
 
-        /// <summary>Version 0 has none, and members that loaded from old records have none either.</summary>
+        /// <summary>
+        /// Falls back to the session timeout: version 0 has no rebalance timeout, and neither have members loaded from old records.
+        /// </summary>
         public int RebalanceTimeoutMs => Request.RebalanceTimeoutMs < 0 ? Request.SessionTimeoutMs : Request.RebalanceTimeoutMs;
     }
 
@@ -101,8 +103,8 @@ internal sealed class JoinHandling(GroupSettings settings, GroupTable groups, Re
     }
 
     /// <remarks>
-    /// While members are joining, the size is that of those who have joined: it cuts a group down whose limit was lowered, the last to come
-    /// being left out.
+    /// During a rebalance only the members that have rejoined count. This shrinks a group whose limit was lowered: the last members to join are left
+    /// out.
     /// </remarks>
     private bool HasRoomFor(ClassicGroup group, string memberId) => group.State switch
     {
@@ -164,8 +166,8 @@ internal sealed class JoinHandling(GroupSettings settings, GroupTable groups, Re
     private void JoinKnown(ClassicGroup group, in Join join, in Step step)
     {
         var (memberId, instanceId) = (join.Request.MemberId, join.Request.GroupInstanceId);
-        // An id that the former coordinator handed out is as good: without a generation no member can hold partitions under it, and librdkafka
-        // waits three seconds after it was told that its id is unknown.
+        // Also accept a member id that the former coordinator issued while the group was forming: no member can hold partitions under it yet, and
+        // librdkafka waits three seconds after UNKNOWN_MEMBER_ID.
         if (instanceId is null && (group.PendingJoins.ContainsKey(memberId) || (group.WasForming && !group.HasMember(memberId))))
         {
             AddMember(group, join, memberId, step);
@@ -181,8 +183,8 @@ internal sealed class JoinHandling(GroupSettings settings, GroupTable groups, Re
     }
 
     /// <summary>
-    /// A member that repeats itself after a lost answer is told what it missed. A leader of a stable group that rejoins wants to assign
-    /// anew, and a member with other metadata wants another share: both begin a rebalance.
+    /// A member that repeats its request after a lost response gets the current generation. A rebalance starts if the leader of a stable group
+    /// rejoins, because it wants to assign again, or if the member's metadata has changed.
     /// </summary>
     private void Rejoin(ClassicGroup group, ClassicMember member, in Join join, in Step step)
     {
@@ -210,14 +212,14 @@ internal sealed class JoinHandling(GroupSettings settings, GroupTable groups, Re
         member.SessionTimeoutMs = join.Request.SessionTimeoutMs;
         if (member.AwaitingJoin is { } earlier)
         {
-            // The client gave that request up, but whoever waits for the answer still does.
+            // The client has abandoned the earlier request, but the handler of that request still waits for a response.
             step.JoinFailed(earlier, member.Id, ErrorCode.RebalanceInProgress);
         }
 
         group.SetAwaitingJoin(member, join.Waiting);
         if (member.IsNew)
         {
-            // It repeats its first request, and still cannot send heartbeats while it waits.
+            // The member repeats its first request, and still cannot send heartbeats while it waits.
             Rebalancing.TouchNew(group, member, step);
         }
         else
@@ -242,7 +244,7 @@ internal sealed class JoinHandling(GroupSettings settings, GroupTable groups, Re
         var nothingChanges = group.State == GroupState.Stable && group.SelectProtocol() == group.ProtocolName;
         if (nothingChanges && ClassicRecords.MaxBytesOf(group) <= settings.MaxBatchBytes)
         {
-            // The share of a static member is its instance's: nobody else has to know that it restarted (KIP-345).
+            // The assignment of a static member belongs to its instance id, so its restart needs no rebalance (KIP-345).
             group.SetAwaitingJoin(member, null);
             group.ReadSubscriptions();
             step.Effects.Append(ClassicRecords.OfGroup(group));
@@ -250,7 +252,7 @@ internal sealed class JoinHandling(GroupSettings settings, GroupTable groups, Re
         }
         else if (group.State == GroupState.CompletingRebalance)
         {
-            // The leader may be assigning to the id that is gone.
+            // Start another rebalance: the leader may be assigning partitions to the former member id.
             rebalancing.Prepare(group, step);
         }
         else
@@ -259,7 +261,7 @@ internal sealed class JoinHandling(GroupSettings settings, GroupTable groups, Re
         }
     }
 
-    /// <summary>Two processes with one instance id: the earlier one is told to stop.</summary>
+    /// <summary>Fences the earlier of two processes that use the same instance id.</summary>
     private static void Fence(ClassicGroup group, ClassicMember former, in Step step)
     {
         step.Effects.CancelTimer(TimerKinds.SessionOf(group.Id, former.Id));
@@ -276,7 +278,7 @@ internal sealed class JoinHandling(GroupSettings settings, GroupTable groups, Re
         }
     }
 
-    /// <summary>Copies, because the request's bytes are the connection's; a name that comes twice counts once.</summary>
+    /// <summary>Copies the protocols, because the request's buffer belongs to the connection. Duplicate names are skipped.</summary>
     private static List<GroupProtocol> ProtocolsOf(JoinGroupRequest request)
     {
         var names = new HashSet<string>(StringComparer.Ordinal);

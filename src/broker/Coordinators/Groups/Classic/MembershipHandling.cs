@@ -7,7 +7,7 @@ namespace Milena.Coordinators.Groups.Classic;
 /// <summary>Heartbeat, versions 0 to 4, and LeaveGroup, versions 0 to 5.</summary>
 internal sealed class MembershipHandling(GroupTable groups, Rebalancing rebalancing)
 {
-    /// <summary>Before this version a LeaveGroup is of one member, and its error stands at the top.</summary>
+    /// <summary>Before this version, a LeaveGroup names one member, and the error is a top-level field of the response.</summary>
     private const short LeaveIsBatch = 3;
 
     public void Handle(in CoordinatorRequest envelope, HeartbeatRequest request, in Step step) =>
@@ -120,7 +120,7 @@ internal sealed class MembershipHandling(GroupTable groups, Rebalancing rebalanc
         return error;
     }
 
-    /// <summary>However many left, one rebalance follows.</summary>
+    /// <summary>Starts one rebalance, however many members have left.</summary>
     private void Settle(ClassicGroup? group, bool anyLeft, in Step step)
     {
         if (group is null || !anyLeft)

@@ -2,19 +2,21 @@ using Milena.Model;
 
 namespace Milena.Coordinators.Groups.Classic;
 
-/// <summary>Takes a group from one generation to the next: who has to rejoin, how long that may take, who is left behind.</summary>
+/// <summary>Takes a group from one generation to the next: waits for the members to rejoin, limits that wait, and removes absent members.</summary>
 internal sealed class Rebalancing(GroupSettings settings)
 {
-    /// <summary>A new member cannot send heartbeats while its JoinGroup is parked, and its client may be gone: so long it is believed.</summary>
+    /// <summary>How long a new member stays while its JoinGroup is parked. It cannot send heartbeats, and its client may be gone.</summary>
     private static readonly TimeSpan NewMemberJoinTimeout = TimeSpan.FromMinutes(5);
 
-    /// <summary>A rebalance that nobody joined is looked at again no sooner, for a client may ask for a rebalance timeout of zero.</summary>
+    /// <summary>The shortest wait before a rebalance that no member joined is checked again. A client may set a rebalance timeout of zero.</summary>
     private static readonly TimeSpan MinPostponement = TimeSpan.FromSeconds(1);
 
-    /// <summary>The assignor of <c>Milena.Streams</c>, whose members go on with their tasks while others join: they gain nothing from a wait for each other.</summary>
+    /// <summary>
+    /// The assignor of <c>Milena.Streams</c>. Its groups skip the initial delay, because their members keep running their tasks while others join.
+    /// </summary>
     private const string WithoutWait = "milena-streams";
 
-    /// <summary>Starts a rebalance where there is none, else ends the joining if this was the last one that it waited for.</summary>
+    /// <summary>Starts a rebalance if none is running. Otherwise ends the join phase if all members have joined.</summary>
     public void PrepareOrComplete(ClassicGroup group, in Step step)
     {
         if (group.CanRebalance)
@@ -86,7 +88,7 @@ internal sealed class Rebalancing(GroupSettings settings)
         }
     }
 
-    /// <summary>Members that joined but did not come for their assignment hold nothing and are dropped.</summary>
+    /// <summary>Removes the members that joined but sent no SyncGroup in time. They hold no partitions.</summary>
     public void SyncTimerFired(ClassicGroup group, in Step step)
     {
         if (group.SyncDeadline is not { } deadline || group.PendingSyncs.Count == 0)
@@ -141,7 +143,9 @@ internal sealed class Rebalancing(GroupSettings settings)
         }
     }
 
-    /// <summary>Takes a member out of the group. It is told to join anew if it is waiting, for it may be alive.</summary>
+    /// <summary>
+    /// Removes a member from the group. A waiting request gets UNKNOWN_MEMBER_ID, so that a client that is still alive joins again.
+    /// </summary>
     public void Drop(ClassicGroup group, ClassicMember member, in Step step)
     {
         if (member.AwaitingJoin is { } joining)
@@ -160,7 +164,7 @@ internal sealed class Rebalancing(GroupSettings settings)
         step.Effects.CancelTimer(TimerKinds.SessionOf(group.Id, member.Id));
     }
 
-    /// <summary>The member was heard of: its session begins anew. Sets a timer only if none is set that fires in time.</summary>
+    /// <summary>Restarts the member's session after a request from it. Sets a timer only if no timer fires by the new deadline.</summary>
     public static void Touch(ClassicGroup group, ClassicMember member, in Step step) =>
         Touch(group, member, TimeSpan.FromMilliseconds(member.SessionTimeoutMs), step);
 
@@ -241,7 +245,10 @@ internal sealed class Rebalancing(GroupSettings settings)
         CompleteIfAllGone(group, step);
     }
 
-    /// <summary>With one fewer to wait for, the joining may be over; also an initial one, for what was waited for will not come.</summary>
+    /// <summary>
+    /// Ends the join phase if the group was waiting only for a member that has now expired. This also ends an initial delay, because that member will
+    /// not come.
+    /// </summary>
     private void CompleteIfAllGone(ClassicGroup group, in Step step)
     {
         if (group.State == GroupState.PreparingRebalance && group.HasAllMembersJoined)

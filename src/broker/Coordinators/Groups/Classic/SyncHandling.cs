@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Classic;
 
-/// <summary>SyncGroup, versions 0 to 5: the leader brings the assignment, everybody takes a share of it.</summary>
+/// <summary>SyncGroup, versions 0 to 5: the leader sends the assignment, and each member receives its part.</summary>
 internal sealed class SyncHandling(GroupSettings settings, GroupTable groups, Rebalancing rebalancing)
 {
     /// <summary>From this version on the protocol's type and name must be given (KIP-559).</summary>
@@ -23,7 +23,7 @@ internal sealed class SyncHandling(GroupSettings settings, GroupTable groups, Re
         }
         else if (!groups.TryGet(request.GroupId, out ClassicGroup? group) || !group.TryGetMember(request.MemberId, out var member))
         {
-            // An unknown instance id is worth telling from a fenced one even if the member is gone.
+            // Report a fenced instance id differently from an unknown one, even if the member is gone.
             step.SyncFailed(waiting, group?.Validate(request.MemberId, request.GroupInstanceId) ?? ErrorCode.UnknownMemberId);
         }
         else if (Check(group, request) is var error and not ErrorCode.None)
@@ -85,7 +85,7 @@ internal sealed class SyncHandling(GroupSettings settings, GroupTable groups, Re
         }
     }
 
-    /// <summary>The generation is complete with this: it is written down, and every share is answered when the record is committed.</summary>
+    /// <summary>Completes the generation with the leader's assignment. The members are answered when the group's record is committed.</summary>
     private void Assign(ClassicGroup group, SyncGroupRequest request, in Step step)
     {
         foreach (var member in group.Members)

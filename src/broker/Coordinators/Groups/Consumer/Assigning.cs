@@ -4,21 +4,25 @@ using Milena.Model;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>Notices what calls for a new assignment, and makes it.</summary>
+/// <summary>Detects when a consumer group needs a new target assignment, and computes it.</summary>
 internal sealed class Assigning(ConsumerGroupSettings settings, int maxBatchBytes)
 {
     private const int BytesOfPartition = sizeof(int);
 
     private static readonly IReadOnlyList<IPartitionAssignor> Known = [new UniformAssignor(), new RangeAssignor()];
 
-    /// <summary>The assignors that the broker's settings name, as far as there are such here.</summary>
-    private readonly IReadOnlyList<IPartitionAssignor> _assignors = [.. settings.Assignors.SelectMany(name => Known.Where(assignor => assignor.Name == name))];
+    /// <summary>The assignors that the broker's settings name, without those that are not implemented.</summary>
+    private readonly IReadOnlyList<IPartitionAssignor> _assignors =
+        [.. settings.Assignors.SelectMany(name => Known.Where(assignor => assignor.Name == name))];
 
-    /// <summary>Takes over what a member says. The group gets a new epoch if that, or the topics in the cluster, call for another assignment.</summary>
-    /// <param name="maySee">Whether the member may know of a topic that its regular expression matches.</param>
+    /// <summary>
+    /// Stores a member's subscription. The group gets a new epoch if the subscription or the cluster's topics require a new assignment.
+    /// </summary>
+    /// <param name="maySee">Whether the member is authorized to see a topic that its regular expression matches.</param>
     public void Subscribe(ConsumerGroup group, ConsumerMember member, Func<string, bool> maySee, in Step step)
     {
-        var isChanged = !group.TryGetMember(member.Id, out var former) || !member.HasTopicsOf(former) || member.Pattern != former.Pattern || member.Assignor != former.Assignor;
+        var isChanged = !group.TryGetMember(member.Id, out var former) || !member.HasTopicsOf(former) || member.Pattern != former.Pattern
+            || member.Assignor != former.Assignor;
         group.Write(member, step);
         if (member.Pattern is { } pattern && group.Patterns.Resolve(pattern, maySee, step) is { } resolved)
         {
@@ -35,7 +39,7 @@ internal sealed class Assigning(ConsumerGroupSettings settings, int maxBatchByte
     }
 
     /// <summary>Gives the group a new epoch, if it needs one.</summary>
-    /// <param name="isChanged">Members or subscriptions are others.</param>
+    /// <param name="isChanged">True if members or subscriptions have changed.</param>
     public static void Refresh(ConsumerGroup group, bool isChanged, in Step step)
     {
         if (group.HaveTopicsChanged(step.Cluster, isChanged, out var hash) || isChanged)
@@ -44,10 +48,13 @@ internal sealed class Assigning(ConsumerGroupSettings settings, int maxBatchByte
         }
     }
 
-    /// <summary>Makes the assignment of the group's epoch, unless the last one is too young: members that come together are assigned together.</summary>
+    /// <summary>
+    /// Computes the assignment for the group epoch, unless the last one is too recent: members that join together are assigned together.
+    /// </summary>
     public Refusal? Assign(ConsumerGroup group, in Step step)
     {
-        var isDue = group.Members.Count == 1 || Math.Abs(step.NowMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
+        var isDue = group.Members.Count == 1
+            || Math.Abs(step.NowMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
         if (group.Epoch <= group.AssignmentEpoch || !isDue)
         {
             return null;
@@ -60,17 +67,20 @@ internal sealed class Assigning(ConsumerGroupSettings settings, int maxBatchByte
             [.. group.SubscriptionOf(member).Order(StringComparer.Ordinal).Select(name => cluster.FindTopic(name)).OfType<TopicImage>()],
             group.TargetOf(member.Id))).ToList();
         var targets = AssignorOf(group).Assign(subscribers);
-        var bytes = targets.Sum(target => (long)RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(target.Key) + (target.Value.Count * BytesOfPartition));
+        var bytes = targets.Sum(target =>
+            (long)RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(target.Key) + (target.Value.Count * BytesOfPartition));
         if (bytes > maxBatchBytes)
         {
-            return new Refusal(ErrorCode.UnknownServerError, $"The assignment of group {group.Id} takes {bytes} bytes, more than a batch may have (message.max.bytes).");
+            return new Refusal(
+                ErrorCode.UnknownServerError,
+                $"The assignment of group {group.Id} takes {bytes} bytes, more than a batch may have (message.max.bytes).");
         }
 
         group.WriteTargets(targets, step);
         return null;
     }
 
-    /// <summary>The one that most members ask for; of several, the one that the broker's settings name first.</summary>
+    /// <summary>The assignor that most members ask for. In a tie, the first in the broker's settings wins.</summary>
     private IPartitionAssignor AssignorOf(ConsumerGroup group) =>
         _assignors.MaxBy(assignor => group.Members.Count(member => member.Assignor == assignor.Name)) ?? Known[0];
 

@@ -8,14 +8,14 @@ namespace Milena.Coordinators.Groups.Consumer;
 
 /// <summary>JoinGroup, SyncGroup, Heartbeat and LeaveGroup of members that speak the classic protocol in a group of the newer one.</summary>
 /// <remarks>
-/// Such a member learns by its heartbeat that it has to join again, gives partitions up by not naming them in its JoinGroup, and gets its share
-/// with SyncGroup. It is never the leader, for the coordinator assigns.
+/// Such a member learns from its heartbeat that it must join again, revokes partitions by omitting them from its JoinGroup, and gets its assignment
+/// with SyncGroup. It is never the leader, because the coordinator assigns.
 /// </remarks>
 internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, Membership membership, Assigning assigning, Func<Guid> newGuid)
 {
     private const short LeaveIsBatch = 3;
 
-    /// <returns>False if the request is about no group of the newer protocol.</returns>
+    /// <returns>False if the request is not for a group of the consumer protocol.</returns>
     public bool TryHandle(in CoordinatorRequest envelope, in Step step)
     {
         switch (envelope.Request)
@@ -23,7 +23,7 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
             case JoinGroupRequest join when groups.TryGet(join.GroupId, out ConsumerGroup? group):
                 if (group.Members.Count == 0)
                 {
-                    // The group is the classic protocol's from now on, and leaves its offsets.
+                    // The empty group becomes a classic group, which keeps the offsets.
                     group.Remove(step);
                     groups.Forget<ConsumerGroup>(group.Id);
                     return false;
@@ -47,20 +47,25 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
 
     private JoinGroupResponse Join(in CoordinatorRequest envelope, JoinGroupRequest request, ConsumerGroup group, in Step step)
     {
-        JoinGroupResponse Fail(ErrorCode error, string memberId) => new() { ErrorCode = error, MemberId = memberId, ProtocolName = request.Protocols.FirstOrDefault()?.Name ?? "" };
+        JoinGroupResponse Fail(ErrorCode error, string memberId) =>
+            new() { ErrorCode = error, MemberId = memberId, ProtocolName = request.Protocols.FirstOrDefault()?.Name ?? "" };
         var timeout = TimeSpan.FromMilliseconds(request.SessionTimeoutMs);
         if (timeout < settings.MinSessionTimeout || timeout > settings.MaxSessionTimeout)
         {
             return Fail(ErrorCode.InvalidSessionTimeout, request.MemberId);
         }
 
-        var protocols = request.Protocols.DistinctBy(protocol => protocol.Name).Select(protocol => new GroupProtocol(protocol.Name, protocol.Metadata.ToArray())).ToList();
-        if (request.ProtocolType != ConsumerGroup.TypeName || !HasCommon(group, request.MemberId, protocols) || !EmbeddedProtocol.TryReadSubscription(protocols[0].Metadata, out var subscription))
+        var protocols = request.Protocols.DistinctBy(protocol => protocol.Name)
+            .Select(protocol => new GroupProtocol(protocol.Name, protocol.Metadata.ToArray()))
+            .ToList();
+        if (request.ProtocolType != ConsumerGroup.TypeName || !HasCommon(group, request.MemberId, protocols)
+            || !EmbeddedProtocol.TryReadSubscription(protocols[0].Metadata, out var subscription))
         {
             return Fail(ErrorCode.InconsistentGroupProtocol, request.MemberId);
         }
 
-        if (Names.IsTooLong(envelope.ClientId) || Names.IsTooLong(request.GroupInstanceId) || protocols.Exists(protocol => Names.IsTooLong(protocol.Name)))
+        if (Names.IsTooLong(envelope.ClientId) || Names.IsTooLong(request.GroupInstanceId)
+            || protocols.Exists(protocol => Names.IsTooLong(protocol.Name)))
         {
             return Fail(ErrorCode.InvalidRequest, request.MemberId);
         }
@@ -96,7 +101,14 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         var member = membership.Advance(group, memberId, owned, step);
         membership.HeardOf(group, member, step);
         membership.CloseIfClassic(group, step);
-        return new JoinGroupResponse { GenerationId = member.Epoch, ProtocolType = ConsumerGroup.TypeName, ProtocolName = protocols[0].Name, Leader = "", MemberId = memberId };
+        return new JoinGroupResponse
+        {
+            GenerationId = member.Epoch,
+            ProtocolType = ConsumerGroup.TypeName,
+            ProtocolName = protocols[0].Name,
+            Leader = "",
+            MemberId = memberId
+        };
     }
 
     private SyncGroupResponse Sync(SyncGroupRequest request, ConsumerGroup group, in Step step)
@@ -121,7 +133,7 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         };
     }
 
-    /// <summary>The member has to join again if there is something to give up or to get, or something new to assign.</summary>
+    /// <summary>The member must join again if it has partitions to revoke or to receive, or if the group has a newer epoch.</summary>
     private ErrorCode Heartbeat(HeartbeatRequest request, ConsumerGroup group, in Step step)
     {
         if (Find(group, request.MemberId, request.GroupInstanceId, request.GenerationId, out var member) is var error and not ErrorCode.None)
@@ -131,7 +143,8 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
 
         membership.HeardOf(group, member, step);
         var isSettled = member.Epoch >= group.Epoch
-            && (member.State == MemberState.Stable || (member.State == MemberState.Waiting && !group.TargetOf(member.Id).Except(member.Share).Any(partition => group.IsFree(partition, member.Id))));
+            && (member.State == MemberState.Stable || (member.State == MemberState.Waiting
+                && !group.TargetOf(member.Id).Except(member.Share).Any(partition => group.IsFree(partition, member.Id))));
         if (isSettled)
         {
             return ErrorCode.None;
@@ -156,7 +169,8 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
                 error = ErrorCode.UnknownMemberId;
             }
 
-            response.Members.Add(new LeaveGroupResponse.MemberResponse { MemberId = one.MemberId, GroupInstanceId = one.GroupInstanceId, ErrorCode = error });
+            response.Members.Add(
+                new LeaveGroupResponse.MemberResponse { MemberId = one.MemberId, GroupInstanceId = one.GroupInstanceId, ErrorCode = error });
         }
 
         membership.Remove(group, found, step);
@@ -168,7 +182,7 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         return response;
     }
 
-    /// <param name="generation">That the member must have; null for any.</param>
+    /// <param name="generation">The generation that the member must have; null accepts any.</param>
     /// <param name="member">Set where there is no error.</param>
     private static ErrorCode Find(ConsumerGroup group, string memberId, string? instanceId, int? generation, out ConsumerMember member)
     {
@@ -183,7 +197,9 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
             : ErrorCode.None;
     }
 
-    /// <summary>Without the newer protocol the members have to find an assignor among them, so they must have one in common all the time.</summary>
+    /// <summary>
+    /// Whether the classic members have an assignor in common. They need one at all times, in case the group is downgraded to the classic protocol.
+    /// </summary>
     private static bool HasCommon(ConsumerGroup group, string memberId, List<GroupProtocol> protocols)
     {
         var common = protocols.Select(protocol => protocol.Name).ToHashSet();

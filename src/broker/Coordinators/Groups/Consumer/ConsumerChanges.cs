@@ -2,7 +2,7 @@ using Milena.Coordinators.Groups.Assigned;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>Changes a consumer group and writes the change down, so that the log always tells the state.</summary>
+/// <summary>Changes a consumer group and appends the records of the change, so that the log always matches the state.</summary>
 internal static class ConsumerChanges
 {
     /// <summary>Adds or changes a member; what stays as it was is not written again.</summary>
@@ -22,7 +22,7 @@ internal static class ConsumerChanges
         group.Set(member);
     }
 
-    /// <summary>Removes a member, and the regular expression that no other member has.</summary>
+    /// <summary>Removes a member, and its regular expression unless another member uses it.</summary>
     public static void Delete(this ConsumerGroup group, ConsumerMember member, in Step step)
     {
         ConsumerRecords.DeleteMember(group.Id, member.Id, step.Effects);
@@ -54,7 +54,7 @@ internal static class ConsumerChanges
         step.Effects.Append(ConsumerRecords.OfEpoch(group));
     }
 
-    /// <summary>Takes a new assignment over. Only shares that differ are written.</summary>
+    /// <summary>Applies a new target assignment. Records are written only for members whose target has changed.</summary>
     public static void WriteTargets(this ConsumerGroup group, IReadOnlyDictionary<string, PartitionSet> targets, in Step step)
     {
         foreach (var (memberId, target) in targets)

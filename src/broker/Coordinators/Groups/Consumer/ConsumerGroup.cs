@@ -5,21 +5,21 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>A group of the consumer protocol (KIP-848). Each partition has one member at most, also while members give partitions up.</summary>
+/// <summary>A group of the consumer protocol (KIP-848). Each partition belongs to at most one member, also while it is being revoked.</summary>
 internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
 {
     public const string TypeName = "consumer";
 
-    /// <summary>Before the first member joins, which gives the group the next epoch; as with Kafka.</summary>
+    /// <summary>The epoch of a new group, as in Kafka. The first member that joins raises it.</summary>
     public const int FirstEpoch = 1;
 
-    /// <summary>From this version on a commit names the member's epoch, and clients know what to do if it is an old one.</summary>
+    /// <summary>From this version on, a commit carries the member epoch, and clients can handle STALE_MEMBER_EPOCH.</summary>
     private const short CommitKnowsStaleEpoch = 9;
 
     private readonly Dictionary<string, string> _staticMembers = new(StringComparer.Ordinal);
     private readonly Dictionary<PartitionId, string> _holders = [];
 
-    /// <summary>The state is out of date.</summary>
+    /// <summary>True if the cached state must be computed again.</summary>
     private bool _hasMoved;
     private long? _emptySinceMs;
 
@@ -45,16 +45,16 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
         }
     }
 
-    /// <remarks>The log does not say it: after the coordinator has moved, the time counts from then on.</remarks>
+    /// <remarks>The log does not record this time, so it counts from the moment the coordinator loaded the group.</remarks>
     public override long? EmptySinceMs => Members.Count == 0 ? _emptySinceMs : null;
 
     /// <summary>The topics that the members' regular expressions match.</summary>
     public TopicPatterns Patterns { get; } = new();
 
-    /// <summary>The last member has left, or the group was found without members.</summary>
+    /// <summary>Notes that the last member has left, or that the group was loaded without members.</summary>
     public void Emptied(long nowMs) => _emptySinceMs = nowMs;
 
-    /// <summary>The epochs have changed: the state follows from them.</summary>
+    /// <summary>Notes that the epochs have changed, so that the state is computed again.</summary>
     public void Moved() => _hasMoved = true;
 
     public override void Set(ConsumerMember member)
@@ -95,7 +95,7 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
         return true;
     }
 
-    /// <summary>Whether no other member has the partition, or may still be reading it.</summary>
+    /// <summary>True if no other member owns the partition or may still be reading it.</summary>
     public bool IsFree(PartitionId partition, string memberId) => !_holders.TryGetValue(partition, out var holder) || holder == memberId;
 
     public bool TryGetStaticMember(string instanceId, [NotNullWhen(true)] out ConsumerMember? member)
@@ -113,7 +113,8 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
 
     public override ErrorCode CheckCommit(OffsetCommitRequest request, short version)
     {
-        // Without an epoch the offsets are an administrator's, or a consumer's that assigns its partitions itself: then the group must be empty.
+        // A commit without an epoch comes from an administrator, or from a consumer that assigns its partitions itself. It is allowed only while the
+        // group is empty.
         if (request.GenerationIdOrMemberEpoch < 0 && Members.Count == 0)
         {
             return ErrorCode.None;
@@ -129,7 +130,7 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
     public override ErrorCode CheckTransactionalCommit(OffsetCommitRequest request) =>
         !TryGetMember(request.MemberId, out var member) ? ErrorCode.UnknownMemberId
         : IsOf(member, request) ? ErrorCode.None
-        // Clients know no newer error in the answer to TxnOffsetCommit.
+        // Clients do not understand STALE_MEMBER_EPOCH in a TxnOffsetCommit response.
         : ErrorCode.IllegalGeneration;
 
     public override ErrorCode CheckFetch(string? memberId, int memberEpoch) =>
@@ -150,7 +151,9 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
         StateTimestampMs: null,
         string.Join('\n', Members.OrderBy(member => member.Id, StringComparer.Ordinal).Select(member =>
             $"{(member with { Topics = [] })} topics={string.Join(',', member.Topics)} target={TargetOf(member.Id)}")
-            .Append($"assignment={AssignmentEpoch} at {AssignedAtMs}, topics={TopicsHash} {string.Join(',', SubscribedTopics.Order(StringComparer.Ordinal))}")));
+            .Append(
+                $"assignment={AssignmentEpoch} at {AssignedAtMs}, "
+                    + $"topics={TopicsHash} {string.Join(',', SubscribedTopics.Order(StringComparer.Ordinal))}")));
 
     protected override IEnumerable<string> TopicsOf(ConsumerMember member) =>
         member.Pattern is null ? member.Topics : member.Topics.Union(Patterns.TopicsOf(member.Pattern), StringComparer.Ordinal);
@@ -158,12 +161,16 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
     /// <summary>All topics that a member subscribes to, those of its regular expression included.</summary>
     public IEnumerable<string> SubscriptionOf(ConsumerMember member) => TopicsOf(member);
 
-    /// <summary>Whether a commit has the member's epoch, or an older one of which the member had the partitions already: it has not heard of the newer one yet.</summary>
+    /// <summary>
+    /// Whether a commit carries the member's epoch, or an older epoch in which the member already owned all the partitions. In that case the member
+    /// has not learned its new epoch yet.
+    /// </summary>
     private static bool IsOf(ConsumerMember member, OffsetCommitRequest commit)
     {
         var epoch = commit.GenerationIdOrMemberEpoch;
         return epoch == member.Epoch || (member.Classic is null && epoch > 0 && epoch < member.Epoch
-            && commit.Topics.TrueForAll(topic => topic.Partitions.TrueForAll(partition => member.Since.Has(new PartitionId(topic.TopicId, partition.PartitionIndex), epoch))));
+            && commit.Topics.TrueForAll(topic =>
+                topic.Partitions.TrueForAll(partition => member.Since.Has(new PartitionId(topic.TopicId, partition.PartitionIndex), epoch))));
     }
 
     private void Release(ConsumerMember member)

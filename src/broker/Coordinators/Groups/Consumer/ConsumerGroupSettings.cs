@@ -13,7 +13,7 @@ public enum MigrationPolicy
     Bidirectional,
 }
 
-/// <summary>The broker settings that rule groups of the consumer protocol, with Kafka's defaults; each says which key it is made from.</summary>
+/// <summary>The broker settings for groups of the consumer protocol, with Kafka's defaults.</summary>
 public sealed record ConsumerGroupSettings
 {
     /// <summary>Whether <c>group.coordinator.rebalance.protocols</c> names <c>consumer</c>.</summary>
@@ -37,7 +37,10 @@ public sealed record ConsumerGroupSettings
     /// <summary><c>group.consumer.max.heartbeat.interval.ms</c></summary>
     public TimeSpan MaxHeartbeatInterval { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary><c>group.consumer.assignment.interval.ms</c>: how long an assignment lasts before the next is made. A group's own is <c>consumer.assignment.interval.ms</c>.</summary>
+    /// <summary>
+    /// <c>group.consumer.assignment.interval.ms</c>: how long an assignment lasts before the next is made. A group's own is
+    /// <c>consumer.assignment.interval.ms</c>.
+    /// </summary>
     public TimeSpan AssignmentInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary><c>group.consumer.min.assignment.interval.ms</c></summary>
@@ -49,7 +52,7 @@ public sealed record ConsumerGroupSettings
     /// <summary><c>group.consumer.max.size</c>, in members.</summary>
     public int MaxSize { get; init; } = int.MaxValue;
 
-    /// <summary><c>group.consumer.assignors</c>: the first is that of groups whose members ask for none.</summary>
+    /// <summary><c>group.consumer.assignors</c>: the first is the default for groups whose members ask for none.</summary>
     public IReadOnlyList<string> Assignors { get; init; } = [UniformAssignor.AssignorName, RangeAssignor.AssignorName];
 
     /// <summary><c>group.consumer.migration.policy</c></summary>
@@ -57,7 +60,9 @@ public sealed record ConsumerGroupSettings
 
     public static ConsumerGroupSettings From(StaticSettings settings) => new()
     {
-        IsServed = settings.GetString("group.coordinator.rebalance.protocols").Split(',', StringSplitOptions.TrimEntries).Contains("consumer", StringComparer.OrdinalIgnoreCase),
+        IsServed = settings.GetString("group.coordinator.rebalance.protocols")
+            .Split(',', StringSplitOptions.TrimEntries)
+            .Contains("consumer", StringComparer.OrdinalIgnoreCase),
         SessionTimeout = settings.GetMs("group.consumer.session.timeout.ms"),
         MinSessionTimeout = settings.GetMs("group.consumer.min.session.timeout.ms"),
         MaxSessionTimeout = settings.GetMs("group.consumer.max.session.timeout.ms"),
@@ -81,7 +86,7 @@ public sealed record ConsumerGroupSettings
     public TimeSpan AssignmentIntervalOf(string groupId, MetadataImage cluster) =>
         Own(groupId, cluster, "consumer.assignment.interval.ms", MinAssignmentInterval, MaxAssignmentInterval) ?? AssignmentInterval;
 
-    /// <summary>What <c>kafka-configs</c> has set for the group, within the broker's bounds, which may have changed since.</summary>
+    /// <summary>The value that <c>kafka-configs</c> has set for the group, clamped to the broker's bounds, which may have changed since.</summary>
     private static TimeSpan? Own(string groupId, MetadataImage cluster, string name, TimeSpan min, TimeSpan max) =>
         cluster.ConfigOf(new ConfigResource(ConfigResourceType.Group, groupId)).TryGetValue(name, out var text)
         && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var ms)

@@ -3,7 +3,7 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>The consumer protocol (KIP-848): the coordinator assigns, and members come to their shares one by one.</summary>
+/// <summary>The consumer protocol (KIP-848): the coordinator assigns, and each member reaches its assignment independently.</summary>
 internal sealed class ConsumerGroups : IGroupKind
 {
     private readonly ConsumerReplay _replay;
@@ -46,7 +46,7 @@ internal sealed class ConsumerGroups : IGroupKind
 
     public bool TryFire(TimerName timer, in Step step) => _membership.TryFire(timer, step);
 
-    /// <summary>No request is parked.</summary>
+    /// <summary>Does nothing: this kind of group parks no requests.</summary>
     public void Unload(in Step step)
     {
     }

@@ -24,11 +24,15 @@ internal static class ConsumerRecords
         new ConsumerGroupTargetAssignmentMemberKey { GroupId = groupId, MemberId = memberId },
         target is null ? null : new ConsumerGroupTargetAssignmentMemberValue
         {
-            TopicPartitions = [.. target.ByTopic.Select(topic => new ConsumerGroupTargetAssignmentMemberValue.TopicPartition { TopicId = topic.Topic, Partitions = topic.Partitions })],
+            TopicPartitions = [.. target.ByTopic.Select(topic => new ConsumerGroupTargetAssignmentMemberValue.TopicPartition
+            {
+                TopicId = topic.Topic,
+                Partitions = topic.Partitions
+            })],
         },
         0);
 
-    /// <summary>What a member said.</summary>
+    /// <summary>The record of a member's metadata and subscription.</summary>
     public static CoordinatorRecord OfMember(string groupId, ConsumerMember member) => new(
         ConsumerGroupMemberMetadataKey.ApiKey,
         new ConsumerGroupMemberMetadataKey { GroupId = groupId, MemberId = member.Id },
@@ -46,7 +50,7 @@ internal static class ConsumerRecords
         },
         0);
 
-    /// <summary>Where a member is on its way to the assignment.</summary>
+    /// <summary>The record of a member's current assignment.</summary>
     public static CoordinatorRecord OfPosition(string groupId, ConsumerMember member) => new(
         ConsumerGroupCurrentMemberAssignmentKey.ApiKey,
         new ConsumerGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = member.Id },
@@ -63,15 +67,22 @@ internal static class ConsumerRecords
     public static CoordinatorRecord OfPattern(string groupId, string pattern, ResolvedPattern? resolved) => new(
         ConsumerGroupRegularExpressionKey.ApiKey,
         new ConsumerGroupRegularExpressionKey { GroupId = groupId, RegularExpression = pattern },
-        resolved is null ? null : new ConsumerGroupRegularExpressionValue { Topics = [.. resolved.Topics], Version = resolved.MetadataOffset, Timestamp = resolved.AtMs },
+        resolved is null
+            ? null
+            : new ConsumerGroupRegularExpressionValue { Topics = [.. resolved.Topics], Version = resolved.MetadataOffset, Timestamp = resolved.AtMs },
         0);
 
     /// <summary>The tombstones of one member, in the order that Kafka's replay asks for.</summary>
     public static void DeleteMember(string groupId, string memberId, CoordinatorEffects effects)
     {
-        effects.Append(new(ConsumerGroupCurrentMemberAssignmentKey.ApiKey, new ConsumerGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = memberId }, null, 0));
+        effects.Append(new(
+            ConsumerGroupCurrentMemberAssignmentKey.ApiKey,
+            new ConsumerGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = memberId },
+            null,
+            0));
         effects.Append(OfTarget(groupId, memberId, null));
-        effects.Append(new(ConsumerGroupMemberMetadataKey.ApiKey, new ConsumerGroupMemberMetadataKey { GroupId = groupId, MemberId = memberId }, null, 0));
+        effects.Append(
+            new(ConsumerGroupMemberMetadataKey.ApiKey, new ConsumerGroupMemberMetadataKey { GroupId = groupId, MemberId = memberId }, null, 0));
     }
 
     /// <summary>The tombstones of a group with all that is in it.</summary>
@@ -87,7 +98,8 @@ internal static class ConsumerRecords
             effects.Append(OfPattern(group.Id, pattern, null));
         }
 
-        effects.Append(new(ConsumerGroupTargetAssignmentMetadataKey.ApiKey, new ConsumerGroupTargetAssignmentMetadataKey { GroupId = group.Id }, null, 0));
+        effects.Append(
+            new(ConsumerGroupTargetAssignmentMetadataKey.ApiKey, new ConsumerGroupTargetAssignmentMetadataKey { GroupId = group.Id }, null, 0));
         effects.Append(new(ConsumerGroupMetadataKey.ApiKey, new ConsumerGroupMetadataKey { GroupId = group.Id }, null, 0));
     }
 

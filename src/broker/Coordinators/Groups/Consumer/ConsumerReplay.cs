@@ -3,7 +3,7 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>Applies the records of consumer groups. After compaction they come in any order, and the first of them makes the group.</summary>
+/// <summary>Replays the records of consumer groups. After compaction they may come in any order, and the first one creates the group.</summary>
 internal sealed class ConsumerReplay(GroupTable groups)
 {
     public static readonly IReadOnlyCollection<short> KeyTypes =
@@ -23,21 +23,33 @@ internal sealed class ConsumerReplay(GroupTable groups)
     /// <returns>False if the record cannot be read.</returns>
     public bool Apply(short keyType, ReadOnlyMemory<byte> key, byte[]? value) => keyType switch
     {
-        ConsumerGroupMetadataKey.ApiKey => ConsumerGroupMetadataKey.TryRead(key, 0, out var read) && Apply<ConsumerGroupMetadataValue>(read.GroupId, value, ConsumerGroupMetadataValue.TryRead, ApplyEpoch),
+        ConsumerGroupMetadataKey.ApiKey => ConsumerGroupMetadataKey.TryRead(key, 0, out var read)
+            && Apply<ConsumerGroupMetadataValue>(read.GroupId, value, ConsumerGroupMetadataValue.TryRead, ApplyEpoch),
         ConsumerGroupMemberMetadataKey.ApiKey => ConsumerGroupMemberMetadataKey.TryRead(key, 0, out var read)
-            && Apply<ConsumerGroupMemberMetadataValue>(read.GroupId, value, ConsumerGroupMemberMetadataValue.TryRead, (group, recorded) => ApplyMember(group, read.MemberId, recorded)),
+            && Apply<ConsumerGroupMemberMetadataValue>(
+                read.GroupId, value, ConsumerGroupMemberMetadataValue.TryRead, (group, recorded) => ApplyMember(group, read.MemberId, recorded)),
         ConsumerGroupTargetAssignmentMetadataKey.ApiKey => ConsumerGroupTargetAssignmentMetadataKey.TryRead(key, 0, out var read)
-            && Apply<ConsumerGroupTargetAssignmentMetadataValue>(read.GroupId, value, ConsumerGroupTargetAssignmentMetadataValue.TryRead, ApplyAssignment),
+            && Apply<ConsumerGroupTargetAssignmentMetadataValue>(
+                read.GroupId, value, ConsumerGroupTargetAssignmentMetadataValue.TryRead, ApplyAssignment),
         ConsumerGroupTargetAssignmentMemberKey.ApiKey => ConsumerGroupTargetAssignmentMemberKey.TryRead(key, 0, out var read)
-            && Apply<ConsumerGroupTargetAssignmentMemberValue>(read.GroupId, value, ConsumerGroupTargetAssignmentMemberValue.TryRead, (group, recorded) =>
-                group.SetTarget(read.MemberId, recorded is null ? null : PartitionSet.Of(recorded.TopicPartitions, topic => topic.TopicId, topic => topic.Partitions))),
+            && Apply<ConsumerGroupTargetAssignmentMemberValue>(
+                read.GroupId, value, ConsumerGroupTargetAssignmentMemberValue.TryRead, (group, recorded) =>
+                    group.SetTarget(
+                        read.MemberId,
+                        recorded is null ? null : PartitionSet.Of(recorded.TopicPartitions, topic => topic.TopicId, topic => topic.Partitions))),
         ConsumerGroupCurrentMemberAssignmentKey.ApiKey => ConsumerGroupCurrentMemberAssignmentKey.TryRead(key, 0, out var read)
-            && Apply<ConsumerGroupCurrentMemberAssignmentValue>(read.GroupId, value, ConsumerGroupCurrentMemberAssignmentValue.TryRead, (group, recorded) => ApplyPosition(group, read.MemberId, recorded)),
+            && Apply<ConsumerGroupCurrentMemberAssignmentValue>(
+                read.GroupId,
+                value,
+                ConsumerGroupCurrentMemberAssignmentValue.TryRead,
+                (group, recorded) => ApplyPosition(group, read.MemberId, recorded)),
         ConsumerGroupRegularExpressionKey.ApiKey => ConsumerGroupRegularExpressionKey.TryRead(key, 0, out var read)
             && Apply<ConsumerGroupRegularExpressionValue>(read.GroupId, value, ConsumerGroupRegularExpressionValue.TryRead, (group, recorded) =>
-                group.SetPattern(read.RegularExpression, recorded is null ? null : new ResolvedPattern([.. recorded.Topics], recorded.Version, recorded.Timestamp))),
+                group.SetPattern(
+                    read.RegularExpression,
+                    recorded is null ? null : new ResolvedPattern([.. recorded.Topics], recorded.Version, recorded.Timestamp))),
 
-        // Brokers before 4.1 kept the topics' metadata there; a hash in the group's record has taken its place.
+        // Kafka before 4.1 kept topic metadata under this key. It is ignored, because a hash in the group's record has replaced it.
         _ => ConsumerGroupPartitionMetadataKey.TryRead(key, 0, out _),
     };
 
@@ -127,10 +139,12 @@ internal sealed class ConsumerReplay(GroupTable groups)
             Share = PartitionSet.Of(recorded.AssignedPartitions, topic => topic.TopicId, topic => topic.Partitions),
             Revoking = PartitionSet.Of(recorded.PartitionsPendingRevocation, topic => topic.TopicId, topic => topic.Partitions),
             Since = PartitionEpochs.Of(recorded.AssignedPartitions.Concat(recorded.PartitionsPendingRevocation).SelectMany(topic =>
-                topic.Partitions.Select((partition, index) => (new PartitionId(topic.TopicId, partition), EpochAt(topic, index) ?? recorded.MemberEpoch)))),
+                topic.Partitions.Select(
+                    (partition, index) => (new PartitionId(topic.TopicId, partition), EpochAt(topic, index) ?? recorded.MemberEpoch)))),
         });
     }
 
     /// <returns>Null in records of brokers before 4.3.</returns>
-    private static int? EpochAt(ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions topic, int index) => index < topic.AssignmentEpochs?.Count ? topic.AssignmentEpochs[index] : null;
+    private static int? EpochAt(ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions topic, int index) =>
+        index < topic.AssignmentEpochs?.Count ? topic.AssignmentEpochs[index] : null;
 }

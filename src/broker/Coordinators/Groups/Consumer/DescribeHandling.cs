@@ -7,7 +7,7 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Groups.Consumer;
 
 /// <summary>ConsumerGroupDescribe, versions 0 and 1.</summary>
-/// <remarks>Authorized operations, and which topics a principal may see, are the caller's to fill in.</remarks>
+/// <remarks>The caller fills in the authorized operations, and hides the topics that the principal may not see.</remarks>
 internal sealed class DescribeHandling(GroupTable groups, Assigning assigning)
 {
     public void Handle(in CoordinatorRequest envelope, ConsumerGroupDescribeRequest request, in Step step)
@@ -19,7 +19,8 @@ internal sealed class DescribeHandling(GroupTable groups, Assigning assigning)
             {
                 GroupId = groupId,
                 ErrorCode = ErrorCode.GroupIdNotFound,
-                ErrorMessage = ErrorText.Clip(groups.TryGet(groupId, out _) ? $"Group {groupId} is not a consumer group." : $"Group {groupId} not found."),
+                ErrorMessage = ErrorText.Clip(
+                    groups.TryGet(groupId, out _) ? $"Group {groupId} is not a consumer group." : $"Group {groupId} not found."),
             });
         }
 
@@ -52,11 +53,12 @@ internal sealed class DescribeHandling(GroupTable groups, Assigning assigning)
     /// <summary>Topics that were deleted meanwhile have no name, and are left out.</summary>
     private static ConsumerGroupDescribeResponse.AssignmentStruct ToAssignment(PartitionSet partitions, MetadataImage cluster) => new()
     {
-        TopicPartitions = [.. partitions.ByTopic.Where(topic => cluster.FindTopic(topic.Topic) is not null).Select(topic => new ConsumerGroupDescribeResponse.TopicPartitionsStruct
-        {
-            TopicId = topic.Topic,
-            TopicName = cluster.FindTopic(topic.Topic)!.Name,
-            Partitions = topic.Partitions,
-        })],
+        TopicPartitions = [.. partitions.ByTopic.Where(topic => cluster.FindTopic(topic.Topic) is not null)
+            .Select(topic => new ConsumerGroupDescribeResponse.TopicPartitionsStruct
+            {
+                TopicId = topic.Topic,
+                TopicName = cluster.FindTopic(topic.Topic)!.Name,
+                Partitions = topic.Partitions,
+            })],
     };
 }

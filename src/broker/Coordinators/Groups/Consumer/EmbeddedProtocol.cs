@@ -6,10 +6,10 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>What classic consumers tell each other, in bytes that begin with their version: subscriptions and shares.</summary>
+/// <summary>The subscriptions and assignments that classic consumers exchange. Their bytes begin with a version.</summary>
 internal static class EmbeddedProtocol
 {
-    /// <summary>Clients of later versions are read and answered in this one, which each of them knows.</summary>
+    /// <summary>Later versions are read and answered in this version, which all newer clients understand.</summary>
     private const short HighestVersion = 3;
 
     public static bool TryReadSubscription(ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out ConsumerProtocolSubscription? subscription)
@@ -18,7 +18,7 @@ internal static class EmbeddedProtocol
         return TryReadVersion(bytes, out var version) && ConsumerProtocolSubscription.TryRead(bytes[sizeof(short)..], version, out subscription);
     }
 
-    /// <summary>An empty share has no bytes at all where its group never came to an assignment.</summary>
+    /// <summary>Reads an assignment. It has no bytes at all if the group never completed a rebalance.</summary>
     public static bool TryReadShare(ReadOnlyMemory<byte> bytes, MetadataImage cluster, [NotNullWhen(true)] out PartitionSet? share)
     {
         share = PartitionSet.Empty;
@@ -36,21 +36,24 @@ internal static class EmbeddedProtocol
         return true;
     }
 
-    /// <summary>Partitions of topics that exist.</summary>
-    public static PartitionSet Resolve<T>(IEnumerable<T> topics, Func<T, string> nameOf, Func<T, IEnumerable<int>> partitionsOf, MetadataImage cluster) =>
-        PartitionSet.Of(topics.Where(topic => cluster.FindTopic(nameOf(topic)) is not null), topic => cluster.FindTopic(nameOf(topic))!.Id, partitionsOf);
+    /// <summary>Converts topic names to ids, and skips topics that do not exist.</summary>
+    public static PartitionSet Resolve<T>(
+        IEnumerable<T> topics, Func<T, string> nameOf, Func<T, IEnumerable<int>> partitionsOf, MetadataImage cluster) =>
+        PartitionSet.Of(
+            topics.Where(topic => cluster.FindTopic(nameOf(topic)) is not null), topic => cluster.FindTopic(nameOf(topic))!.Id, partitionsOf);
 
-    /// <param name="subscription">Whose version the member knows.</param>
+    /// <param name="subscription">The member's subscription. The assignment is written in the same version.</param>
     public static byte[] WriteShare(PartitionSet share, ReadOnlyMemory<byte> subscription, MetadataImage cluster)
     {
         TryReadVersion(subscription, out var version);
         var assignment = new ConsumerProtocolAssignment
         {
-            AssignedPartitions = [.. share.ByTopic.Where(topic => cluster.FindTopic(topic.Topic) is not null).Select(topic => new ConsumerProtocolAssignment.TopicPartition
-            {
-                Topic = cluster.FindTopic(topic.Topic)!.Name,
-                Partitions = topic.Partitions,
-            })],
+            AssignedPartitions = [.. share.ByTopic.Where(topic => cluster.FindTopic(topic.Topic) is not null)
+                .Select(topic => new ConsumerProtocolAssignment.TopicPartition
+                {
+                    Topic = cluster.FindTopic(topic.Topic)!.Name,
+                    Partitions = topic.Partitions,
+                })],
         };
         using var buffer = new MessageBuffer();
         var writer = new ProtocolWriter(buffer);

@@ -5,17 +5,19 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>ConsumerGroupHeartbeat, versions 0 and 1: by it members join, say what they want and have, get their partitions, and leave.</summary>
+/// <summary>ConsumerGroupHeartbeat, versions 0 and 1: members use it to join, subscribe, report and receive partitions, and leave.</summary>
 internal sealed class HeartbeatHandling(
     ConsumerGroupSettings settings, GroupTable groups, Migration migration, Membership membership, Assigning assigning, Func<Guid> newGuid)
 {
-    /// <summary>How often members are heard of while their group is on its way to an assignment: each step of the way takes a heartbeat.</summary>
+    /// <summary>The heartbeat interval while the group is reconciling. It is short because each step takes one heartbeat.</summary>
     private static readonly TimeSpan IntervalOnTheWay = TimeSpan.FromMilliseconds(200);
 
     public void Handle(in CoordinatorRequest envelope, ConsumerGroupHeartbeatRequest request, in Step step)
     {
         var response = new ConsumerGroupHeartbeatResponse();
-        Refusal? refusal = settings.IsServed ? null : new Refusal(ErrorCode.UnsupportedVersion, "group.coordinator.rebalance.protocols of the broker does not name consumer.");
+        Refusal? refusal = settings.IsServed
+            ? null
+            : new Refusal(ErrorCode.UnsupportedVersion, "group.coordinator.rebalance.protocols of the broker does not name consumer.");
         refusal ??= HeartbeatChecks.Check(request, envelope.ApiVersion, envelope.ClientId, settings);
         refusal ??= request.SubscribedTopicRegex is { Length: > 0 } pattern ? TopicPatterns.Check(pattern) : null;
         refusal ??= request.MemberEpoch < 0 ? Leave(request, response, step) : Heartbeat(envelope, request, response, step);
@@ -29,7 +31,8 @@ internal sealed class HeartbeatHandling(
 
     private static bool SaysAll(ConsumerGroupHeartbeatRequest request) =>
         request.MemberEpoch == HeartbeatChecks.JoinEpoch
-        || (request.RebalanceTimeoutMs != -1 && (request.SubscribedTopicNames is not null || request.SubscribedTopicRegex is not null) && request.TopicPartitions is not null);
+        || (request.RebalanceTimeoutMs != -1 && (request.SubscribedTopicNames is not null || request.SubscribedTopicRegex is not null)
+            && request.TopicPartitions is not null);
 
     private Refusal? Leave(ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response, in Step step)
     {
@@ -56,7 +59,8 @@ internal sealed class HeartbeatHandling(
         return null;
     }
 
-    private Refusal? Heartbeat(in CoordinatorRequest envelope, ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response, in Step step)
+    private Refusal? Heartbeat(
+        in CoordinatorRequest envelope, ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response, in Step step)
     {
         var joins = request.MemberEpoch == HeartbeatChecks.JoinEpoch;
         if (!groups.TryGet(request.GroupId, out ConsumerGroup? group))
@@ -77,7 +81,9 @@ internal sealed class HeartbeatHandling(
             }
         }
 
-        var owned = request.TopicPartitions is null ? null : PartitionSet.Of(request.TopicPartitions, topic => topic.TopicId, topic => topic.Partitions);
+        var owned = request.TopicPartitions is null
+            ? null
+            : PartitionSet.Of(request.TopicPartitions, topic => topic.TopicId, topic => topic.Partitions);
         ConsumerMember former;
         if (joins)
         {
@@ -117,7 +123,11 @@ internal sealed class HeartbeatHandling(
         {
             response.Assignment = new ConsumerGroupHeartbeatResponse.AssignmentStruct
             {
-                TopicPartitions = [.. member.Share.ByTopic.Select(topic => new ConsumerGroupHeartbeatResponse.TopicPartitionsStruct { TopicId = topic.Topic, Partitions = topic.Partitions })],
+                TopicPartitions = [.. member.Share.ByTopic.Select(topic => new ConsumerGroupHeartbeatResponse.TopicPartitionsStruct
+                {
+                    TopicId = topic.Topic,
+                    Partitions = topic.Partitions
+                })],
             };
         }
 
@@ -132,15 +142,21 @@ internal sealed class HeartbeatHandling(
         member = null!;
         if (request.InstanceId is not { } instanceId)
         {
-            return group.TryGetMember(request.MemberId, out member!) ? null : new Refusal(ErrorCode.UnknownMemberId, $"Member {request.MemberId} is not a member of group {group.Id}.");
+            return group.TryGetMember(request.MemberId, out member!)
+                ? null
+                : new Refusal(ErrorCode.UnknownMemberId, $"Member {request.MemberId} is not a member of group {group.Id}.");
         }
 
         return !group.TryGetStaticMember(instanceId, out member!) ? new Refusal(ErrorCode.UnknownMemberId, $"Instance id {instanceId} is unknown.")
             : member.Id == request.MemberId ? null
-            : new Refusal(ErrorCode.FencedInstanceId, $"Static member {request.MemberId} with instance id {instanceId} was fenced by member {member.Id}.");
+            : new Refusal(
+                ErrorCode.FencedInstanceId, $"Static member {request.MemberId} with instance id {instanceId} was fenced by member {member.Id}.");
     }
 
-    /// <summary>Members that come together would else be told of each other one interval later.</summary>
+    /// <summary>
+    /// Shortens the interval until the group is settled. Otherwise members that join together would learn their new assignments a whole interval
+    /// later.
+    /// </summary>
     private TimeSpan IntervalOf(ConsumerGroup group, ConsumerMember member, in Step step)
     {
         var interval = settings.HeartbeatIntervalOf(group.Id, step.Cluster);

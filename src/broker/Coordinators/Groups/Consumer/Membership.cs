@@ -4,7 +4,9 @@ using Milena.Model;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>Lets members into consumer groups, brings them to their shares, and takes out those that leave, fall silent or keep what others wait for.</summary>
+/// <summary>
+/// Admits members to consumer groups and reconciles them. Removes members that leave, time out or do not revoke partitions in time.
+/// </summary>
 internal sealed class Membership(ConsumerGroupSettings settings, GroupTable groups, Migration migration)
 {
     /// <summary>A member has been silent for too long.</summary>
@@ -16,9 +18,11 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
     private readonly Sessions _sessions = new(SessionTimer);
     private readonly Sessions _revocations = new(RevocationTimer);
 
-    /// <summary>Whether a member may join. One that is known joins again.</summary>
-    /// <param name="speaksClassic">A static member of the classic protocol takes the place of its former self without asking.</param>
-    /// <param name="member">As it is before this request; one that is new is not in the group yet.</param>
+    /// <summary>Checks whether a member may join. A known member joins again.</summary>
+    /// <param name="speaksClassic">
+    /// True for the classic protocol, in which a static member replaces its predecessor even if that has not left.
+    /// </param>
+    /// <param name="member">The member as it was before this request. A new member is not added to the group yet.</param>
     public Refusal? Admit(ConsumerGroup group, string memberId, string? instanceId, bool speaksClassic, in Step step, out ConsumerMember member)
     {
         if (instanceId is not null && group.TryGetStaticMember(instanceId, out var current) && current.Id != memberId)
@@ -28,7 +32,8 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
             {
                 return new Refusal(
                     ErrorCode.UnreleasedInstanceId,
-                    $"Static member {memberId} with instance id {instanceId} cannot join the group because the instance id is owned by member {current.Id}.");
+                    $"Static member {memberId} with instance id {instanceId} cannot join the group "
+                        + $"because the instance id is owned by member {current.Id}.");
             }
 
             member = Replace(group, current, memberId, step);
@@ -45,7 +50,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
             ErrorCode.GroupMaxSizeReached, $"The consumer group has reached its maximum capacity of {settings.MaxSize} members.");
     }
 
-    /// <summary>Brings a member a step closer to its share.</summary>
+    /// <summary>Moves a member one step closer to its target assignment.</summary>
     public ConsumerMember Advance(ConsumerGroup group, string memberId, PartitionSet? owned, in Step step)
     {
         group.TryGetMember(memberId, out var member);
@@ -75,7 +80,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
         member.Classic is { } classic ? TimeSpan.FromMilliseconds(classic.SessionTimeoutMs) : settings.SessionTimeoutOf(group.Id, step.Cluster),
         step);
 
-    /// <summary>A member of the classic protocol was told to join again, and may not take for ever.</summary>
+    /// <summary>Starts the rebalance timeout of a classic member that was asked to join again.</summary>
     public void AwaitJoin(ConsumerGroup group, ConsumerMember member, in Step step)
     {
         if (!_revocations.Has(group.Id, member.Id))
@@ -84,14 +89,23 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
         }
     }
 
-    /// <summary>A static member is away for a while: its share waits until its session ends.</summary>
+    /// <summary>Marks a static member as temporarily away. Its partitions are reserved until its session ends.</summary>
     public void GoAway(ConsumerGroup group, ConsumerMember member, in Step step)
     {
         _revocations.End(group.Id, member.Id, step);
-        group.Write(member with { Epoch = ConsumerMember.AwayEpoch, PreviousEpoch = member.Epoch, State = MemberState.Stable, Revoking = PartitionSet.Empty, Since = member.Since.For(member.Share, member.Epoch) }, step);
+        group.Write(
+            member with
+            {
+                Epoch = ConsumerMember.AwayEpoch,
+                PreviousEpoch = member.Epoch,
+                State = MemberState.Stable,
+                Revoking = PartitionSet.Empty,
+                Since = member.Since.For(member.Share, member.Epoch)
+            },
+            step);
     }
 
-    /// <summary>However many leave at once, one new assignment follows.</summary>
+    /// <summary>Removes members. One new assignment follows, however many they are.</summary>
     public void Remove(ConsumerGroup group, IReadOnlyCollection<ConsumerMember> members, in Step step)
     {
         foreach (var member in members)
@@ -160,7 +174,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
         return true;
     }
 
-    /// <summary>A static member is back under another id, and has the share of its former self.</summary>
+    /// <summary>Replaces a static member that has rejoined under a new id. It keeps its assignment.</summary>
     private ConsumerMember Replace(ConsumerGroup group, ConsumerMember former, string memberId, in Step step)
     {
         var target = group.TargetOf(former.Id);

@@ -4,12 +4,17 @@ using Milena.Model;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>Takes a group from the classic protocol to the newer one when its first member of that comes, and back when the last one is gone, while members run.</summary>
+/// <summary>
+/// Migrates a running group to the consumer protocol when the first member of that protocol joins, and back to the classic protocol when the last one
+/// leaves.
+/// </summary>
 internal sealed class Migration(GroupSettings settings, GroupTable groups)
 {
     private readonly Rebalancing _rebalancing = new(settings);
 
-    /// <summary>Makes the group that a first member of the newer protocol joins. The members of a classic group stay, and speak as before.</summary>
+    /// <summary>
+    /// Creates the group for the first member of the consumer protocol. Members of an existing classic group stay and keep their protocol.
+    /// </summary>
     /// <param name="group">Set where there is no refusal.</param>
     public Refusal? Open(string groupId, in Step step, out ConsumerGroup group)
     {
@@ -32,7 +37,7 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
         return null;
     }
 
-    /// <summary>Without a member of the newer protocol the others assign their partitions themselves again.</summary>
+    /// <summary>Downgrades a group that has only classic members left. They then assign their partitions themselves again.</summary>
     /// <returns>Whether the group is a classic one now.</returns>
     public bool CloseIfClassic(ConsumerGroup group, in Step step)
     {
@@ -69,7 +74,7 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
         return true;
     }
 
-    /// <summary>The members keep what the last generation gave them.</summary>
+    /// <summary>Copies the members of a classic group. They keep the partitions of the last generation.</summary>
     /// <returns>False if the group may not change, or its members are not consumers.</returns>
     private bool TryConvert(ClassicGroup classic, ConsumerGroup group, in Step step)
     {
@@ -87,12 +92,13 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
         (group.Epoch, group.AssignmentEpoch) = (classic.Generation, classic.Generation);
         foreach (var member in classic.Members)
         {
-            if (!EmbeddedProtocol.TryReadSubscription(member.Protocols[0].Metadata, out var subscription) || !EmbeddedProtocol.TryReadShare(member.Assignment, step.Cluster, out var share))
+            if (!EmbeddedProtocol.TryReadSubscription(member.Protocols[0].Metadata, out var subscription)
+                || !EmbeddedProtocol.TryReadShare(member.Assignment, step.Cluster, out var share))
             {
                 return false;
             }
 
-            // Whatever a client has made of the assignment, here a partition has one member.
+            // A client's assignor may have given one partition to two members. The consumer protocol allows one: skip partitions that are taken.
             share = share.Where(partition => group.IsFree(partition, member.Id));
             group.SetTarget(member.Id, share);
             group.Set(new ConsumerMember(
@@ -116,7 +122,7 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
         return true;
     }
 
-    /// <summary>Members that wait for the classic rebalance are told to join anew, and its timers end.</summary>
+    /// <summary>Asks the members that wait for the classic rebalance to join again, and cancels the classic timers.</summary>
     private static void Release(ClassicGroup classic, in Step step)
     {
         foreach (var member in classic.Members)

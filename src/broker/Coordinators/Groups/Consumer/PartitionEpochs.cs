@@ -2,7 +2,10 @@ using Milena.Coordinators.Groups.Assigned;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>Since which of its epochs a member has each of its partitions. A commit that is older than the member's epoch counts if the partition was the member's already (KIP-1251).</summary>
+/// <summary>
+/// The epoch in which a member received each of its partitions. A commit with an old member epoch is valid if the member already owned the partition
+/// in that epoch (KIP-1251).
+/// </summary>
 internal sealed class PartitionEpochs
 {
     public static readonly PartitionEpochs Empty = new([]);
@@ -11,7 +14,7 @@ internal sealed class PartitionEpochs
 
     private PartitionEpochs(Dictionary<PartitionId, int> epochs) => _epochs = epochs;
 
-    /// <param name="partition">That the member has.</param>
+    /// <param name="partition">A partition that the member owns.</param>
     public int this[PartitionId partition] => _epochs[partition];
 
     public static PartitionEpochs Of(IEnumerable<(PartitionId Partition, int Epoch)> epochs)
@@ -27,9 +30,11 @@ internal sealed class PartitionEpochs
 
     public bool Has(PartitionId partition, int epoch) => _epochs.TryGetValue(partition, out var since) && since <= epoch;
 
-    /// <summary>The member has other partitions from now on.</summary>
-    /// <param name="epoch">Of the member: that of the partitions that are new.</param>
-    public PartitionEpochs For(PartitionSet held, int epoch) => Of(held.Select(partition => (partition, _epochs.GetValueOrDefault(partition, epoch))));
+    /// <summary>The epochs for a new set of partitions. Partitions that the member keeps also keep their epochs.</summary>
+    /// <param name="epoch">The member's epoch, which new partitions get.</param>
+    public PartitionEpochs For(PartitionSet held, int epoch) =>
+        Of(held.Select(partition => (partition, _epochs.GetValueOrDefault(partition, epoch))));
 
-    public override string ToString() => string.Join(' ', _epochs.OrderBy(one => one.Key).Select(one => $"{one.Key.Topic}:{one.Key.Partition}@{one.Value}"));
+    public override string ToString() =>
+        string.Join(' ', _epochs.OrderBy(one => one.Key).Select(one => $"{one.Key.Topic}:{one.Key.Partition}@{one.Value}"));
 }

@@ -2,7 +2,7 @@ using Milena.Coordinators.Groups.Assigned;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>Divides each topic by itself into ranges of partitions, so that topics with as many partitions and the same members are divided alike.</summary>
+/// <summary>Divides each topic separately into ranges of partitions. Topics with the same partition count and members are divided alike.</summary>
 internal sealed class RangeAssignor : IPartitionAssignor
 {
     public const string AssignorName = "range";

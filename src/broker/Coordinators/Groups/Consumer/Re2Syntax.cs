@@ -3,11 +3,11 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>Writes a regular expression of RE2, which Kafka has, as .NET understands it.</summary>
-/// <remarks>What is not known here, such as <c>\C</c>, is left as it is, and .NET refuses it.</remarks>
+/// <summary>Translates a regular expression from RE2 syntax, which Kafka uses, to .NET syntax.</summary>
+/// <remarks>Unknown constructs, such as <c>\C</c>, are left unchanged, and .NET rejects them.</remarks>
 internal static class Re2Syntax
 {
-    /// <summary>The classes with a name, as members of a class. Names of topics are ASCII.</summary>
+    /// <summary>The POSIX named classes, written for use inside brackets. ASCII is enough for topic names.</summary>
     private static readonly Dictionary<string, string> NamedClasses = new(StringComparer.Ordinal)
     {
         ["alnum"] = "0-9A-Za-z",
@@ -50,7 +50,7 @@ internal static class Re2Syntax
         return result.ToString();
     }
 
-    /// <returns>How many characters of the pattern are done, as with the others below.</returns>
+    /// <returns>The number of pattern characters consumed, as in the methods below.</returns>
     private static int AppendClass(StringBuilder result, ReadOnlySpan<char> rest)
     {
         var at = rest.StartsWith("[^") ? 2 : 1;
@@ -68,7 +68,7 @@ internal static class Re2Syntax
             }
             else if (member[0] == '[')
             {
-                // To .NET it could begin a subtraction.
+                // Escape the bracket: .NET could read it as the start of a class subtraction.
                 result.Append(@"\[");
                 at++;
             }
@@ -89,7 +89,7 @@ internal static class Re2Syntax
         return end < 0 ? rest.Length : end + 2;
     }
 
-    /// <summary>A character, with what a backslash before it makes of it.</summary>
+    /// <summary>Appends one character or one escape sequence.</summary>
     private static int AppendOne(StringBuilder result, ReadOnlySpan<char> rest)
     {
         if (rest is ['\\', 'p' or 'P', not '{', ..])

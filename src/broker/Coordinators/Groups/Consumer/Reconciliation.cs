@@ -2,10 +2,13 @@ using Milena.Coordinators.Groups.Assigned;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>Brings a member to the group's assignment, one step with each heartbeat: first it gives up what others are to have, then it gets what is free.</summary>
+/// <summary>
+/// Moves a member toward its target assignment, one step per heartbeat. The member first revokes the partitions it loses, and then receives those
+/// that are free.
+/// </summary>
 internal static class Reconciliation
 {
-    /// <param name="owned">What the member says it has; null where it says nothing.</param>
+    /// <param name="owned">The partitions that the member reports as owned; null if it omits the field.</param>
     /// <returns>The member as it is after this step, which may be the same.</returns>
     public static ConsumerMember Advance(ConsumerGroup group, ConsumerMember member, PartitionSet? owned)
     {
@@ -22,7 +25,7 @@ internal static class Reconciliation
                 return member;
             }
 
-            // What was asked for is done, so that a repeated request from before it is known as such.
+            // The revocation is done. Raise the epoch, so that a repeated request from before the revocation can be recognized.
             epoch++;
         }
 
@@ -34,7 +37,7 @@ internal static class Reconciliation
             return Move(member, epoch, MemberState.Revoking, kept, given);
         }
 
-        // Those of the member itself are free: they were in Revoking, and it has just given them up.
+        // The member's own partitions count as free: they were in Revoking, and the member has just revoked them.
         var free = target.Except(kept).Where(partition => group.IsFree(partition, member.Id));
         var isComplete = kept.Count + free.Count == target.Count;
         return Move(member, group.AssignmentEpoch, isComplete ? MemberState.Stable : MemberState.Waiting, kept.Union(free), PartitionSet.Empty);

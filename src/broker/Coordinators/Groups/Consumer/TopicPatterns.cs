@@ -7,21 +7,23 @@ namespace Milena.Coordinators.Groups.Consumer;
 
 /// <summary>The topics that a regular expression matched.</summary>
 /// <param name="Topics">In ascending order.</param>
-/// <param name="MetadataOffset">As of which the cluster's topics were compared.</param>
+/// <param name="MetadataOffset">The metadata offset at which the topics were matched.</param>
 /// <param name="AtMs">When that was, UTC milliseconds since 1970.</param>
 internal sealed record ResolvedPattern(IReadOnlyList<string> Topics, long MetadataOffset, long AtMs);
 
 /// <summary>The regular expressions of a group's members, with the topics that they match.</summary>
-/// <remarks>The time for a match grows with the length of the topic's name alone, whatever the expression; look-around and back-references are therefore not known.</remarks>
+/// <remarks>
+/// Matching time depends only on the length of the topic name, for any expression. Look-around and back-references are therefore not supported.
+/// </remarks>
 internal sealed class TopicPatterns
 {
-    /// <summary>In characters. What a shorter one may grow to is bounded by the engine.</summary>
+    /// <summary>The limit in characters. The regex engine limits how far a shorter pattern may expand.</summary>
     private const int LongestPattern = 10_000;
 
-    /// <summary>The cluster's topics are not compared with the same expression more often.</summary>
+    /// <summary>The shortest time between two matches of the same expression against the cluster's topics.</summary>
     private static readonly TimeSpan LeastInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>They are compared again though they are the same, because members may have got the right to see others.</summary>
+    /// <summary>After this time, unchanged topics are matched again, because members may have been authorized to see more of them.</summary>
     private static readonly TimeSpan MostInterval = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<string, (ImmutableDictionary<string, TopicImage> Topics, DateTimeOffset At)> _compared = new(StringComparer.Ordinal);
@@ -40,17 +42,19 @@ internal sealed class TopicPatterns
         }
         catch (Exception e) when (e is ArgumentException or NotSupportedException)
         {
-            return new Refusal(ErrorCode.InvalidRegularExpression, $"SubscribedTopicRegex `{pattern}` is not a valid regular expression: {e.Message}");
+            return new Refusal(
+                ErrorCode.InvalidRegularExpression, $"SubscribedTopicRegex `{pattern}` is not a valid regular expression: {e.Message}");
         }
     }
 
-    /// <summary>Compares an expression with the topics that there are, if they are others than the last time.</summary>
+    /// <summary>Matches an expression against the cluster's topics, if they have changed since the last match.</summary>
     /// <returns>Null if it matches what it did before.</returns>
     public ResolvedPattern? Resolve(string pattern, Func<string, bool> maySee, in Step step)
     {
         var topics = step.Cluster.TopicsByName;
         var former = _resolved.GetValueOrDefault(pattern);
-        if (former is not null && _compared.TryGetValue(pattern, out var last) && step.Now - last.At < (ReferenceEquals(last.Topics, topics) ? MostInterval : LeastInterval))
+        if (former is not null && _compared.TryGetValue(pattern, out var last)
+            && step.Now - last.At < (ReferenceEquals(last.Topics, topics) ? MostInterval : LeastInterval))
         {
             return null;
         }
@@ -58,7 +62,9 @@ internal sealed class TopicPatterns
         _compared[pattern] = (topics, step.Now);
         var regex = Compile(pattern);
         var matching = topics.Keys.Where(name => regex.IsMatch(name) && maySee(name)).Order(StringComparer.Ordinal).ToList();
-        return former is not null && former.Topics.SequenceEqual(matching, StringComparer.Ordinal) ? null : new ResolvedPattern(matching, step.Cluster.Offset, step.NowMs);
+        return former is not null && former.Topics.SequenceEqual(matching, StringComparer.Ordinal)
+            ? null
+            : new ResolvedPattern(matching, step.Cluster.Offset, step.NowMs);
     }
 
     public void Set(string pattern, ResolvedPattern? resolved)

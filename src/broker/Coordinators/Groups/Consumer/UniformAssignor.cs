@@ -7,7 +7,7 @@ internal sealed class UniformAssignor : IPartitionAssignor
 {
     public const string AssignorName = "uniform";
 
-    /// <summary>Each pass brings the shares closer to each other; with subscriptions that overlap a little, the last steps are not worth more.</summary>
+    /// <summary>Limits the balancing passes. With subscriptions that overlap only a little, further passes gain too little.</summary>
     private const int MostPasses = 100;
 
     public string Name => AssignorName;
@@ -28,7 +28,7 @@ internal sealed class UniformAssignor : IPartitionAssignor
 
         foreach (var (topic, eligible) in subscribers)
         {
-            // The least share comes first, and the earlier member where shares are equal.
+            // The member with the fewest partitions comes first; in a tie, the earlier member.
             var queue = new PriorityQueue<Share, (int Count, int Order)>(eligible.Select((share, order) => (share, (share.Partitions.Count, order))));
             for (var partition = 0; partition < topic.Length; partition++)
             {
@@ -51,7 +51,7 @@ internal sealed class UniformAssignor : IPartitionAssignor
         return shares.ToDictionary(share => share.Member.Id, share => PartitionSet.Of(share.Partitions), StringComparer.Ordinal);
     }
 
-    /// <summary>Each member begins with what it had, as far as it still subscribes to it.</summary>
+    /// <summary>Lets each member keep its current partitions of the topics that it still subscribes to.</summary>
     private static Dictionary<PartitionId, Share> Keep(List<Share> shares, IEnumerable<(Guid Id, int Length)> topics)
     {
         var lengths = topics.ToDictionary(topic => topic.Id, topic => topic.Length);
@@ -71,7 +71,9 @@ internal sealed class UniformAssignor : IPartitionAssignor
         return owners;
     }
 
-    /// <summary>All members subscribe to the same topics: who has more than an equal part gives the rest away.</summary>
+    /// <summary>
+    /// Takes partitions away from members that have more than an equal part. Only for groups whose members all subscribe to the same topics.
+    /// </summary>
     private static void Trim(List<Share> shares, int partitions, Dictionary<PartitionId, Share> owners)
     {
         var (least, larger) = Math.DivRem(partitions, shares.Count);
@@ -87,7 +89,7 @@ internal sealed class UniformAssignor : IPartitionAssignor
         }
     }
 
-    /// <summary>Moves partitions to members that have fewer by more than one, until there are none: each move makes the shares more alike.</summary>
+    /// <summary>Moves each partition to a subscriber that has at least two partitions fewer than its owner, until no such move is left.</summary>
     private static void Balance(Dictionary<(Guid Id, int Length), List<Share>> subscribers, Dictionary<PartitionId, Share> owners)
     {
         var hasMoved = true;

@@ -2,13 +2,15 @@ using Milena.Coordinators.Runtime;
 
 namespace Milena.Coordinators.Groups.Offsets;
 
-/// <summary>A topic that is gone. Without an id every offset under its name is meant, else only those that were committed for that id.</summary>
+/// <summary>A deleted topic. With an id, only the offsets committed for that id are removed; without an id, all offsets under the name.</summary>
 public readonly record struct DeletedTopic(string Name, Guid TopicId = default);
 
-/// <summary>Removes offsets that nobody will ask for: of groups long empty (KIP-211), and of deleted topics.</summary>
+/// <summary>Removes the offsets of groups that have been empty for long (KIP-211), and the offsets of deleted topics.</summary>
 internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
 {
-    /// <summary>A step's records are one batch, so a step removes so many offsets and a zero timer goes on.</summary>
+    /// <summary>
+    /// The records of a step must fit into one batch, so a step removes at most this many offsets. A timer without delay continues the work.
+    /// </summary>
     public const int MaxTombstonesPerStep = 1_000;
 
     private static readonly TimerName ExpiryTimer = new(TimerKinds.Expiry, "");
@@ -118,7 +120,7 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
             return nowMs >= expiry;
         }
 
-        // Of a topic without new records the last commit is old, and the group may still need it.
+        // Count from the later time: a topic without new records has an old last commit, which the group may still need.
         return nowMs - Math.Max(group.EmptySinceMs ?? 0, committed.CommitTimestampMs) >= settings.OffsetsRetention.TotalMilliseconds;
     }
 }

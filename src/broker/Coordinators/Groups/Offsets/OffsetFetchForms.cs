@@ -3,8 +3,8 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Groups.Offsets;
 
 /// <summary>
-/// Before version 8 OffsetFetch is about one group, whose topics have names alone. A coordinator is always asked in the later form, about
-/// several groups, so that there is a place for the ids of the topics.
+/// Before version 8, OffsetFetch covers one group and has only topic names. The coordinator is always asked in the later form for several groups,
+/// because that form has a field for topic ids.
 /// </summary>
 public static class OffsetFetchForms
 {
@@ -18,7 +18,8 @@ public static class OffsetFetchForms
             new()
             {
                 GroupId = one.GroupId,
-                Topics = one.Topics?.ConvertAll(topic => new OffsetFetchRequest.OffsetFetchRequestTopics { Name = topic.Name, PartitionIndexes = topic.PartitionIndexes }),
+                Topics = one.Topics?.ConvertAll(
+                    topic => new OffsetFetchRequest.OffsetFetchRequestTopics { Name = topic.Name, PartitionIndexes = topic.PartitionIndexes }),
             },
         ],
         RequireStable = one.RequireStable,

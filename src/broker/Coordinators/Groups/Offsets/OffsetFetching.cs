@@ -34,7 +34,9 @@ internal sealed class OffsetFetching(GroupTable groups)
             if (request.RequireStable && groups.InTransactions.HasAny(wanted.GroupId))
             {
                 answered.Topics.ForEach(topic => topic.Partitions = topic.Partitions.ConvertAll(partition =>
-                    groups.InTransactions.Has(wanted.GroupId, topic.Name, partition.PartitionIndex) ? Missing(partition.PartitionIndex, ErrorCode.UnstableOffsetCommit) : partition));
+                    groups.InTransactions.Has(wanted.GroupId, topic.Name, partition.PartitionIndex)
+                        ? Missing(partition.PartitionIndex, ErrorCode.UnstableOffsetCommit)
+                        : partition));
             }
 
             response.Groups.Add(answered);
@@ -43,7 +45,10 @@ internal sealed class OffsetFetching(GroupTable groups)
         step.Effects.Reply(envelope.ReplyTo, response);
     }
 
-    /// <summary>The ids are those of the commits, and a name comes once for each of them: the caller knows which of the topics is still there.</summary>
+    /// <summary>
+    /// All offsets of a group. A topic name appears once for each topic id that was committed under it; the caller knows which of these topics still
+    /// exists.
+    /// </summary>
     private static List<OffsetFetchResponse.OffsetFetchResponseTopics> AllOf(Group? group)
     {
         var topics = new List<OffsetFetchResponse.OffsetFetchResponseTopics>();
@@ -75,7 +80,7 @@ internal sealed class OffsetFetching(GroupTable groups)
                 : Missing(partition)),
     };
 
-    /// <summary>An offset of a topic that was deleted says nothing of the one that bears its name now.</summary>
+    /// <summary>An offset of a deleted topic does not apply to a new topic with the same name.</summary>
     private static bool IsOf(in CommittedOffset committed, Guid topicId) =>
         committed.TopicId == Guid.Empty || topicId == Guid.Empty || committed.TopicId == topicId;
 

@@ -5,7 +5,7 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Groups.Offsets;
 
 /// <summary>OffsetCommit, versions 2 to 10, TxnOffsetCommit as an OffsetCommit with a producer, and OffsetDelete.</summary>
-/// <remarks>Topics come with their names, and with their ids where the caller knows them; which topics exist is the caller's to check.</remarks>
+/// <remarks>Topics come with their names, and with their ids if the caller knows them. The caller checks that the topics exist.</remarks>
 internal sealed class OffsetHandling(GroupSettings settings, GroupTable groups)
 {
     /// <summary>From this version on clients know that a group may be unknown (KIP-848).</summary>
@@ -161,7 +161,8 @@ internal sealed class OffsetHandling(GroupSettings settings, GroupTable groups)
                 PartitionIndex = partition.PartitionIndex,
                 ErrorCode = isSubscribed ? ErrorCode.GroupSubscribedToTopic : ErrorCode.None,
             });
-            if (!isSubscribed && (group.Offsets.TryGet(topic.Name, partition.PartitionIndex, out _) || groups.InTransactions.Has(group.Id, topic.Name, partition.PartitionIndex)))
+            if (!isSubscribed && (group.Offsets.TryGet(topic.Name, partition.PartitionIndex, out _)
+                || groups.InTransactions.Has(group.Id, topic.Name, partition.PartitionIndex)))
             {
                 groups.InTransactions.Supersede(group.Id, topic.Name, partition.PartitionIndex);
                 group.Offsets.Remove(topic.Name, partition.PartitionIndex);

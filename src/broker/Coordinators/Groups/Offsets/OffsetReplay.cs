@@ -7,7 +7,7 @@ namespace Milena.Coordinators.Groups.Offsets;
 /// <summary>Applies the records of committed offsets to the groups.</summary>
 internal sealed class OffsetReplay(GroupTable groups)
 {
-    /// <summary>The offset counts when the producer's transaction is committed.</summary>
+    /// <summary>Replays an offset that takes effect only when the producer's transaction commits.</summary>
     public bool ReplayInTransaction(TransactionalProducer producer, ReadOnlyMemory<byte> keyBody, byte[]? value)
     {
         if (!TryReadOffset(keyBody, value, out var offset, out var committed) || committed is null)
@@ -44,7 +44,8 @@ internal sealed class OffsetReplay(GroupTable groups)
     }
 
     /// <param name="committed">Null where the offset was removed.</param>
-    private static bool TryReadOffset(ReadOnlyMemory<byte> keyBody, byte[]? value, [NotNullWhen(true)] out OffsetCommitKey? key, out CommittedOffset? committed)
+    private static bool TryReadOffset(
+        ReadOnlyMemory<byte> keyBody, byte[]? value, [NotNullWhen(true)] out OffsetCommitKey? key, out CommittedOffset? committed)
     {
         committed = null;
         if (!OffsetCommitKey.TryRead(keyBody, 0, out key))

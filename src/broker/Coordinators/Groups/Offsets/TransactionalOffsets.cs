@@ -3,14 +3,16 @@ using Milena.Model;
 
 namespace Milena.Coordinators.Groups.Offsets;
 
-/// <summary>Offsets that were committed in transactions which are still open: they count when the transaction is committed (KIP-98, KIP-447).</summary>
+/// <summary>
+/// Offsets that were committed in transactions which are still open: they count when the transaction is committed (KIP-98, KIP-447).
+/// </summary>
 /// <remarks>Of two commits for a partition the later one counts, in the order of the log, whichever transaction ends first.</remarks>
 internal sealed class TransactionalOffsets
 {
     /// <summary>How long the epoch of a producer without an open transaction is remembered, as by the log itself.</summary>
     private const long EpochLifetimeMs = 86_400_000;
 
-    /// <summary>From this version of the protocol on a marker has a later epoch than its transaction (KIP-890).</summary>
+    /// <summary>From this transaction protocol version on, a marker has a later epoch than its transaction (KIP-890).</summary>
     private const short LaterMarkers = 2;
 
     private readonly record struct Key(string Topic, int Partition);
@@ -18,10 +20,10 @@ internal sealed class TransactionalOffsets
     /// <param name="LastMs">When the producer last wrote something, UTC milliseconds since 1970.</param>
     private readonly record struct Producer(short Epoch, int CoordinatorEpoch, long LastMs);
 
-    /// <summary>By group and partition, in the order in which they were written.</summary>
+    /// <summary>The pending offsets by group and partition, in the order in which they were written.</summary>
     private readonly Dictionary<string, Dictionary<Key, List<(long ProducerId, CommittedOffset Offset)>>> _groups = new(StringComparer.Ordinal);
 
-    /// <summary>By producer, so that the end of a transaction finds them.</summary>
+    /// <summary>The keys of the pending offsets by producer, so that the end of a transaction finds them.</summary>
     private readonly Dictionary<long, HashSet<(string Group, Key Key)>> _open = [];
     private readonly Dictionary<long, Producer> _producers = [];
 
@@ -29,7 +31,8 @@ internal sealed class TransactionalOffsets
     public bool HasAny(string groupId) => _groups.ContainsKey(groupId);
 
     /// <summary>Whether a transaction is open that has committed an offset for the partition: which offset holds is not certain yet.</summary>
-    public bool Has(string groupId, string topic, int partition) => _groups.TryGetValue(groupId, out var keys) && keys.ContainsKey(new(topic, partition));
+    public bool Has(string groupId, string topic, int partition) =>
+        _groups.TryGetValue(groupId, out var keys) && keys.ContainsKey(new(topic, partition));
 
     /// <summary>The partitions for which open transactions have committed offsets of the group.</summary>
     public IReadOnlyList<(string Topic, int Partition)> Of(string groupId) =>
@@ -40,11 +43,11 @@ internal sealed class TransactionalOffsets
         _producers.TryGetValue(producer.Id, out var known) && producer.Epoch < known.Epoch ? ErrorCode.InvalidProducerEpoch : ErrorCode.None;
 
     /// <summary>Whether a producer's transaction may be ended.</summary>
-    /// <param name="version">Of the protocol that the transaction's client speaks.</param>
+    /// <param name="version">The transaction protocol version of the client.</param>
     public ErrorCode CheckEnd(TransactionalProducer producer, int coordinatorEpoch, short version) =>
         !_producers.TryGetValue(producer.Id, out var known) ? ErrorCode.None
         : producer.Epoch < known.Epoch ? ErrorCode.InvalidProducerEpoch
-        // What is open is the next transaction already, and the marker a late copy.
+        // The open transaction is already the next one, so this marker is a late duplicate.
         : version >= LaterMarkers && producer.Epoch == known.Epoch && _open.ContainsKey(producer.Id) ? ErrorCode.InvalidProducerEpoch
         : coordinatorEpoch < known.CoordinatorEpoch ? ErrorCode.TransactionCoordinatorFenced
         : ErrorCode.None;
@@ -73,7 +76,7 @@ internal sealed class TransactionalOffsets
         ownKeys.Add((groupId, key));
     }
 
-    /// <summary>An offset was committed or removed outside of transactions: what was written for the partition before counts no more.</summary>
+    /// <summary>Discards a partition's pending offsets, because an offset was committed or removed after them, outside of a transaction.</summary>
     public void Supersede(string groupId, string topic, int partition)
     {
         var key = new Key(topic, partition);
@@ -84,7 +87,7 @@ internal sealed class TransactionalOffsets
     }
 
     /// <summary>A transaction has ended.</summary>
-    /// <param name="commit">Takes each offset that counts from now on; null where the transaction was aborted.</param>
+    /// <param name="commit">Receives each offset that now takes effect; null if the transaction was aborted.</param>
     public void End(TransactionalProducer producer, int coordinatorEpoch, long nowMs, Action<string, string, int, CommittedOffset>? commit)
     {
         Note(producer, coordinatorEpoch, nowMs);
@@ -122,7 +125,12 @@ internal sealed class TransactionalOffsets
         _producers[producer.Id] = new Producer(producer.Epoch, coordinatorEpoch ?? known.CoordinatorEpoch, nowMs);
     }
 
-    private void RemoveFirst(string groupId, Dictionary<Key, List<(long ProducerId, CommittedOffset Offset)>> keys, in Key key, List<(long ProducerId, CommittedOffset Offset)> written, int count)
+    private void RemoveFirst(
+        string groupId,
+        Dictionary<Key, List<(long ProducerId, CommittedOffset Offset)>> keys,
+        in Key key,
+        List<(long ProducerId, CommittedOffset Offset)> written,
+        int count)
     {
         for (; count > 0; count--)
         {
@@ -130,7 +138,12 @@ internal sealed class TransactionalOffsets
         }
     }
 
-    private void Remove(string groupId, Dictionary<Key, List<(long ProducerId, CommittedOffset Offset)>> keys, in Key key, List<(long ProducerId, CommittedOffset Offset)> written, int index)
+    private void Remove(
+        string groupId,
+        Dictionary<Key, List<(long ProducerId, CommittedOffset Offset)>> keys,
+        in Key key,
+        List<(long ProducerId, CommittedOffset Offset)> written,
+        int index)
     {
         var producerId = written[index].ProducerId;
         written.RemoveAt(index);

@@ -11,20 +11,23 @@ internal sealed record ShareMember(
 {
     public static ShareMember Unknown(string id) => new(id, "", "", null, [], 0, 0, PartitionSet.Empty);
 
-    /// <summary>Whether both say the same of themselves.</summary>
-    public bool SaysSameAs(ShareMember other) => ClientId == other.ClientId && ClientHost == other.ClientHost && Rack == other.Rack && HasTopicsOf(other);
+    /// <summary>True if both members have the same metadata and subscription.</summary>
+    public bool SaysSameAs(ShareMember other) =>
+        ClientId == other.ClientId && ClientHost == other.ClientHost && Rack == other.Rack && HasTopicsOf(other);
 
     /// <summary>Whether both have the same assignment.</summary>
     public bool StandsWhere(ShareMember other) => Epoch == other.Epoch && PreviousEpoch == other.PreviousEpoch && Share.Equals(other.Share);
 }
 
 /// <summary>A share group (KIP-932): several members may have one partition, and each record of it goes to one of them.</summary>
-/// <remarks>Members are given a partition only when its state is there, see <see cref="Initialized"/>: the partition's leader begins with it.</remarks>
+/// <remarks>
+/// Members get a partition only after its state exists (<see cref="Initialized"/>), because the partition's leader starts from that state.
+/// </remarks>
 internal sealed class ShareGroup : AssignedGroup<ShareMember>
 {
     public const string TypeName = "share";
 
-    /// <summary>Before the first member joins, which gives the group the next epoch; as with Kafka.</summary>
+    /// <summary>The epoch of a new group, as in Kafka. The first member that joins raises it.</summary>
     private const int FirstEpoch = 1;
 
     private readonly ShareWork _work;
@@ -36,22 +39,24 @@ internal sealed class ShareGroup : AssignedGroup<ShareMember>
 
     public override GroupState State => Members.Count == 0 ? GroupState.Empty : GroupState.Stable;
 
-    /// <summary>How far the group has come is not kept with it, and must not go with a group that is empty for a while.</summary>
+    /// <summary>
+    /// Keeps an empty group from expiring while it has share states. Its progress is stored in those states, and must survive a time without members.
+    /// </summary>
     public override bool IsAwaited => Initialized.Count + Initializing.Count > 0;
 
     /// <summary>Partitions whose state the share coordinator has.</summary>
     public PartitionSet Initialized { get; set; } = PartitionSet.Empty;
 
     /// <summary>
-    /// Partitions whose state was made before this coordinator loaded the group. The states lie in another log, and a power cut may have taken
-    /// one away that the group's own log knows of: members would get nothing of that partition for ever.
+    /// Partitions whose state was created before this coordinator loaded the group, and must be checked. The states are in another log, so a power
+    /// failure may have lost a state that the group's log lists. Members would then never get records of that partition.
     /// </summary>
     public PartitionSet Unchecked { get; set; } = PartitionSet.Empty;
 
     /// <summary>Partitions whose state is being made.</summary>
     public PartitionSet Initializing { get; set; } = PartitionSet.Empty;
 
-    /// <summary>Topics whose states are being deleted, because an administrator wants the group to begin them anew.</summary>
+    /// <summary>Topics whose states are being deleted, because an administrator wants the group to start them again.</summary>
     public IReadOnlyList<Guid> Deleting { get; set; } = [];
 
     public override ErrorCode CheckCommit(OffsetCommitRequest request, short version) => ErrorCode.GroupIdNotFound;
@@ -69,7 +74,7 @@ internal sealed class ShareGroup : AssignedGroup<ShareMember>
         return !_work.IsBusy(Id);
     }
 
-    /// <summary>The states of some partitions are to go. The record of it has the next coordinator go on with it.</summary>
+    /// <summary>Starts deleting the states of some partitions. The appended record lets the next coordinator continue the deletion.</summary>
     public ShareStateCall DeleteStates(PartitionSet partitions, in Step step)
     {
         Deleting = [.. partitions.ByTopic.Select(topic => topic.Topic)];
@@ -91,5 +96,7 @@ internal sealed class ShareGroup : AssignedGroup<ShareMember>
         StateTimestampMs: null,
         string.Join('\n', Members.OrderBy(member => member.Id, StringComparer.Ordinal)
             .Select(member => $"{member with { Topics = [] }} topics={string.Join(',', member.Topics)} target={TargetOf(member.Id)}")
-            .Append($"assignment={AssignmentEpoch} at {AssignedAtMs}, topics={TopicsHash}, states of {Initialized}, being made {Initializing}, deleted {string.Join(',', Deleting)}")));
+            .Append(
+                $"assignment={AssignmentEpoch} at {AssignedAtMs}, topics={TopicsHash}, states of {Initialized}, being made {Initializing}, "
+                    + $"deleted {string.Join(',', Deleting)}")));
 }

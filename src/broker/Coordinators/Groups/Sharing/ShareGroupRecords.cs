@@ -9,7 +9,10 @@ namespace Milena.Coordinators.Groups.Sharing;
 internal static class ShareGroupRecords
 {
     public static CoordinatorRecord OfEpoch(ShareGroup group) => new(
-        ShareGroupMetadataKey.ApiKey, new ShareGroupMetadataKey { GroupId = group.Id }, new ShareGroupMetadataValue { Epoch = group.Epoch, MetadataHash = group.TopicsHash }, 0);
+        ShareGroupMetadataKey.ApiKey,
+        new ShareGroupMetadataKey { GroupId = group.Id },
+        new ShareGroupMetadataValue { Epoch = group.Epoch, MetadataHash = group.TopicsHash },
+        0);
 
     public static CoordinatorRecord OfAssignment(ShareGroup group) => new(
         ShareGroupTargetAssignmentMetadataKey.ApiKey,
@@ -22,15 +25,25 @@ internal static class ShareGroupRecords
         new ShareGroupTargetAssignmentMemberKey { GroupId = groupId, MemberId = memberId },
         target is null ? null : new ShareGroupTargetAssignmentMemberValue
         {
-            TopicPartitions = [.. target.ByTopic.Select(topic => new ShareGroupTargetAssignmentMemberValue.TopicPartition { TopicId = topic.Topic, Partitions = topic.Partitions })],
+            TopicPartitions = [.. target.ByTopic.Select(topic => new ShareGroupTargetAssignmentMemberValue.TopicPartition
+            {
+                TopicId = topic.Topic,
+                Partitions = topic.Partitions
+            })],
         },
         0);
 
-    /// <summary>What a member said.</summary>
+    /// <summary>The record of a member's metadata and subscription.</summary>
     public static CoordinatorRecord OfMember(string groupId, ShareMember member) => new(
         ShareGroupMemberMetadataKey.ApiKey,
         new ShareGroupMemberMetadataKey { GroupId = groupId, MemberId = member.Id },
-        new ShareGroupMemberMetadataValue { RackId = member.Rack, ClientId = member.ClientId, ClientHost = member.ClientHost, SubscribedTopicNames = [.. member.Topics] },
+        new ShareGroupMemberMetadataValue
+        {
+            RackId = member.Rack,
+            ClientId = member.ClientId,
+            ClientHost = member.ClientHost,
+            SubscribedTopicNames = [.. member.Topics]
+        },
         0);
 
     public static CoordinatorRecord OfPosition(string groupId, ShareMember member) => new(
@@ -40,11 +53,15 @@ internal static class ShareGroupRecords
         {
             MemberEpoch = member.Epoch,
             PreviousMemberEpoch = member.PreviousEpoch,
-            AssignedPartitions = [.. member.Share.ByTopic.Select(topic => new ShareGroupCurrentMemberAssignmentValue.TopicPartitions { TopicId = topic.Topic, Partitions = topic.Partitions })],
+            AssignedPartitions = [.. member.Share.ByTopic.Select(topic => new ShareGroupCurrentMemberAssignmentValue.TopicPartitions
+            {
+                TopicId = topic.Topic,
+                Partitions = topic.Partitions
+            })],
         },
         0);
 
-    /// <summary>For which partitions there are states, and which are on their way.</summary>
+    /// <summary>The record of the partitions whose states exist, are being created or are being deleted.</summary>
     public static CoordinatorRecord OfStates(ShareGroup group, MetadataImage cluster)
     {
         return new(
@@ -54,20 +71,33 @@ internal static class ShareGroupRecords
             {
                 InitializedTopics = ToList(group.Initialized),
                 InitializingTopics = ToList(group.Initializing),
-                DeletingTopics = [.. group.Deleting.Select(topic => new ShareGroupStatePartitionMetadataValue.TopicInfo { TopicId = topic, TopicName = NameOf(topic) })],
+                DeletingTopics = [.. group.Deleting.Select(topic => new ShareGroupStatePartitionMetadataValue.TopicInfo
+                {
+                    TopicId = topic,
+                    TopicName = NameOf(topic)
+                })],
             },
             0);
 
         string NameOf(Guid topic) => cluster.FindTopic(topic)?.Name ?? "";
 
         List<ShareGroupStatePartitionMetadataValue.TopicPartitionsInfo> ToList(PartitionSet partitions) =>
-            [.. partitions.ByTopic.Select(topic => new ShareGroupStatePartitionMetadataValue.TopicPartitionsInfo { TopicId = topic.Topic, TopicName = NameOf(topic.Topic), Partitions = topic.Partitions })];
+            [.. partitions.ByTopic.Select(topic => new ShareGroupStatePartitionMetadataValue.TopicPartitionsInfo
+            {
+                TopicId = topic.Topic,
+                TopicName = NameOf(topic.Topic),
+                Partitions = topic.Partitions
+            })];
     }
 
     /// <summary>The tombstones of one member, in the order that Kafka's replay asks for.</summary>
     public static void DeleteMember(string groupId, string memberId, CoordinatorEffects effects)
     {
-        effects.Append(new(ShareGroupCurrentMemberAssignmentKey.ApiKey, new ShareGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = memberId }, null, 0));
+        effects.Append(new(
+            ShareGroupCurrentMemberAssignmentKey.ApiKey,
+            new ShareGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = memberId },
+            null,
+            0));
         effects.Append(OfTarget(groupId, memberId, null));
         effects.Append(new(ShareGroupMemberMetadataKey.ApiKey, new ShareGroupMemberMetadataKey { GroupId = groupId, MemberId = memberId }, null, 0));
     }

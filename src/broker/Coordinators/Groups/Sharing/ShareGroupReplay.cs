@@ -3,7 +3,7 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Sharing;
 
-/// <summary>Applies the records of share groups. After compaction they come in any order, and the first of them makes the group.</summary>
+/// <summary>Replays the records of share groups. After compaction they may come in any order, and the first one creates the group.</summary>
 internal sealed class ShareGroupReplay(GroupTable groups, ShareWork work)
 {
     public static readonly IReadOnlyCollection<short> KeyTypes =
@@ -21,17 +21,26 @@ internal sealed class ShareGroupReplay(GroupTable groups, ShareWork work)
     /// <returns>False if the record cannot be read.</returns>
     public bool Apply(short keyType, ReadOnlyMemory<byte> key, byte[]? value) => keyType switch
     {
-        ShareGroupMetadataKey.ApiKey => ShareGroupMetadataKey.TryRead(key, 0, out var read) && Apply<ShareGroupMetadataValue>(read.GroupId, value, ShareGroupMetadataValue.TryRead, ApplyEpoch),
+        ShareGroupMetadataKey.ApiKey => ShareGroupMetadataKey.TryRead(key, 0, out var read)
+            && Apply<ShareGroupMetadataValue>(read.GroupId, value, ShareGroupMetadataValue.TryRead, ApplyEpoch),
         ShareGroupMemberMetadataKey.ApiKey => ShareGroupMemberMetadataKey.TryRead(key, 0, out var read)
-            && Apply<ShareGroupMemberMetadataValue>(read.GroupId, value, ShareGroupMemberMetadataValue.TryRead, (group, recorded) => ApplyMember(group, read.MemberId, recorded)),
+            && Apply<ShareGroupMemberMetadataValue>(
+                read.GroupId, value, ShareGroupMemberMetadataValue.TryRead, (group, recorded) => ApplyMember(group, read.MemberId, recorded)),
         ShareGroupTargetAssignmentMetadataKey.ApiKey => ShareGroupTargetAssignmentMetadataKey.TryRead(key, 0, out var read)
-            && Apply<ShareGroupTargetAssignmentMetadataValue>(read.GroupId, value, ShareGroupTargetAssignmentMetadataValue.TryRead, (group, recorded) =>
-                (group.AssignmentEpoch, group.AssignedAtMs) = (recorded?.AssignmentEpoch ?? 0, recorded?.AssignmentTimestamp ?? 0)),
+            && Apply<ShareGroupTargetAssignmentMetadataValue>(
+                read.GroupId, value, ShareGroupTargetAssignmentMetadataValue.TryRead, (group, recorded) =>
+                    (group.AssignmentEpoch, group.AssignedAtMs) = (recorded?.AssignmentEpoch ?? 0, recorded?.AssignmentTimestamp ?? 0)),
         ShareGroupTargetAssignmentMemberKey.ApiKey => ShareGroupTargetAssignmentMemberKey.TryRead(key, 0, out var read)
             && Apply<ShareGroupTargetAssignmentMemberValue>(read.GroupId, value, ShareGroupTargetAssignmentMemberValue.TryRead, (group, recorded) =>
-                group.SetTarget(read.MemberId, recorded is null ? null : PartitionSet.Of(recorded.TopicPartitions, topic => topic.TopicId, topic => topic.Partitions))),
+                group.SetTarget(
+                    read.MemberId,
+                    recorded is null ? null : PartitionSet.Of(recorded.TopicPartitions, topic => topic.TopicId, topic => topic.Partitions))),
         ShareGroupCurrentMemberAssignmentKey.ApiKey => ShareGroupCurrentMemberAssignmentKey.TryRead(key, 0, out var read)
-            && Apply<ShareGroupCurrentMemberAssignmentValue>(read.GroupId, value, ShareGroupCurrentMemberAssignmentValue.TryRead, (group, recorded) => ApplyPosition(group, read.MemberId, recorded)),
+            && Apply<ShareGroupCurrentMemberAssignmentValue>(
+                read.GroupId,
+                value,
+                ShareGroupCurrentMemberAssignmentValue.TryRead,
+                (group, recorded) => ApplyPosition(group, read.MemberId, recorded)),
         _ => ShareGroupStatePartitionMetadataKey.TryRead(key, 0, out var read)
             && Apply<ShareGroupStatePartitionMetadataValue>(read.GroupId, value, ShareGroupStatePartitionMetadataValue.TryRead, ApplyStates),
     };
@@ -103,14 +112,20 @@ internal sealed class ShareGroupReplay(GroupTable groups, ShareWork work)
         {
             Epoch = recorded?.MemberEpoch ?? 0,
             PreviousEpoch = recorded?.PreviousMemberEpoch ?? 0,
-            Share = recorded is null ? PartitionSet.Empty : PartitionSet.Of(recorded.AssignedPartitions, topic => topic.TopicId, topic => topic.Partitions),
+            Share = recorded is null
+                ? PartitionSet.Empty
+                : PartitionSet.Of(recorded.AssignedPartitions, topic => topic.TopicId, topic => topic.Partitions),
         });
     }
 
     private static void ApplyStates(ShareGroup group, ShareGroupStatePartitionMetadataValue? recorded)
     {
-        group.Initialized = recorded is null ? PartitionSet.Empty : PartitionSet.Of(recorded.InitializedTopics, topic => topic.TopicId, topic => topic.Partitions);
-        group.Initializing = recorded is null ? PartitionSet.Empty : PartitionSet.Of(recorded.InitializingTopics, topic => topic.TopicId, topic => topic.Partitions);
+        group.Initialized = recorded is null
+            ? PartitionSet.Empty
+            : PartitionSet.Of(recorded.InitializedTopics, topic => topic.TopicId, topic => topic.Partitions);
+        group.Initializing = recorded is null
+            ? PartitionSet.Empty
+            : PartitionSet.Of(recorded.InitializingTopics, topic => topic.TopicId, topic => topic.Partitions);
         group.Deleting = recorded is null ? [] : [.. recorded.DeletingTopics.Select(topic => topic.TopicId)];
     }
 }

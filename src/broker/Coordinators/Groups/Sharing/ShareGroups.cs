@@ -3,7 +3,7 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Sharing;
 
-/// <summary>Share groups (KIP-932): who is in them, which partitions each member reads, and where they begin.</summary>
+/// <summary>Share groups (KIP-932): their members, the partitions of each member, and the start offsets.</summary>
 internal sealed class ShareGroups : IGroupKind
 {
     private readonly ShareWork _work = new();

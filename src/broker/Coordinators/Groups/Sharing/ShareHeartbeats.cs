@@ -6,7 +6,7 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Sharing;
 
-/// <summary>ShareGroupHeartbeat, version 1: by it members join, say what they want, hear of their partitions, and leave.</summary>
+/// <summary>ShareGroupHeartbeat, version 1: members use it to join, subscribe, receive their partitions and leave.</summary>
 internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTable groups, ShareWork work)
 {
     /// <summary>A member has been silent for too long.</summary>
@@ -15,7 +15,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     private const int JoinEpoch = 0;
     private const int LeaveEpoch = -1;
 
-    /// <summary>How often members are heard of while their group is on its way to an assignment: each step of the way takes a heartbeat.</summary>
+    /// <summary>The heartbeat interval until the group has reached its assignment. It is short because each step takes one heartbeat.</summary>
     private static readonly TimeSpan IntervalOnTheWay = TimeSpan.FromMilliseconds(200);
 
     private static readonly SimpleAssignor Assignor = new();
@@ -72,7 +72,8 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         : string.IsNullOrWhiteSpace(request.MemberId) ? "MemberId can't be empty."
         : request.RackId is { } rack && string.IsNullOrWhiteSpace(rack) ? "RackId can't be empty."
         : request.MemberEpoch < LeaveEpoch ? "MemberEpoch is invalid."
-        : request.MemberEpoch == JoinEpoch && request.SubscribedTopicNames is not { Count: > 0 } ? "SubscribedTopicNames must be set in first request."
+        : request.MemberEpoch == JoinEpoch && request.SubscribedTopicNames is not { Count: > 0 }
+            ? "SubscribedTopicNames must be set in first request."
         : Names.IsTooLong(request.GroupId) || Names.IsTooLong(request.MemberId) || Names.IsTooLong(request.RackId) || Names.IsTooLong(clientId)
             ? $"No name may have more than {Names.MaxBytes} bytes."
         : null;
@@ -130,19 +131,23 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         HeardOf(group, member, step);
         (response.MemberId, response.MemberEpoch) = (member.Id, member.Epoch);
         response.HeartbeatIntervalMs = (int)IntervalOf(group, member, step).TotalMilliseconds;
-        // A member that says everything again has missed an answer.
+        // A member that sends its subscription again has missed a response.
         if (request.SubscribedTopicNames is not null || !member.Share.Equals(former.Share))
         {
             response.Assignment = new ShareGroupHeartbeatResponse.AssignmentStruct
             {
-                TopicPartitions = [.. member.Share.ByTopic.Select(topic => new ShareGroupHeartbeatResponse.TopicPartitionsStruct { TopicId = topic.Topic, Partitions = topic.Partitions })],
+                TopicPartitions = [.. member.Share.ByTopic.Select(topic => new ShareGroupHeartbeatResponse.TopicPartitionsStruct
+                {
+                    TopicId = topic.Topic,
+                    Partitions = topic.Partitions
+                })],
             };
         }
 
         return null;
     }
 
-    /// <summary>The group to join. One that exists as another kind stays that, unless there is nothing of it but its name.</summary>
+    /// <summary>Finds or creates the share group to join. Refuses the id of a group of another kind.</summary>
     private Refusal? Open(string groupId, out ShareGroup? group)
     {
         if (groups.TryGet(groupId, out group))
@@ -163,13 +168,15 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     {
         member = null!;
         return !groups.TryGet(request.GroupId, out group!) ? new(ErrorCode.GroupIdNotFound, $"Share group {request.GroupId} not found.")
-            : !group.TryGetMember(request.MemberId, out member!) ? new(ErrorCode.UnknownMemberId, $"Member {request.MemberId} is not a member of group {group.Id}.")
+            : !group.TryGetMember(request.MemberId, out member!)
+                ? new(ErrorCode.UnknownMemberId, $"Member {request.MemberId} is not a member of group {group.Id}.")
             : null;
     }
 
-    /// <summary>A member that repeats its last request has not heard of its new epoch yet.</summary>
+    /// <summary>Also accepts the previous epoch: a member that repeats its last request has not learned its new epoch yet.</summary>
     private static Refusal? CheckEpoch(ShareMember member, int epoch) => epoch == member.Epoch || epoch == member.PreviousEpoch ? null : new(
-        ErrorCode.FencedMemberEpoch, $"The member's epoch is {member.Epoch}, and not {epoch}. The member must abandon all its partitions and rejoin.");
+        ErrorCode.FencedMemberEpoch,
+        $"The member's epoch is {member.Epoch}, and not {epoch}. The member must abandon all its partitions and rejoin.");
 
     private static void Subscribe(ShareGroup group, ShareMember member, in Step step)
     {
@@ -192,7 +199,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         }
     }
 
-    /// <summary>Has the states made of partitions that the group has not consumed yet.</summary>
+    /// <summary>Asks the share coordinators to create the states of partitions that the group has not consumed yet.</summary>
     private void Begin(ShareGroup group, in Step step)
     {
         if (work.IsBusy(group.Id))
@@ -206,11 +213,14 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             .Where(partition => !group.Initialized.Contains(partition)));
         if (missing.Count > 0)
         {
-            // States of topics that are gone have gone with them.
+            // The states of deleted topics were deleted with the topics.
             group.Initialized = group.Initialized.Where(partition => cluster.FindTopic(partition.Topic) is not null);
             group.Initializing = missing;
             step.Effects.Append(ShareGroupRecords.OfStates(group, cluster));
-            work.Begin(new ShareStateCall(group.Id, ShareStateAction.Begin, group.Epoch, [.. missing.Select(partition => (partition, StartOf(group, partition)))]), step);
+            work.Begin(
+                new ShareStateCall(
+                    group.Id, ShareStateAction.Begin, group.Epoch, [.. missing.Select(partition => (partition, StartOf(group, partition)))]),
+                step);
         }
         else if (group.Unchecked.Count > 0)
         {
@@ -220,13 +230,17 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         }
     }
 
-    /// <summary>Partitions that a topic gets while the group consumes it are read from their first record on: producers may write to them before a consumer does. Of others, the group's settings decide.</summary>
+    /// <summary>
+    /// A partition that is added to a topic that the group already consumes starts at offset 0, because producers may write to it before a consumer
+    /// reads. For other partitions (-1), the group's settings decide.
+    /// </summary>
     private static long StartOf(ShareGroup group, PartitionId partition) => group.Initialized.Any(one => one.Topic == partition.Topic) ? 0 : -1;
 
     private void Assign(ShareGroup group, in Step step)
     {
-        // Another coordinator's clock may have been ahead.
-        var isDue = group.Members.Count == 1 || Math.Abs(step.NowMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
+        // Use the absolute difference: the previous coordinator's clock may have been ahead.
+        var isDue = group.Members.Count == 1
+            || Math.Abs(step.NowMs - group.AssignedAtMs) >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
         if (group.Epoch <= group.AssignmentEpoch || !isDue)
         {
             return;
@@ -245,7 +259,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         step.Effects.Append(ShareGroupRecords.OfAssignment(group));
     }
 
-    /// <summary>Nobody has to give anything up first: a member has its share at once, as far as the states are there.</summary>
+    /// <summary>Gives a member all target partitions whose states exist. Share groups need no revocation first.</summary>
     private static ShareMember Advance(ShareGroup group, ShareMember member, in Step step)
     {
         var moved = member with { Epoch = group.AssignmentEpoch, Share = group.TargetOf(member.Id).Intersect(group.Initialized) };
@@ -259,7 +273,8 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         return moved;
     }
 
-    private void HeardOf(ShareGroup group, ShareMember member, in Step step) => _sessions.Begin(group.Id, member.Id, settings.SessionTimeoutOf(group.Id, step.Cluster), step);
+    private void HeardOf(ShareGroup group, ShareMember member, in Step step) =>
+        _sessions.Begin(group.Id, member.Id, settings.SessionTimeoutOf(group.Id, step.Cluster), step);
 
     private void Remove(ShareGroup group, ShareMember member, in Step step)
     {

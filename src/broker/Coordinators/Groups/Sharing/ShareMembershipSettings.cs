@@ -4,7 +4,7 @@ using Milena.Settings;
 
 namespace Milena.Coordinators.Groups.Sharing;
 
-/// <summary>The broker settings that rule the members of share groups, with Kafka's defaults; each says which key it is made from.</summary>
+/// <summary>The broker settings for members of share groups, with Kafka's defaults.</summary>
 public sealed record ShareMembershipSettings
 {
     /// <summary><c>group.share.session.timeout.ms</c>; a group's own is <c>share.session.timeout.ms</c>.</summary>
@@ -13,33 +13,46 @@ public sealed record ShareMembershipSettings
     /// <summary><c>group.share.heartbeat.interval.ms</c>; a group's own is <c>share.heartbeat.interval.ms</c>.</summary>
     public Bounded HeartbeatInterval { get; init; } = new(5_000, 5_000, 15_000);
 
-    /// <summary><c>group.share.assignment.interval.ms</c>: how long an assignment lasts before the next is made. A group's own is <c>share.assignment.interval.ms</c>.</summary>
+    /// <summary>
+    /// <c>group.share.assignment.interval.ms</c>: how long an assignment lasts before the next is made. A group's own is
+    /// <c>share.assignment.interval.ms</c>.
+    /// </summary>
     public Bounded AssignmentInterval { get; init; } = new(1_000, 0, 15_000);
 
     /// <summary><c>group.share.max.size</c>, in members.</summary>
     public int MaxSize { get; init; } = 200;
 
-    /// <summary>A time in ms, and the least and the most that a group's own setting may make of it.</summary>
+    /// <summary>A default time in milliseconds, with the bounds for a group's own setting.</summary>
     public readonly record struct Bounded(int Default, int Min, int Max);
 
     public static ShareMembershipSettings From(StaticSettings settings) => new()
     {
-        SessionTimeout = new(settings.GetInt("group.share.session.timeout.ms"), settings.GetInt("group.share.min.session.timeout.ms"), settings.GetInt("group.share.max.session.timeout.ms")),
+        SessionTimeout = new(
+            settings.GetInt("group.share.session.timeout.ms"),
+            settings.GetInt("group.share.min.session.timeout.ms"),
+            settings.GetInt("group.share.max.session.timeout.ms")),
         HeartbeatInterval = new(
-            settings.GetInt("group.share.heartbeat.interval.ms"), settings.GetInt("group.share.min.heartbeat.interval.ms"), settings.GetInt("group.share.max.heartbeat.interval.ms")),
+            settings.GetInt("group.share.heartbeat.interval.ms"),
+            settings.GetInt("group.share.min.heartbeat.interval.ms"),
+            settings.GetInt("group.share.max.heartbeat.interval.ms")),
         AssignmentInterval = new(
-            settings.GetInt("group.share.assignment.interval.ms"), settings.GetInt("group.share.min.assignment.interval.ms"), settings.GetInt("group.share.max.assignment.interval.ms")),
+            settings.GetInt("group.share.assignment.interval.ms"),
+            settings.GetInt("group.share.min.assignment.interval.ms"),
+            settings.GetInt("group.share.max.assignment.interval.ms")),
         MaxSize = settings.GetInt("group.share.max.size"),
     };
 
     public TimeSpan SessionTimeoutOf(string groupId, MetadataImage cluster) => Of(SessionTimeout, "share.session.timeout.ms", groupId, cluster);
 
-    public TimeSpan HeartbeatIntervalOf(string groupId, MetadataImage cluster) => Of(HeartbeatInterval, "share.heartbeat.interval.ms", groupId, cluster);
+    public TimeSpan HeartbeatIntervalOf(string groupId, MetadataImage cluster) =>
+        Of(HeartbeatInterval, "share.heartbeat.interval.ms", groupId, cluster);
 
-    public TimeSpan AssignmentIntervalOf(string groupId, MetadataImage cluster) => Of(AssignmentInterval, "share.assignment.interval.ms", groupId, cluster);
+    public TimeSpan AssignmentIntervalOf(string groupId, MetadataImage cluster) =>
+        Of(AssignmentInterval, "share.assignment.interval.ms", groupId, cluster);
 
     private static TimeSpan Of(Bounded setting, string name, string groupId, MetadataImage cluster) => TimeSpan.FromMilliseconds(
-        cluster.ConfigOf(new ConfigResource(ConfigResourceType.Group, groupId)).TryGetValue(name, out var text) && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var ms)
+        cluster.ConfigOf(new ConfigResource(ConfigResourceType.Group, groupId)).TryGetValue(name, out var text)
+            && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var ms)
             ? Math.Max(setting.Min, Math.Min(setting.Max, ms))
             : setting.Default);
 }

@@ -11,7 +11,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
 {
     private const string Busy = "Another change of the group is under way.";
 
-    /// <remarks>Authorized operations, and which topics a principal may see, are the caller's to fill in.</remarks>
+    /// <remarks>The caller fills in the authorized operations, and hides the topics that the principal may not see.</remarks>
     public void Handle(in CoordinatorRequest envelope, ShareGroupDescribeRequest request, in Step step)
     {
         var cluster = step.Cluster;
@@ -21,16 +21,18 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
             {
                 GroupId = groupId,
                 ErrorCode = ErrorCode.GroupIdNotFound,
-                ErrorMessage = ErrorText.Clip(groups.TryGet(groupId, out _) ? $"Group {groupId} is not a share group." : $"Group {groupId} not found."),
+                ErrorMessage = ErrorText.Clip(
+                    groups.TryGet(groupId, out _) ? $"Group {groupId} is not a share group." : $"Group {groupId} not found."),
             }),
         });
     }
 
-    /// <summary>Tells for which partitions a group has offsets. The caller asks the share coordinators for them.</summary>
+    /// <summary>Lists the partitions for which a group has offsets. The caller gets the offsets from the share coordinators.</summary>
     public void Handle(in CoordinatorRequest envelope, DescribeShareGroupOffsetsRequest request, in Step step)
     {
         var cluster = step.Cluster;
-        step.Effects.Reply(envelope.ReplyTo, new DescribeShareGroupOffsetsResponse { Groups = request.Groups.ConvertAll(asked => Describe(asked, cluster)) });
+        step.Effects.Reply(
+            envelope.ReplyTo, new DescribeShareGroupOffsetsResponse { Groups = request.Groups.ConvertAll(asked => Describe(asked, cluster)) });
     }
 
     public void Handle(in CoordinatorRequest envelope, AlterShareGroupOffsetsRequest request, in Step step)
@@ -38,7 +40,8 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         var cluster = step.Cluster;
         var wanted = request.Topics.Select(topic => (Name: topic.TopicName, Topic: cluster.FindTopic(topic.TopicName), topic.Partitions)).ToList();
         var offsets = wanted.Where(topic => topic.Topic is not null)
-            .SelectMany(topic => topic.Partitions.Where(one => topic.Topic!.Find(one.PartitionIndex) is not null).Select(one => (Partition: new PartitionId(topic.Topic!.Id, one.PartitionIndex), one.StartOffset)))
+            .SelectMany(topic => topic.Partitions.Where(one => topic.Topic!.Find(one.PartitionIndex) is not null)
+                .Select(one => (Partition: new PartitionId(topic.Topic!.Id, one.PartitionIndex), one.StartOffset)))
             .DistinctBy(one => one.Partition)
             .ToList();
         if (!groups.TryGet(request.GroupId, out _))
@@ -64,7 +67,11 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         group.Initializing = PartitionSet.Of(offsets.Select(one => one.Partition));
         step.Effects.Append(ShareGroupRecords.OfStates(group, cluster));
         var call = new ShareStateCall(group.Id, ShareStateAction.Reset, group.Epoch, offsets);
-        work.Begin(call, envelope.ReplyTo, error => error is { } failed ? new AlterShareGroupOffsetsResponse { ErrorCode = failed } : Answer(call.ErrorOf), step);
+        work.Begin(
+            call,
+            envelope.ReplyTo,
+            error => error is { } failed ? new AlterShareGroupOffsetsResponse { ErrorCode = failed } : Answer(call.ErrorOf),
+            step);
 
         AlterShareGroupOffsetsResponse Answer(Func<PartitionId, ErrorCode> errorOf) => new()
         {
@@ -77,7 +84,9 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
                     Partitions = topic.Partitions.ConvertAll(one => new AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponsePartition
                     {
                         PartitionIndex = one.PartitionIndex,
-                        ErrorCode = topic.Topic?.Find(one.PartitionIndex) is null ? ErrorCode.UnknownTopicOrPartition : errorOf(new(topic.Topic.Id, one.PartitionIndex)),
+                        ErrorCode = topic.Topic?.Find(one.PartitionIndex) is null
+                            ? ErrorCode.UnknownTopicOrPartition
+                            : errorOf(new(topic.Topic.Id, one.PartitionIndex)),
                     }),
                 }),
             ],
@@ -97,23 +106,30 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         var deleted = topics.Select(topic => topic.Id).ToHashSet();
         var partitions = group.Initialized.Union(group.Initializing).Where(partition => deleted.Contains(partition.Topic));
         var call = group.DeleteStates(partitions, step);
-        work.Begin(call, envelope.ReplyTo, error => error is { } failed ? new DeleteShareGroupOffsetsResponse { ErrorCode = failed } : new DeleteShareGroupOffsetsResponse
-        {
-            Responses = topics.ConvertAll(topic => new DeleteShareGroupOffsetsResponse.DeleteShareGroupOffsetsResponseTopic
+        work.Begin(
+            call,
+            envelope.ReplyTo,
+            error => error is { } failed ? new DeleteShareGroupOffsetsResponse { ErrorCode = failed } : new DeleteShareGroupOffsetsResponse
             {
-                TopicName = topic.Name,
-                TopicId = topic.Id,
-                ErrorCode = topic.Id == Guid.Empty ? ErrorCode.UnknownTopicOrPartition : partitions.Where(partition => partition.Topic == topic.Id).Select(call.ErrorOf).FirstOrDefault(one => one != ErrorCode.None),
-            }),
-        }, step);
+                Responses = topics.ConvertAll(topic => new DeleteShareGroupOffsetsResponse.DeleteShareGroupOffsetsResponseTopic
+                {
+                    TopicName = topic.Name,
+                    TopicId = topic.Id,
+                    ErrorCode = topic.Id == Guid.Empty
+                        ? ErrorCode.UnknownTopicOrPartition
+                        : partitions.Where(partition => partition.Topic == topic.Id)
+                            .Select(call.ErrorOf)
+                            .FirstOrDefault(one => one != ErrorCode.None),
+                }),
+            }, step);
     }
 
-    /// <summary>What was wanted of the share coordinators is done.</summary>
+    /// <summary>Applies the result of a finished call to the share coordinators.</summary>
     public void Returned(ShareStateCall call, in Step step)
     {
         if (groups.TryGet(call.GroupId, out ShareGroup? group) && call.Action == ShareStateAction.Restore)
         {
-            // What failed is looked at again with the next heartbeat of a member.
+            // Failed partitions are checked again at the next heartbeat of a member.
             group.Unchecked = PartitionSet.Of(call.Errors.Keys);
         }
         else if (group is not null)
@@ -121,13 +137,14 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
             if (call.Action == ShareStateAction.Delete)
             {
                 group.Deleting = [];
-                // Those that could not be deleted are still there.
+                // States that could not be deleted still exist.
                 group.Initialized = group.Initialized.Union(PartitionSet.Of(call.Errors.Keys));
             }
             else
             {
                 // What failed is tried again with the next heartbeat of a member.
-                group.Initialized = group.Initialized.Union(PartitionSet.Of(call.Partitions.Select(one => one.Partition).Where(partition => call.ErrorOf(partition) == ErrorCode.None)));
+                group.Initialized = group.Initialized.Union(
+                    PartitionSet.Of(call.Partitions.Select(one => one.Partition).Where(partition => call.ErrorOf(partition) == ErrorCode.None)));
                 group.Initializing = PartitionSet.Empty;
             }
 
@@ -142,7 +159,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         }
     }
 
-    /// <summary>Goes on with what the former coordinator had begun.</summary>
+    /// <summary>Continues the deletions that the former coordinator had started.</summary>
     public void Loaded(in Step step)
     {
         foreach (var group in groups.All.OfType<ShareGroup>().Where(group => group.Deleting.Count > 0))
@@ -179,32 +196,40 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
             Assignment = new()
             {
                 // Topics that were deleted meanwhile have no name, and are left out.
-                TopicPartitions = [.. member.Share.ByTopic.Where(topic => cluster.FindTopic(topic.Topic) is not null).Select(topic => new ShareGroupDescribeResponse.TopicPartitionsStruct
-                {
-                    TopicId = topic.Topic,
-                    TopicName = cluster.FindTopic(topic.Topic)!.Name,
-                    Partitions = topic.Partitions,
-                })],
+                TopicPartitions = [.. member.Share.ByTopic.Where(topic => cluster.FindTopic(topic.Topic) is not null)
+                    .Select(topic => new ShareGroupDescribeResponse.TopicPartitionsStruct
+                    {
+                        TopicId = topic.Topic,
+                        TopicName = cluster.FindTopic(topic.Topic)!.Name,
+                        Partitions = topic.Partitions,
+                    })],
             },
         })],
     };
 
-    private DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup Describe(DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup asked, MetadataImage cluster)
+    private DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup Describe(
+        DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup asked, MetadataImage cluster)
     {
         if (asked.Topics is null && !groups.TryGet(asked.GroupId, out _))
         {
-            // As with Kafka: a group that there is not has no offsets.
+            // As in Kafka, an unknown group is no error here: it has no offsets.
             return new() { GroupId = asked.GroupId };
         }
 
         if (!groups.TryGet(asked.GroupId, out ShareGroup? group))
         {
-            return new() { GroupId = asked.GroupId, ErrorCode = ErrorCode.GroupIdNotFound, ErrorMessage = ErrorText.Clip($"Share group {asked.GroupId} not found.") };
+            return new()
+            {
+                GroupId = asked.GroupId,
+                ErrorCode = ErrorCode.GroupIdNotFound,
+                ErrorMessage = ErrorText.Clip($"Share group {asked.GroupId} not found.")
+            };
         }
 
         var topics = asked.Topics is { } named
             ? named.Select(topic => (Name: topic.TopicName, cluster.FindTopic(topic.TopicName)?.Id, topic.Partitions))
-            : group.Initialized.ByTopic.Select(topic => (Name: cluster.FindTopic(topic.Topic)?.Name ?? "", Id: (Guid?)topic.Topic, topic.Partitions)).Where(topic => topic.Name.Length > 0);
+            : group.Initialized.ByTopic.Select(topic => (Name: cluster.FindTopic(topic.Topic)?.Name ?? "", Id: (Guid?)topic.Topic, topic.Partitions))
+                .Where(topic => topic.Name.Length > 0);
         return new()
         {
             GroupId = group.Id,
@@ -214,12 +239,13 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
                 {
                     TopicName = topic.Name,
                     TopicId = topic.Id ?? Guid.Empty,
-                    Partitions = topic.Partitions.ConvertAll(partition => new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition
-                    {
-                        PartitionIndex = partition,
-                        StartOffset = -1,
-                        ErrorCode = topic.Id is null ? ErrorCode.UnknownTopicOrPartition : ErrorCode.None,
-                    }),
+                    Partitions = topic.Partitions.ConvertAll(
+                        partition => new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition
+                        {
+                            PartitionIndex = partition,
+                            StartOffset = -1,
+                            ErrorCode = topic.Id is null ? ErrorCode.UnknownTopicOrPartition : ErrorCode.None,
+                        }),
                 }),
             ],
         };

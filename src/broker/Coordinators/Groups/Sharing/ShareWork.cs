@@ -11,18 +11,19 @@ internal enum ShareStateAction
     /// <summary>Makes the state of a partition that the group is about to consume, unless there is one.</summary>
     Begin,
 
-    /// <summary>Makes a state again that was made before and is missing. The group's settings decide where it begins.</summary>
+    /// <summary>Creates a state again that existed before and is missing. The group's settings decide its start offset.</summary>
     Restore,
 
-    /// <summary>Sets a state anew, from an offset on.</summary>
+    /// <summary>Resets a state to a given start offset.</summary>
     Reset,
 
     Delete,
 }
 
-/// <summary>What a group's coordinator wants of the share coordinators.</summary>
-/// <param name="stateEpoch">Later than that of any state that there is.</param>
-internal sealed class ShareStateCall(string groupId, ShareStateAction action, int stateEpoch, IReadOnlyList<(PartitionId Partition, long StartOffset)> partitions)
+/// <summary>A call from a group coordinator to the share coordinators.</summary>
+/// <param name="stateEpoch">Must be later than the epoch of any existing state.</param>
+internal sealed class ShareStateCall(
+    string groupId, ShareStateAction action, int stateEpoch, IReadOnlyList<(PartitionId Partition, long StartOffset)> partitions)
 {
     public string GroupId => groupId;
 
@@ -32,13 +33,15 @@ internal sealed class ShareStateCall(string groupId, ShareStateAction action, in
 
     public IReadOnlyList<(PartitionId Partition, long StartOffset)> Partitions => partitions;
 
-    /// <summary>Set when it is done: why some partitions could not be.</summary>
+    /// <summary>The errors of the partitions that failed. Set when the call has finished.</summary>
     public IReadOnlyDictionary<PartitionId, ErrorCode> Errors { get; set; } = new Dictionary<PartitionId, ErrorCode>();
 
     public ErrorCode ErrorOf(PartitionId partition) => Errors.GetValueOrDefault(partition);
 }
 
-/// <summary>What is under way at the share coordinators for the groups of one coordinator, one thing a group at a time; and the clients that wait for it.</summary>
+/// <summary>
+/// The running calls of one group coordinator to the share coordinators, at most one per group, and the clients that wait for them.
+/// </summary>
 internal sealed class ShareWork
 {
     private readonly Dictionary<ShareStateCall, (object ReplyTo, Func<ErrorCode?, IResponseMessage> Answer)> _waiting = [];
@@ -52,7 +55,7 @@ internal sealed class ShareWork
         step.Effects.Calls.Add(call);
     }
 
-    /// <param name="answer">The answer when it is done; or, given an error, in its place.</param>
+    /// <param name="answer">Builds the response. Its argument is null when the call has finished, or the error to report instead.</param>
     public void Begin(ShareStateCall call, object replyTo, Func<ErrorCode?, IResponseMessage> answer, in Step step)
     {
         Begin(call, step);
@@ -79,19 +82,20 @@ internal sealed class ShareWork
     }
 }
 
-/// <summary>Does what the coordinators of share groups want of the share coordinators, which may be on any broker.</summary>
+/// <summary>Sends the calls of share group coordinators to the share coordinators, which may be on any broker.</summary>
 public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICoordinatorCalls
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Clients wait about that long for an answer.</summary>
+    /// <summary>How long temporary errors are retried. Clients wait about this long for a response.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
     public async Task RunAsync(object call, int leaderEpoch, CancellationToken dropped)
     {
         var work = (ShareStateCall)call;
-        var errors = await Task.WhenAll(work.Partitions.Select(async one => (one.Partition, Error: await DoAsync(work, one.Partition, one.StartOffset, dropped).ConfigureAwait(false)))).ConfigureAwait(false);
+        var errors = await Task.WhenAll(work.Partitions.Select(async one =>
+            (one.Partition, Error: await DoAsync(work, one.Partition, one.StartOffset, dropped).ConfigureAwait(false)))).ConfigureAwait(false);
         work.Errors = errors.Where(one => one.Error != ErrorCode.None).ToDictionary(one => one.Partition, one => one.Error);
     }
 
@@ -103,20 +107,28 @@ public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICo
             return await AskAsync<DeleteShareGroupStateResponse>(
                 id,
                 ApiKey.DeleteShareGroupState,
-                new DeleteShareGroupStateRequest { GroupId = id.Group, Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition }] }] },
+                new DeleteShareGroupStateRequest
+                {
+                    GroupId = id.Group,
+                    Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition }] }]
+                },
                 response => response.Results[0].Partitions[0].ErrorCode,
                 dropped).ConfigureAwait(false);
         }
 
-        // A state may be left of another time; a leader that still has that must not write any more.
+        // Read the epoch of any earlier state first: a leader that still holds that state must be fenced.
         ReadShareGroupStateSummaryResponse.PartitionResult? former = null;
         var error = await AskAsync<ReadShareGroupStateSummaryResponse>(
             id,
             ApiKey.ReadShareGroupStateSummary,
-            new ReadShareGroupStateSummaryRequest { GroupId = id.Group, Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition }] }] },
+            new ReadShareGroupStateSummaryRequest
+            {
+                GroupId = id.Group,
+                Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition }] }]
+            },
             response => (former = response.Results[0].Partitions[0]).ErrorCode,
             dropped).ConfigureAwait(false);
-        // The epochs of states begin above 0, which is the answer for a missing one.
+        // State epochs start above 0; a missing state is reported with epoch 0.
         if (error != ErrorCode.None
             || (work.Action != ShareStateAction.Reset && former!.StartOffset >= 0)
             || (work.Action == ShareStateAction.Restore && former!.StateEpoch > 0))
@@ -131,13 +143,18 @@ public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICo
             new InitializeShareGroupStateRequest
             {
                 GroupId = id.Group,
-                Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition, StateEpoch = epoch, StartOffset = startOffset }] }],
+                Topics = [new()
+                {
+                    TopicId = id.TopicId,
+                    Partitions = [new() { Partition = id.Partition, StateEpoch = epoch, StartOffset = startOffset }]
+                }],
             },
             response => response.Results[0].Partitions[0].ErrorCode,
             dropped).ConfigureAwait(false);
     }
 
-    private async Task<ErrorCode> AskAsync<TResponse>(SharePartitionId id, ApiKey key, IRequestMessage request, Func<TResponse, ErrorCode> errorOf, CancellationToken dropped)
+    private async Task<ErrorCode> AskAsync<TResponse>(
+        SharePartitionId id, ApiKey key, IRequestMessage request, Func<TResponse, ErrorCode> errorOf, CancellationToken dropped)
         where TResponse : class, IResponseMessage
     {
         var started = time.GetTimestamp();

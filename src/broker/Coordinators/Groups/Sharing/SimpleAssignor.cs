@@ -3,16 +3,18 @@ using Milena.Coordinators.Groups.Assigned;
 namespace Milena.Coordinators.Groups.Sharing;
 
 /// <summary>Gives each partition to at least one member, and each member at least one partition of every topic that it subscribes to.</summary>
-/// <remarks>Members that share a partition share its records. To move one costs nothing, so shares need not stay where they were.</remarks>
+/// <remarks>Members that share a partition share its records. Moving a partition costs nothing, so the assignment is not sticky.</remarks>
 internal sealed class SimpleAssignor : IPartitionAssignor
 {
     public string Name => "simple";
 
     public IReadOnlyDictionary<string, PartitionSet> Assign(IReadOnlyList<Subscriber> members)
     {
-        var shares = members.OrderBy(member => member.Id, StringComparer.Ordinal).ToDictionary(member => member.Id, _ => new List<PartitionId>(), StringComparer.Ordinal);
-        var topics = members.SelectMany(member => member.Topics.Select(topic => (topic.Id, topic.Partitions.Length, Member: member.Id))).GroupBy(one => (one.Id, one.Length), one => one.Member);
-        // Where a topic's partitions do not go evenly into the members, each topic begins with the member at which the last one ended.
+        var shares = members.OrderBy(member => member.Id, StringComparer.Ordinal)
+            .ToDictionary(member => member.Id, _ => new List<PartitionId>(), StringComparer.Ordinal);
+        var topics = members.SelectMany(member => member.Topics.Select(topic => (topic.Id, topic.Partitions.Length, Member: member.Id)))
+            .GroupBy(one => (one.Id, one.Length), one => one.Member);
+        // Each topic starts with the member at which the previous topic ended, which spreads partitions that do not divide evenly.
         var turn = 0;
         foreach (var topic in topics.OrderBy(topic => topic.Key.Id))
         {
