@@ -18,14 +18,18 @@ public interface IApiHandler
 
     VersionRange Versions { get; }
 
-    /// <summary>Every permission that the API asks for, as in Kafka's table "Operations and Resources on Protocols"; empty where every client may ask.</summary>
+    /// <summary>
+    /// Every permission that the API asks for, as in Kafka's table "Operations and Resources on Protocols"; empty where every client may ask.
+    /// </summary>
     IReadOnlyList<Permission> Permissions { get; }
 
     /// <inheritdoc cref="IRequestDispatcher.DispatchAsync"/>
     ValueTask<IResponseMessage?> HandleAsync(RequestContext context, IRequestMessage request);
 }
 
-/// <summary>An API whose requests are refused as a whole to a client that lacks the first of its permissions. The dispatcher checks that one.</summary>
+/// <summary>
+/// An API whose requests are refused as a whole to a client that lacks the first of its permissions. The dispatcher checks that one.
+/// </summary>
 public interface IGuardedApiHandler : IApiHandler
 {
     /// <summary>The resource that the request as a whole is about.</summary>
@@ -35,7 +39,10 @@ public interface IGuardedApiHandler : IApiHandler
     IResponseMessage Refuse(IRequestMessage request, short version, ErrorCode error);
 }
 
-/// <summary>A handler of requests of one type, which checks its permissions itself for each resource that a request names (<see cref="RequestAuthorization"/>).</summary>
+/// <summary>
+/// A handler of requests of one type, which checks its permissions itself for each resource that a request names
+/// (<see cref="RequestAuthorization"/>).
+/// </summary>
 public abstract class ApiHandler<TRequest>(ApiKey key, VersionRange versions, IReadOnlyList<Permission> permissions) : IApiHandler
     where TRequest : class, IRequestMessage
 {
@@ -53,7 +60,9 @@ public abstract class ApiHandler<TRequest>(ApiKey key, VersionRange versions, IR
 }
 
 /// <summary>A handler of requests of one type that need a permission on the cluster, or on the one group that they are about.</summary>
-/// <param name="permissions">The dispatcher checks the first one, for the request as a whole; the handler checks the others, for each resource.</param>
+/// <param name="permissions">
+/// The dispatcher checks the first one, for the request as a whole; the handler checks the others, for each resource.
+/// </param>
 public abstract class GuardedApiHandler<TRequest>(ApiKey key, VersionRange versions, IReadOnlyList<Permission> permissions)
     : ApiHandler<TRequest>(key, versions, permissions), IGuardedApiHandler
     where TRequest : class, IRequestMessage

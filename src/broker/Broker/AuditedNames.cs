@@ -4,7 +4,10 @@ using Milena.Security.Rules;
 
 namespace Milena.Broker;
 
-/// <summary>The users, rules and quotas that a request names which needs a right on the whole cluster. Without them, an audit tells only that something was changed. Passwords are not among them.</summary>
+/// <summary>
+/// The users, ACLs and quotas named in a request that needs a cluster permission. Without them, the audit would show only that something was changed.
+/// Passwords are never included.
+/// </summary>
 internal static class AuditedNames
 {
     private const sbyte Any = 1;
@@ -12,17 +15,24 @@ internal static class AuditedNames
     /// <returns>Empty for requests whose resources have names of their own.</returns>
     public static IEnumerable<string> Of(IRequestMessage? request) => request switch
     {
-        AlterUserScramCredentialsRequest users => users.Deletions.Select(one => one.Name).Concat(users.Upsertions.Select(one => one.Name)).Distinct(StringComparer.Ordinal).Select(name => $"User:{name}"),
-        AlterClientQuotasRequest quotas => quotas.Entries.Select(entry => string.Join(", ", entry.Entity.Select(part => $"{part.EntityType} {part.EntityName ?? "<default>"}"))),
+        AlterUserScramCredentialsRequest users => users.Deletions.Select(one => one.Name)
+            .Concat(users.Upsertions.Select(one => one.Name))
+            .Distinct(StringComparer.Ordinal)
+            .Select(name => $"User:{name}"),
+        AlterClientQuotasRequest quotas =>
+            quotas.Entries.Select(entry => string.Join(", ", entry.Entity.Select(part => $"{part.EntityType} {part.EntityName ?? "<default>"}"))),
         CreateAclsRequest rules => rules.Creations.Select(one =>
             Rule(one.PermissionType, one.Principal, one.Operation, one.ResourcePatternType, one.ResourceType, one.ResourceName, one.Host)),
         DeleteAclsRequest rules => rules.Filters.Select(one =>
-            Rule(one.PermissionType, one.PrincipalFilter, one.Operation, one.PatternTypeFilter, one.ResourceTypeFilter, one.ResourceNameFilter, one.HostFilter)),
+            Rule(
+                one.PermissionType, one.PrincipalFilter, one.Operation, one.PatternTypeFilter, one.ResourceTypeFilter, one.ResourceNameFilter,
+                one.HostFilter)),
         _ => [],
     };
 
     private static string Rule(sbyte permission, string? principal, sbyte operation, sbyte pattern, sbyte type, string? name, string? host) =>
-        $"{Word((RulePermission)permission)} {principal ?? "Any"} {Word((Operation)operation)} on {Word((RulePattern)pattern)} {Word((ResourceType)type)} {(name is null ? "Any" : $"'{name}'")} from {host ?? "Any"}";
+        $"{Word((RulePermission)permission)} {principal ?? "Any"} {Word((Operation)operation)} on {Word((RulePattern)pattern)} "
+            + $"{Word((ResourceType)type)} {(name is null ? "Any" : $"'{name}'")} from {host ?? "Any"}";
 
     private static string Word<T>(T value)
         where T : struct, Enum => Convert.ToSByte(value, null) == Any ? "Any" : value.ToString();

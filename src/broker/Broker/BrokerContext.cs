@@ -31,15 +31,17 @@ public sealed record BrokerContext(
 
     public MetadataImage Image => Metadata.Current;
 
-    /// <summary>How much clients may take. One object counts for all listeners.</summary>
+    /// <summary>The client quotas. One instance counts for all listeners.</summary>
     public ClientQuotas Quotas { get; } = new(
-        () => Metadata.Current.Access.Quotas, TimeSpan.FromSeconds(Settings.GetInt("quota.window.num") * (double)Settings.GetInt("quota.window.size.seconds")), Time);
+        () => Metadata.Current.Access.Quotas,
+        TimeSpan.FromSeconds(Settings.GetInt("quota.window.num") * (double)Settings.GetInt("quota.window.size.seconds")),
+        Time);
 
-    /// <summary>The broker that a topic partition's leader is, where clients of that listener reach it; null when it has none.</summary>
+    /// <summary>The address at which clients of a listener reach a broker; null if the broker is unknown, fenced or lacks that listener.</summary>
     public BrokerEndPoint? EndPointOf(int brokerId, string listenerName) =>
         Image.Brokers.TryGetValue(brokerId, out var broker) && !broker.Fenced ? broker.EndPoint(listenerName) : null;
 
-    /// <summary>The name of a topic given by name or id. Of the two that a request has, the id counts from the version that carries it.</summary>
+    /// <summary>Sets the topic name from the topic id, if the request carries an id. Otherwise the name stays as it is.</summary>
     public ErrorCode ResolveTopic(ref string name, Guid topicId)
     {
         if (topicId == Guid.Empty)
@@ -57,8 +59,8 @@ public sealed record BrokerContext(
     }
 
     /// <summary>
-    /// Waits, for a bounded time, until the replicas that this broker leads of these topics have started. A client that hears of a topic
-    /// too early is told NOT_LEADER_OR_FOLLOWER, and one that has several requests on the way then resends them out of order.
+    /// Waits, for a bounded time, until the replicas of these topics that this broker leads have started. A client that learns of a topic too early
+    /// gets NOT_LEADER_OR_FOLLOWER, and may then resend its in-flight requests out of order.
     /// </summary>
     public async Task WhenLeadingAsync(IEnumerable<string> topics)
     {
@@ -74,7 +76,9 @@ public sealed record BrokerContext(
         }
     }
 
-    /// <summary>Whether this broker's replica, which was no leader a moment ago, leads the partition by now or is about to, because the metadata says so.</summary>
+    /// <summary>
+    /// Whether the local replica, which was not the leader a moment ago, leads the partition by now or is about to, according to the metadata.
+    /// </summary>
     public bool IsAboutToLead(Guid topicId, int partition) =>
         Image.FindTopic(topicId)?.Find(partition) is { } registration
         && registration.Leader == BrokerId
@@ -83,7 +87,7 @@ public sealed record BrokerContext(
             || (leadership is { Leader: PartitionRegistration.NoLeader, IsOffline: false } && leadership.Epoch == registration.LeaderEpoch));
 
     /// <summary>The replica that must answer for a partition, or why there is none.</summary>
-    /// <param name="anyReplica">A follower may do so too.</param>
+    /// <param name="anyReplica">True if a follower may answer too.</param>
     public ErrorCode FindLeader(TopicPartition partition, int currentLeaderEpoch, out Replica? replica, bool anyReplica = false)
     {
         replica = null;

@@ -9,27 +9,30 @@ namespace Milena.Broker;
 /// <summary>What the client that sent a request may do, in Kafka's error codes.</summary>
 public static class RequestAuthorization
 {
-    private static readonly Operation[] OnGroups = [Operation.Read, Operation.Delete, Operation.Describe, Operation.DescribeConfigs, Operation.AlterConfigs];
+    private static readonly Operation[] OnGroups =
+        [Operation.Read, Operation.Delete, Operation.Describe, Operation.DescribeConfigs, Operation.AlterConfigs];
 
     private static readonly Operation[] OnTopics = [.. OnGroups, Operation.Write, Operation.Create, Operation.Alter];
 
     private static readonly Operation[] OnCluster =
     [
-        Operation.Create, Operation.Alter, Operation.Describe, Operation.ClusterAction, Operation.DescribeConfigs, Operation.AlterConfigs, Operation.IdempotentWrite,
+        Operation.Create, Operation.Alter, Operation.Describe, Operation.ClusterAction, Operation.DescribeConfigs, Operation.AlterConfigs,
+        Operation.IdempotentWrite,
     ];
 
-    /// <summary>Whether the client may do what it asks for. An audit hears of it.</summary>
+    /// <summary>Whether the client may perform an operation. The decision is audited.</summary>
     /// <param name="elsewhere">Another resource on which the same right is enough.</param>
     public static bool Allows(this RequestContext context, Operation operation, Resource resource, Resource? elsewhere = null)
     {
         var isAllowed = (elsewhere is { } other && context.WouldAllow(operation, other)) || context.WouldAllow(operation, resource);
-        // A service that looks for its topic every second would fill an audit.
+        // Do not audit every repeated refusal: a service that looks for its topic every second would flood the audit.
         var isAgain = !isAllowed && context.Connection.Principal.Type == Principal.ServiceType
             && context.ServiceRefused?.Invoke(context.Connection.Principal, operation, resource) == false && operation == Operation.Describe;
         if (!isAgain && context.Audit is { } audit && audit.Wants(context.Connection.Principal, operation, resource, isAllowed)
             && (context.Audited ??= []).Add((operation, resource)))
         {
-            audit.Add(new AuditEvent.Decision(audit.Now, $"kafka.{(ApiKey)context.ApiKey}", context.Connection.Principal, context.Connection.Host, operation, resource, isAllowed)
+            audit.Add(new AuditEvent.Decision(
+                audit.Now, $"kafka.{(ApiKey)context.ApiKey}", context.Connection.Principal, context.Connection.Host, operation, resource, isAllowed)
             {
                 ClientId = context.ClientId,
                 CorrelationId = context.CorrelationId,
@@ -40,7 +43,9 @@ public static class RequestAuthorization
         return isAllowed;
     }
 
-    /// <summary>As <see cref="Allows"/>, for questions of the broker's own, whose answer refuses the client nothing that it has asked for. No audit hears of them.</summary>
+    /// <summary>
+    /// Like <see cref="Allows"/>, but not audited. For the broker's own checks, whose result refuses nothing that the client asked for.
+    /// </summary>
     /// <remarks>Without an authorizer, which the dispatcher sets, a client may do nothing.</remarks>
     public static bool WouldAllow(this RequestContext context, Operation operation, Resource resource) =>
         context.Authorizer is { } authorizer && authorizer.IsAllowed(context.Connection.Principal, context.Connection.Host, operation, resource);
@@ -49,14 +54,15 @@ public static class RequestAuthorization
     public static bool AllowsOnAny(this RequestContext context, Operation operation, ResourceType type) =>
         context.Authorizer is { } authorizer && authorizer.IsAllowedOnAny(context.Connection.Principal, context.Connection.Host, operation, type);
 
-    /// <returns>None, or the code by which a client hears that it lacks a permission for that type of resource.</returns>
+    /// <returns>None, or the authorization error for that type of resource.</returns>
     public static ErrorCode Check(this RequestContext context, Operation operation, Resource resource) =>
         context.Allows(operation, resource) ? ErrorCode.None : Refusal(resource.Type);
 
     /// <summary>Takes what the client may not do out of a list.</summary>
     /// <param name="elsewhere">As in <see cref="Allows"/>.</param>
     /// <returns>What was taken out, in its order.</returns>
-    public static IReadOnlyList<T> TakeRefused<T>(this RequestContext context, List<T> asked, Operation operation, Func<T, Resource> resourceOf, Resource? elsewhere = null)
+    public static IReadOnlyList<T> TakeRefused<T>(
+        this RequestContext context, List<T> asked, Operation operation, Func<T, Resource> resourceOf, Resource? elsewhere = null)
     {
         List<T>? refused = null;
         asked.RemoveAll(one =>
@@ -88,7 +94,8 @@ public static class RequestAuthorization
     }
 
     /// <summary>As <see cref="AuthorizedOperations"/>; none for a client that may not describe the cluster.</summary>
-    public static int OperationsOnCluster(this RequestContext context) => context.WouldAllow(Operation.Describe, Resource.Cluster) ? context.AuthorizedOperations(Resource.Cluster) : 0;
+    public static int OperationsOnCluster(this RequestContext context) =>
+        context.WouldAllow(Operation.Describe, Resource.Cluster) ? context.AuthorizedOperations(Resource.Cluster) : 0;
 
     /// <summary>The sentence that goes with the code where an answer has room for one.</summary>
     public static string Explain(ErrorCode refusal) => refusal switch

@@ -7,7 +7,10 @@ using Milena.Security.Auditing;
 
 namespace Milena.Broker;
 
-/// <summary>Finds the handler of a request, and refuses what the client may not ask at all. What has no handler is not served, and not advertised.</summary>
+/// <summary>
+/// Finds the handler of a request, and refuses requests that the client may not send at all. APIs without a handler are neither served nor
+/// advertised.
+/// </summary>
 public sealed class RequestDispatcher : IRequestDispatcher
 {
     private readonly IApiHandler?[] _handlers = new IApiHandler?[128];
@@ -17,9 +20,14 @@ public sealed class RequestDispatcher : IRequestDispatcher
     private readonly Func<Principal, Operation, Resource, bool>? _serviceRefused;
 
     /// <param name="quotas">Null for a broker that holds clients to no quotas.</param>
-    /// <param name="audit">Null for a broker that nothing is audited at.</param>
+    /// <param name="audit">Null for a broker without an audit.</param>
     /// <param name="refusals">Null for a broker without services on its node.</param>
-    public RequestDispatcher(IEnumerable<IApiHandler> handlers, IAuthorizer authorizer, RequestQuotas? quotas = null, AuditTrail? audit = null, ServiceRefusals? refusals = null)
+    public RequestDispatcher(
+        IEnumerable<IApiHandler> handlers,
+        IAuthorizer authorizer,
+        RequestQuotas? quotas = null,
+        AuditTrail? audit = null,
+        ServiceRefusals? refusals = null)
     {
         (_authorizer, _quotas, _audit, _serviceRefused) = (authorizer, quotas, audit, refusals is null ? null : refusals.Note);
         foreach (var handler in handlers)
@@ -28,18 +36,24 @@ public sealed class RequestDispatcher : IRequestDispatcher
         }
     }
 
-    /// <summary>How often clients ask what, and how long answers take.</summary>
+    /// <summary>The counts and durations of requests, by API.</summary>
     public RequestTimes Times { get; } = new(TimeProvider.System);
 
     public IEnumerable<IApiHandler> Handlers => _handlers.OfType<IApiHandler>();
 
-    public IEnumerable<ApiInfo> Served => Handlers.Select(handler => ApiCatalog.Find((short)handler.Key)! with { MinVersion = handler.Versions.Min, MaxVersion = handler.Versions.Max });
+    public IEnumerable<ApiInfo> Served => Handlers.Select(handler => ApiCatalog.Find((short)handler.Key)! with
+    {
+        MinVersion = handler.Versions.Min,
+        MaxVersion = handler.Versions.Max
+    });
 
-    public bool Serves(short apiKey, short apiVersion) => HandlerOf(apiKey) is { Versions: var versions } && apiVersion >= versions.Min && apiVersion <= versions.Max;
+    public bool Serves(short apiKey, short apiVersion) =>
+        HandlerOf(apiKey) is { Versions: var versions } && apiVersion >= versions.Min && apiVersion <= versions.Max;
 
     /// <summary>
-    /// Requests of one key, each of which fixes its place before its handler waits: appends in their replicas' mailboxes and commits in their coordinators'.
-    /// Fetches change nothing. Whatever else a client sends without waiting must find what it sent before done.
+    /// Whether two requests of a connection may run at once. This is allowed for requests of the same key that fix their order before the handler
+    /// waits: appends in the replicas' mailboxes, and commits in the coordinators'. Fetches change nothing. Any other pipelined request must see the
+    /// effects of the earlier ones.
     /// </summary>
     public bool MayOverlap(short earlierApiKey, short laterApiKey) =>
         earlierApiKey == laterApiKey && (ApiKey)laterApiKey is ApiKey.Produce or ApiKey.Fetch or ApiKey.OffsetCommit;
@@ -49,13 +63,17 @@ public sealed class RequestDispatcher : IRequestDispatcher
         var handler = HandlerOf(context.ApiKey)!;
         (context.Authorizer, context.Audit, context.ServiceRefused) = (_authorizer, _audit, _serviceRefused);
         context.Message = _audit is null ? null : request;
-        if (handler is IGuardedApiHandler guarded && context.Check(handler.Permissions[0].Operation, guarded.ResourceOf(request)) is var error and not ErrorCode.None)
+        if (handler is IGuardedApiHandler guarded
+            && context.Check(handler.Permissions[0].Operation, guarded.ResourceOf(request)) is var error and not ErrorCode.None)
         {
             return ValueTask.FromResult<IResponseMessage?>(guarded.Refuse(request, context.ApiVersion, error));
         }
 
         var began = TimeProvider.System.GetTimestamp();
-        return Times.Measure(context, began, _quotas is { AreSet: true } quotas ? quotas.HandleAsync(handler, context, request) : handler.HandleAsync(context, request));
+        return Times.Measure(
+            context,
+            began,
+            _quotas is { AreSet: true } quotas ? quotas.HandleAsync(handler, context, request) : handler.HandleAsync(context, request));
     }
 
     public IResponseMessage UnsupportedApiVersions()

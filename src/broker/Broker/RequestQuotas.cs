@@ -6,10 +6,10 @@ using Milena.Security.Quotas;
 
 namespace Milena.Broker;
 
-/// <summary>Counts what requests take of their clients' quotas, and has clients pause that take too much.</summary>
+/// <summary>Charges requests to their clients' quotas, and throttles clients that exceed them.</summary>
 /// <remarks>
-/// A client is answered at once and told how long to wait; its connection takes no further request before. Followers, and brokers that ask on behalf of others, have no quota here:
-/// they copy records with limits of their own, and a cluster must not fall apart because a client is slow.
+/// A throttled client gets its response at once, with the time to wait; its connection reads no further request until then. Followers, and brokers
+/// that ask on behalf of clients, have no quota here: replication has its own limits, and a throttled client must not break up the cluster.
 /// </remarks>
 public sealed class RequestQuotas(ClientQuotas quotas, TimeProvider time)
 {
@@ -23,7 +23,7 @@ public sealed class RequestQuotas(ClientQuotas quotas, TimeProvider time)
     /// <inheritdoc cref="IRequestDispatcher.DispatchAsync"/>
     public async ValueTask<IResponseMessage?> HandleAsync(IApiHandler handler, RequestContext context, IRequestMessage request)
     {
-        // Before their login all clients are one user: who uses up its quota would keep the others from logging in.
+        // Before login all clients are the same user, so a client that used up that quota would keep the others from logging in.
         if (context.Connection.Login is { IsDone: false } || IsOfBroker(handler, request))
         {
             return await handler.HandleAsync(context, request);
@@ -38,10 +38,11 @@ public sealed class RequestQuotas(ClientQuotas quotas, TimeProvider time)
         var (client, id) = (context.Connection.Principal, context.ClientId);
         var pause = quotas.Take(QuotaKeys.RequestPercentage, client, id, 100 * busy.TotalSeconds);
         pause = Longer(pause, produced > 0 ? quotas.Take(QuotaKeys.ProducerByteRate, client, id, produced) : TimeSpan.Zero);
-        pause = Longer(pause, BytesOf(response) is > 0 and var fetched ? quotas.Take(QuotaKeys.ConsumerByteRate, client, id, fetched) : TimeSpan.Zero);
+        pause = Longer(
+            pause, BytesOf(response) is > 0 and var fetched ? quotas.Take(QuotaKeys.ConsumerByteRate, client, id, fetched) : TimeSpan.Zero);
         if (response is IThrottledResponse throttled)
         {
-            // A handler may have found a quota of its own.
+            // The handler may have applied a quota of its own.
             pause = Longer(pause, TimeSpan.FromMilliseconds(throttled.ThrottleTimeMs));
             throttled.ThrottleTimeMs = (int)Math.Ceiling(pause.TotalMilliseconds);
         }
@@ -64,7 +65,8 @@ public sealed class RequestQuotas(ClientQuotas quotas, TimeProvider time)
         _ => handler is IGuardedApiHandler && handler.Permissions[0].Operation == Operation.ClusterAction,
     };
 
-    private static long BytesOf(ProduceRequest request) => request.TopicData.Sum(topic => topic.PartitionData.Sum(partition => (long)partition.Records.Length));
+    private static long BytesOf(ProduceRequest request) =>
+        request.TopicData.Sum(topic => topic.PartitionData.Sum(partition => (long)partition.Records.Length));
 
     private static long BytesOf(IResponseMessage? response) => response switch
     {

@@ -5,22 +5,24 @@ using Milena.Security;
 
 namespace Milena.Broker;
 
-/// <summary>Names the rights that services on nodes lack: a service hears only that it has one too few, and its clients see that it does not work.</summary>
+/// <summary>
+/// Logs the permissions that the node's services lack. A service gets only a general authorization error, and its clients see only that it fails.
+/// </summary>
 public sealed partial class ServiceRefusals(ILogger logger)
 {
-    /// <summary>Of the REST proxy, clients choose what it asks for.</summary>
+    /// <summary>Bounds the table, because the clients of the REST proxy choose the resources that it asks for.</summary>
     private const int MaxKnown = 1000;
 
     private readonly ConcurrentDictionary<(Principal, Operation, Resource), int> _counts = new();
 
-    /// <returns>False where the same was refused before, and it is not time to tell of it again.</returns>
+    /// <returns>False if the same refusal was seen before and is not due to be reported again.</returns>
     internal bool Note(Principal principal, Operation operation, Resource resource)
     {
         var key = (principal, operation, resource);
-        // Services try again and again: each line comes after twice as many refusals as the one before.
+        // Services retry constantly, so a refusal is logged only when its count reaches a power of two.
         if (_counts.Count >= MaxKnown && !_counts.ContainsKey(key))
         {
-            // Not told in the log, and still news to an audit.
+            // The table is full: do not log the refusal, but let the audit record it.
             return true;
         }
 
@@ -33,6 +35,9 @@ public sealed partial class ServiceRefusals(ILogger logger)
         return true;
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Principal} lacks the right {Operation} on {Type}:{Name}: add a rule for it, or the service and the users of brokers to super.users")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message =
+            "{Principal} lacks the right {Operation} on {Type}:{Name}: add a rule for it, or the service and the users of brokers to super.users")]
     private static partial void Lacks(ILogger logger, Principal principal, Operation operation, ResourceType type, string name);
 }

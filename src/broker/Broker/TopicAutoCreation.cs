@@ -6,7 +6,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker;
 
-/// <summary>Creates topics that clients ask for before anybody made them, and the internal topics at their first use.</summary>
+/// <summary>Creates missing topics that clients ask for, and the internal topics at their first use.</summary>
 public sealed partial class TopicAutoCreation(BrokerContext broker)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -25,7 +25,8 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
         {
             var response = await broker.Controller.AskAsync<CreateTopicsResponse>(request, Timeout);
             response.Topics.ForEach(WarnOfRefusal);
-            await broker.WhenLeadingAsync(response.Topics.Where(topic => topic.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists).Select(topic => topic.Name));
+            await broker.WhenLeadingAsync(
+                response.Topics.Where(topic => topic.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists).Select(topic => topic.Name));
             return response.Topics.ToDictionary(
                 topic => topic.Name,
                 topic => topic.ErrorCode == ErrorCode.TopicAlreadyExists ? ErrorCode.None : topic.ErrorCode);
@@ -36,7 +37,7 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
         }
     }
 
-    /// <summary>Clients hear only that there is no coordinator yet.</summary>
+    /// <summary>Logs why an internal topic was not created. Clients learn only that there is no coordinator yet.</summary>
     private void WarnOfRefusal(CreateTopicsResponse.CreatableTopicResult topic)
     {
         if (topic is { Name: TopicNames.ConsumerOffsets or TopicNames.TransactionState or TopicNames.ShareGroupState }
@@ -67,9 +68,10 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
             ("unclean.leader.election.enable", "false")),
         TopicNames.ShareGroupState => Internal(
             name,
-            ("share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.segment.bytes"),
+            ("share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor",
+                "share.coordinator.state.topic.segment.bytes"),
             broker.Settings.GetInt("share.coordinator.state.topic.min.isr"),
-            // Its coordinators delete what they need no longer: records there add to each other, and neither time, size nor compaction may take one.
+            // The coordinators prune this topic themselves. Its records build on each other, so neither retention nor compaction may remove one.
             ("cleanup.policy", "delete"),
             ("retention.ms", "-1"),
             ("retention.bytes", "-1")),
@@ -100,7 +102,11 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
         return topic;
     }
 
-    /// <summary>A cluster smaller than the wanted factor gets what it has, and more when there are more brokers: one node alone must be able to keep offsets.</summary>
+    /// <summary>
+    /// The configured replication factor, limited to the available brokers: a single node must be able to store offsets. The factor is raised when
+    /// brokers are added.
+    /// </summary>
     private short InternalReplicationFactor(string setting) =>
-        (short)Math.Clamp(broker.Image.Brokers.Values.Count(one => PartitionAssignment.TakesReplicas(broker.Image, one)), 1, broker.Settings.GetInt(setting));
+        (short)Math.Clamp(
+            broker.Image.Brokers.Values.Count(one => PartitionAssignment.TakesReplicas(broker.Image, one)), 1, broker.Settings.GetInt(setting));
 }

@@ -9,7 +9,12 @@ public sealed class TopicDescriber(MetadataImage image, string listenerName)
 {
     public MetadataResponse.MetadataResponseTopic Describe(TopicImage topic, short version)
     {
-        var response = new MetadataResponse.MetadataResponseTopic { Name = topic.Name, TopicId = topic.Id, IsInternal = TopicNames.IsInternal(topic.Name) };
+        var response = new MetadataResponse.MetadataResponseTopic
+        {
+            Name = topic.Name,
+            TopicId = topic.Id,
+            IsInternal = TopicNames.IsInternal(topic.Name)
+        };
         for (var index = 0; index < topic.Partitions.Length; index++)
         {
             var partition = topic.Partitions[index];
@@ -41,12 +46,14 @@ public sealed class TopicDescriber(MetadataImage image, string listenerName)
         OfflineReplicas = [.. partition.Replicas.Where(id => IsOffline(partition, id))],
     };
 
-    // A leader is named even while its replica has yet to take over: the other brokers name it already, and a client that is told of no leader waits before it asks again.
+    // Name a leader even before its replica has taken over: the other brokers already name it, and a client that finds no leader waits before it asks
+    // again.
     private ErrorCode LeaderError(PartitionRegistration partition, short version) => IsReachable(partition.Leader) ? ErrorCode.None
         : partition.Leader != PartitionRegistration.NoLeader && version > 0 ? ErrorCode.ListenerNotFound
         : ErrorCode.LeaderNotAvailable;
 
-    private bool IsReachable(int brokerId) => image.Brokers.TryGetValue(brokerId, out var broker) && !broker.Fenced && broker.EndPoint(listenerName) is not null;
+    private bool IsReachable(int brokerId) =>
+        image.Brokers.TryGetValue(brokerId, out var broker) && !broker.Fenced && broker.EndPoint(listenerName) is not null;
 
     private bool IsOffline(PartitionRegistration partition, int brokerId) =>
         !image.Brokers.TryGetValue(brokerId, out var broker) || broker.Fenced || !broker.IsOnline(partition.DirectoryOf(brokerId));

@@ -1,25 +1,27 @@
 namespace Milena.Broker.Fetching;
 
-/// <summary>Whether a follower's fetch that has found little is answered at once, or a little later with more.</summary>
+/// <summary>Decides whether a follower's fetch that found little is answered at once, or a little later with more records.</summary>
 /// <remarks>
-/// An answer costs both nodes about the same, whether it carries one small batch or ten: where batches come from all sides, answers go out no more
-/// often than once in a pause. As long as that pays: of a producer that waits for each acknowledgement a pause brings nothing more, and after a few
-/// such pauses the next answers go at once, twice as many each time. A high watermark alone waits twice as long, since most often the next batch
-/// takes it along; it does not hold that one up. One fetch of a session is under way at a time; a second one could only spoil the timing.
+/// A response costs both nodes about the same for one small batch as for ten. So when batches come from many producers, responses are sent at most
+/// once per pause. A pause gains nothing from a producer that waits for each acknowledgement: after a few such pauses the next responses are sent at
+/// once, twice as many each time. A response with only a new high watermark waits twice as long, because the next batch usually carries it; that
+/// batch is not delayed. A session has one fetch in flight at a time; a second one could only disturb the timing.
 /// </remarks>
 /// <param name="pause">The least time between two answers that carry little; zero for none.</param>
 public sealed class FetchGathering(TimeSpan pause, TimeProvider time)
 {
-    /// <summary>In bytes: so much is worth an answer of its own.</summary>
+    /// <summary>A response of this many bytes is sent without a pause.</summary>
     private const long Much = 64 << 10;
 
     /// <summary>Timers are no more exact than that.</summary>
     private static readonly TimeSpan Shortest = TimeSpan.FromMilliseconds(0.3);
 
-    /// <summary>Of batches that come at random, some pauses catch none.</summary>
+    /// <summary>The number of useless pauses in a row that is tolerated. When batches arrive at random, some pauses catch none.</summary>
     private const int PausesInVain = 3;
 
-    /// <summary>Less than one answer in a hundred is late in vain.</summary>
+    /// <summary>
+    /// The most responses that are sent at once before a pause is tried again. Fewer than one in a hundred is then delayed in vain.
+    /// </summary>
     private const int MostAtOnce = 128;
 
     private long _answered = time.GetTimestamp();
@@ -28,8 +30,8 @@ public sealed class FetchGathering(TimeSpan pause, TimeProvider time)
     private int _atOnce;
 
     /// <param name="found">What the fetch would be answered with.</param>
-    /// <param name="wakes">Whether news ends the wait.</param>
-    /// <returns>How long it is to wait for more; zero if it is to be answered now.</returns>
+    /// <param name="wakes">True if new data ends the wait.</param>
+    /// <returns>How long the fetch should wait for more; zero to answer now.</returns>
     public TimeSpan Left(FetchReadResult found, out bool wakes)
     {
         wakes = found.Bytes == 0;
@@ -48,7 +50,7 @@ public sealed class FetchGathering(TimeSpan pause, TimeProvider time)
         return left;
     }
 
-    /// <summary>The fetch is answered with so much.</summary>
+    /// <summary>Notes that the fetch is answered with this many bytes.</summary>
     public void Answered(long bytes)
     {
         _answered = time.GetTimestamp();

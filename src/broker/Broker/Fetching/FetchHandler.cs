@@ -6,7 +6,10 @@ using Milena.Security;
 
 namespace Milena.Broker.Fetching;
 
-/// <summary>Serves records from the local logs. A fetch that finds too little waits on its partitions and is woken by what moves them, or by a request whose answer would wait for its own.</summary>
+/// <summary>
+/// Serves records from the local logs. A fetch that finds too little waits until its partitions change, or until a later request on the connection
+/// would be blocked by it.
+/// </summary>
 public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) : ApiHandler<FetchRequest>(
     ApiKey.Fetch, new(4, 18), [new(Operation.Read, ResourceType.Topic), new(Operation.ClusterAction, ResourceType.Cluster)])
 {
@@ -25,8 +28,10 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, FetchRequest request)
     {
         var follower = FetchingFollower.Of(request, context.ApiVersion);
-        // Anybody may say that he is a follower: only its registered incarnation ends the session that it had, and is heard of.
-        var isRegistered = follower is not null && broker.Image.Brokers.TryGetValue(follower.BrokerId, out var registration) && registration.Epoch == follower.BrokerEpoch
+        // Any client can claim to be a follower. Only an authorized request with the broker's registered epoch may replace that broker's session, and
+        // counts as a sign of life.
+        var isRegistered = follower is not null && broker.Image.Brokers.TryGetValue(follower.BrokerId, out var registration)
+            && registration.Epoch == follower.BrokerEpoch
             && context.WouldAllow(Operation.ClusterAction, Resource.Cluster);
         var plan = sessions.Plan(request, context.ApiVersion >= TopicIdVersion, follower?.BrokerId, mayHaveSession: follower is null || isRegistered);
         if (plan.Error != ErrorCode.None)
@@ -49,7 +54,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             follower)
         {
             Ready = plan.Ready,
-            // Who does not know that a follower may serve him is sent to the leader.
+            // Before version 11, clients read only from the leader.
             AnyReplica = context.ApiVersion >= AnyReplicaVersion,
             Rack = context.ApiVersion >= AnyReplicaVersion && request.RackId.Length > 0 && _selectsByRack ? request.RackId : null,
         };
@@ -71,7 +76,8 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         return WaitAsync(context, request, plan, limits, scope);
     }
 
-    private async ValueTask<IResponseMessage?> WaitAsync(RequestContext context, FetchRequest request, FetchPlan plan, FetchLimits limits, IFetchScope scope)
+    private async ValueTask<IResponseMessage?> WaitAsync(
+        RequestContext context, FetchRequest request, FetchPlan plan, FetchLimits limits, IFetchScope scope)
     {
         var started = broker.Time.GetTimestamp();
         var maxWait = TimeSpan.FromMilliseconds(request.MaxWaitMs);
@@ -85,15 +91,18 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             var result = _reader.Read(scope.Partitions, limits, isFirstLook: false);
             var left = maxWait - broker.Time.GetElapsedTime(started);
             var wakes = true;
-            // A follower that is given thousands of partitions one by one hurries its fetches thousands of times: they too are answered no more often than others.
-            var more = client.Hurries != hurries || IsEnough(limits, plan, result) ? plan.Ready?.Gathering.Left(result, out wakes) ?? TimeSpan.Zero : left;
+            // Hurried fetches keep the gathering pause too: a follower that gets thousands of partitions one by one hurries its fetches thousands of
+            // times.
+            var more = client.Hurries != hurries || IsEnough(limits, plan, result)
+                ? plan.Ready?.Gathering.Left(result, out wakes) ?? TimeSpan.Zero
+                : left;
             if (more <= TimeSpan.Zero || left <= TimeSpan.Zero || client.Closed.IsCancellationRequested)
             {
                 return Respond(plan, result, context, limits);
             }
 
             result.Dispose();
-            // What a throttle holds back is looked at when it may go, and not in a pause that is about to end in an answer.
+            // Wake up early when a throttle may release records, but not during a gathering pause, which ends in a response anyway.
             var pause = wakes && result.LookAgainIn < more ? result.LookAgainIn : more;
             pause = pause < left ? pause : left;
             await (wakes ? WokenOrLateAsync(scope.News, pause, client.Closed) : LateAsync(pause, client.Closed));
@@ -111,13 +120,13 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
-            // Both end the wait, and the caller looks once more.
+            // Both exceptions end the wait, and the caller reads once more.
             return;
         }
     }
 
     private async Task LateAsync(TimeSpan pause, CancellationToken closed) =>
-        // A connection that closes ends the pause, and the caller looks whether it has.
+        // A closed connection ends the pause; the caller checks for that.
         await Task.Delay(pause, broker.Time, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private FetchResponse Respond(FetchPlan plan, FetchReadResult result, RequestContext context, in FetchLimits limits)
@@ -148,8 +157,10 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             topic.Partitions.Add(data);
             if (state.IsOutrun)
             {
-                // All that this broker could tell of leaders is old, and the client might go on asking it.
-                context.ClosesBecause = "a consumer is to look for another leader: it has come further than the log here, and this broker hears nothing of the metadata quorum";
+                // Close the connection: this broker's leader information is stale, and the client might keep asking it.
+                context.ClosesBecause =
+                    "a consumer is to look for another leader: it has come further than the log here, "
+                        + "and this broker hears nothing of the metadata quorum";
             }
 
             if (data.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch && data.CurrentLeader.LeaderId >= 0)
@@ -173,21 +184,25 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             && response.NodeEndpoints.All(node => node.NodeId != leader)
             && broker.EndPointOf(leader, context.Connection.ListenerName) is { } endPoint)
         {
-            response.NodeEndpoints.Add(new() { NodeId = leader, Host = endPoint.Host, Port = endPoint.Port, Rack = broker.Image.Brokers[leader].Rack });
+            response.NodeEndpoints.Add(
+                new() { NodeId = leader, Host = endPoint.Host, Port = endPoint.Port, Rack = broker.Image.Brokers[leader].Rack });
         }
     }
 }
 
-/// <param name="Client">Sees only what it may read.</param>
-/// <param name="MinBytes">An answer with less waits for as long as the client lets it. Never above <paramref name="MaxBytes"/>, or every answer would wait.</param>
-/// <param name="MaxBytes">Of all partitions together; the first batch is returned even when it is larger (KIP-74).</param>
+/// <param name="Client">The client's request context. The client sees only what it may read.</param>
+/// <param name="MinBytes">
+/// An answer with less waits for as long as the client lets it. Never above <paramref name="MaxBytes"/>, or every answer would wait.
+/// </param>
+/// <param name="MaxBytes">The limit for all partitions together. The first batch is returned even if it is larger (KIP-74).</param>
 /// <param name="Committed">Only what is below the last stable offset.</param>
-/// <param name="Follower">Who asks, when it is a follower: it sees all that is in the log.</param>
-public readonly record struct FetchLimits(RequestContext Client, int MinBytes, int MaxBytes, bool Committed, bool ByTopicId, FetchingFollower? Follower = null)
+/// <param name="Follower">The fetching follower, which may read the whole log; null for a consumer.</param>
+public readonly record struct FetchLimits(
+    RequestContext Client, int MinBytes, int MaxBytes, bool Committed, bool ByTopicId, FetchingFollower? Follower = null)
 {
     private readonly bool _anyReplica;
 
-    /// <summary>A follower may serve it. Never a follower's own fetch.</summary>
+    /// <summary>True if a follower may serve this fetch. Always false for a follower's own fetch.</summary>
     public bool AnyReplica
     {
         get => _anyReplica && Follower is null;
@@ -195,22 +210,23 @@ public readonly record struct FetchLimits(RequestContext Client, int MinBytes, i
     }
 
     /// <summary>Consumers need a permission for each topic; followers one for all of them.</summary>
-    public bool MayRead(string topic) => Follower is null ? Client.Allows(Operation.Read, Resource.Topic(topic)) : Client.Allows(Operation.ClusterAction, Resource.Cluster);
+    public bool MayRead(string topic) =>
+        Follower is null ? Client.Allows(Operation.Read, Resource.Topic(topic)) : Client.Allows(Operation.ClusterAction, Resource.Cluster);
 
-    /// <summary>Where a follower's session hears of news; null outside of one.</summary>
+    /// <summary>The changed partitions of a follower's session; null outside of such a session.</summary>
     public ReadyPartitions? Ready { get; init; }
 
-    /// <summary>Where a consumer is that wants to be sent to a replica there; null for one that does not.</summary>
+    /// <summary>The rack of a consumer that wants to be redirected to a replica in that rack; otherwise null.</summary>
     public string? Rack { get; init; }
 }
 
 /// <summary>A broker that fetches as a follower.</summary>
-/// <param name="BrokerEpoch">Its incarnation; -1 before version 15, which no follower speaks.</param>
+/// <param name="BrokerEpoch">The follower's broker epoch; -1 before version 15, which followers do not use.</param>
 public sealed record FetchingFollower(int BrokerId, long BrokerEpoch)
 {
     private const short EpochVersion = 15;
 
-    /// <returns>Null for a consumer, and for a debugging one, which sees no more than others.</returns>
+    /// <returns>Null for a consumer. A debugging consumer counts as an ordinary one.</returns>
     public static FetchingFollower? Of(FetchRequest request, short version)
     {
         var id = version >= EpochVersion ? request.ReplicaState.ReplicaId : request.ReplicaId;
@@ -218,7 +234,7 @@ public sealed record FetchingFollower(int BrokerId, long BrokerEpoch)
     }
 }
 
-/// <summary>What one look at the partitions found. Whoever does not answer with it disposes it.</summary>
+/// <summary>The result of one read of the partitions. A caller that does not send it must dispose it.</summary>
 public sealed class FetchReadResult : IDisposable
 {
     public List<(FetchPartitionState State, FetchResponse.PartitionData Data)> Partitions { get; } = [];
@@ -227,16 +243,18 @@ public sealed class FetchReadResult : IDisposable
 
     public bool HasErrors { get; set; }
 
-    /// <summary>A consumer is to hear at once of a replica that is closer to it.</summary>
+    /// <summary>A replica is closer to the consumer, which must learn that at once.</summary>
     public bool HasBetter { get; set; }
 
-    /// <summary>Old records come piece by piece, and the next piece only when it is asked for: waiting for more would be in vain.</summary>
+    /// <summary>The result has tiered records. They are loaded piece by piece and only on request, so waiting for more is useless.</summary>
     public bool HasTiered { get; set; }
 
-    /// <summary>A follower is to hear soon of a high watermark that moved: it may have to lead from there.</summary>
+    /// <summary>
+    /// The follower's high watermark or log start offset is out of date. It must learn the new one soon, because it may become the leader.
+    /// </summary>
     public bool HasNews { get; set; }
 
-    /// <summary>When a throttle that holds something back may let it go; the largest value where none does.</summary>
+    /// <summary>The time until a throttle may release records; the maximum value if nothing is throttled.</summary>
     public TimeSpan LookAgainIn { get; set; } = TimeSpan.MaxValue;
 
     public void Dispose()

@@ -11,7 +11,7 @@ public sealed class FetchReader(BrokerContext broker)
 {
     private readonly CloserReplicas _closer = new(broker);
 
-    /// <param name="isFirstLook">What a follower's fetch says of the follower's own log counts once, when the fetch comes.</param>
+    /// <param name="isFirstLook">True for the first read of a fetch. Only then is the follower's position reported to the replica.</param>
     public FetchReadResult Read(IReadOnlyCollection<FetchPartitionState> partitions, in FetchLimits limits, bool isFirstLook)
     {
         var result = new FetchReadResult();
@@ -43,7 +43,7 @@ public sealed class FetchReader(BrokerContext broker)
         return result;
     }
 
-    /// <summary>Those of the partitions that are here; the others cannot be waited on.</summary>
+    /// <summary>The local replicas of the partitions. A fetch cannot wait on the other partitions.</summary>
     public List<Replica> ReplicasOf(IEnumerable<FetchPartitionState> partitions, in FetchLimits limits)
     {
         var replicas = new List<Replica>();
@@ -58,7 +58,7 @@ public sealed class FetchReader(BrokerContext broker)
         return replicas;
     }
 
-    /// <summary>An answer goes out. What a follower is sent of throttled partitions counts towards their limit.</summary>
+    /// <summary>Counts a response that is being sent. Bytes of throttled partitions that go to a follower count toward the throttle.</summary>
     public void CountSent(FetchReadResult result, bool isToFollower)
     {
         var traffic = broker.Replicas.Traffic;
@@ -87,7 +87,7 @@ public sealed class FetchReader(BrokerContext broker)
         }
         catch (LogIOException)
         {
-            // The disk's failure was told where it happened; the other partitions may lie on another one.
+            // The disk failure was already reported where it happened. Other partitions may be on another disk, so continue with them.
             return ErrorCode.KafkaStorageError;
         }
     }
@@ -117,11 +117,12 @@ public sealed class FetchReader(BrokerContext broker)
             return refused;
         }
 
-        // Before anything is looked at: what changes meanwhile makes it ready again.
+        // Watch before reading anything, so that a change during the read makes the partition ready again.
         limits.Ready?.Watch(state, replica!);
         var log = replica!.Log;
         var highWatermark = replica.HighWatermark;
-        // While it is in sync, nothing is committed that it lacks, and the leader would send the consumer back.
+        // Redirect the consumer from a follower that waits for disk space only if it has left the ISR. While it is in sync, it lacks no committed
+        // records, and the leader would send the consumer back.
         if (limits.Follower is null && replica.WaitsForRoom && state.FetchOffset >= highWatermark
             && broker.Image.FindTopic(replica.Id.TopicId)?.Find(replica.Id.Partition)?.Isr.Contains(broker.BrokerId) != true)
         {
@@ -147,7 +148,7 @@ public sealed class FetchReader(BrokerContext broker)
             }
         }
 
-        // Of a tiered log, Read tells when the local start has moved meanwhile.
+        // For a tiered log, Read below reports if the local start has moved meanwhile.
         if ((!isTiered && offset < log.LogStartOffset) || offset > log.LogEndOffset)
         {
             (data.HighWatermark, data.LastStableOffset, data.LogStartOffset, data.AbortedTransactions) = (-1, -1, -1, null);
@@ -156,8 +157,11 @@ public sealed class FetchReader(BrokerContext broker)
 
         if (limits.Follower is { } follower && isFirstLook && HoldsAllBelow(state, log))
         {
-            // In the epoch that it was checked against: what was found in the log counts for nothing if the replica has left it meanwhile.
-            replica.Actor.Tell(new ReplicaActor.FollowerFetched(follower.BrokerId, follower.BrokerEpoch, state.CurrentLeaderEpoch, state.FetchOffset, state.LogStartOffset, log.LogEndOffset), ActorRefs.NoSender);
+            // Pass the leader epoch that was checked: the result is void if the replica has left that epoch meanwhile.
+            replica.Actor.Tell(
+                new ReplicaActor.FollowerFetched(
+                    follower.BrokerId, follower.BrokerEpoch, state.CurrentLeaderEpoch, state.FetchOffset, state.LogStartOffset, log.LogEndOffset),
+                ActorRefs.NoSender);
         }
 
         data.AbortedTransactions = limits.Committed ? [] : null;
@@ -168,7 +172,8 @@ public sealed class FetchReader(BrokerContext broker)
             return ErrorCode.None;
         }
 
-        // Whoever has all that is committed may be in sync before the metadata says so, and the high watermark waits for it.
+        // Do not throttle a follower that has all committed records: it may be in the ISR before the metadata says so, and the high watermark waits
+        // for it.
         if (limits.Follower is not null && !isInSync && state.FetchOffset < highWatermark)
         {
             state.HeldBackFor = broker.Replicas.LeaderThrottle.PauseOf(replica.TopicPartition);
@@ -184,14 +189,14 @@ public sealed class FetchReader(BrokerContext broker)
             var slice = log.Read(offset, end, maxBytes, atLeastOneBatch, out var info);
             if (info.Error == ErrorCode.NotLeaderOrFollower && !ReferenceEquals(log, replica.Log))
             {
-                // It has just moved to another log directory.
+                // The replica has just moved to another log directory.
                 log = replica.Log;
                 slice = log.Read(offset, end, maxBytes, atLeastOneBatch, out info);
             }
 
             if (info.Error == ErrorCode.OffsetOutOfRange && isTiered)
             {
-                // The local log has just let go of it, and the next look finds it in the tiered storage.
+                // The local log has just deleted the offset. The next read finds it in the tiered storage.
                 return ErrorCode.None;
             }
 
@@ -203,7 +208,7 @@ public sealed class FetchReader(BrokerContext broker)
             if (slice is not null)
             {
                 data.Records = new Records(slice);
-                // A cleaner raises it before the segment that was read took its place.
+                // Read the purged offset again: the cleaner raises it before it swaps in the segment that was just read.
                 TellPurgedOffset(log, data, limits);
             }
 
@@ -213,7 +218,7 @@ public sealed class FetchReader(BrokerContext broker)
                     .Select(aborted => new FetchResponse.AbortedTransaction { ProducerId = aborted.ProducerId, FirstOffset = aborted.FirstOffset })];
                 if (slice is not null && log.FirstSegmentOffset > info.Start.SegmentBaseOffset)
                 {
-                    // The segment was deleted meanwhile, and with it what it knew of aborted transactions. The next look finds the start of the log behind it.
+                    // The segment was deleted meanwhile, together with its list of aborted transactions. The next read finds the new log start.
                     slice.Dispose();
                     (data.Records, data.AbortedTransactions) = (default, []);
                     return ErrorCode.None;
@@ -221,13 +226,14 @@ public sealed class FetchReader(BrokerContext broker)
             }
         }
 
-        // One that is out of sync may be let in by what nobody tells this partition of: its broker is unfenced, a refusal is over.
+        // An out-of-sync follower is never settled: it may become eligible for the ISR without any event on this partition, when its broker is
+        // unfenced or a refusal expires.
         state.IsServed = !data.Records.IsEmpty;
         state.IsSettled = isInSync && (state.IsServed || state.FetchOffset >= end);
         return ErrorCode.None;
     }
 
-    /// <summary>Followers hear how far tombstones are removed, in a field that Kafka uses for the metadata log alone.</summary>
+    /// <summary>Reports to a follower up to which offset tombstones are removed, in a field that Kafka uses only for the metadata log.</summary>
     private static void TellPurgedOffset(Log log, FetchResponse.PartitionData data, in FetchLimits limits)
     {
         if (limits.Follower is not null && log.PurgedOffset is var purged and > 0)
@@ -236,22 +242,26 @@ public sealed class FetchReader(BrokerContext broker)
         }
     }
 
-    /// <summary>Reads what only the tiered storage has any more. It may still be on its way: then there is nothing yet, and the fetch is woken when it has come.</summary>
-    /// <returns>Null where there is no record before those of the local log, at whose start the reader is to go on.</returns>
+    /// <summary>
+    /// Reads records that exist only in the tiered storage. If they are still being loaded, the result is empty, and the fetch is woken when they
+    /// arrive.
+    /// </summary>
+    /// <returns>Null if no record precedes the local log. The reader then continues at the local log start.</returns>
     private ErrorCode? ReadTier(
-        FetchPartitionState state, Replica replica, FetchResponse.PartitionData data, in FetchLimits limits, int maxBytes, bool atLeastOneBatch, ref long offset)
+        FetchPartitionState state, Replica replica, FetchResponse.PartitionData data, in FetchLimits limits, int maxBytes, bool atLeastOneBatch,
+        ref long offset)
     {
         data.AbortedTransactions = limits.Committed ? [] : null;
         if (!replica.Leadership.IsLeader)
         {
-            // Only leaders know what is there.
+            // Only the leader knows what the tiered storage holds.
             NameLeader(state, data);
             return ErrorCode.NotLeaderOrFollower;
         }
 
         if (replica.Tier is not { } tier)
         {
-            // Where the partition starts is not known yet, and OFFSET_OUT_OF_RANGE would have the consumer begin anew.
+            // The partition's start is not known yet. Return nothing, because OFFSET_OUT_OF_RANGE would make the consumer reset its offset.
             broker.Replicas.Tiers?.Hurry();
             return ErrorCode.None;
         }
@@ -273,15 +283,19 @@ public sealed class FetchReader(BrokerContext broker)
         state.IsTiered = !found.Records.IsEmpty;
         if (limits.Committed)
         {
-            data.AbortedTransactions = [.. found.Aborted.Select(aborted => new FetchResponse.AbortedTransaction { ProducerId = aborted.ProducerId, FirstOffset = aborted.FirstOffset })];
+            data.AbortedTransactions = [.. found.Aborted.Select(aborted => new FetchResponse.AbortedTransaction
+            {
+                ProducerId = aborted.ProducerId,
+                FirstOffset = aborted.FirstOffset
+            })];
         }
 
         return ErrorCode.None;
     }
 
     /// <summary>
-    /// Told that its offset does not exist, a consumer begins anew, from the first record or behind the last: only who surely leads may say so. A follower may have less than
-    /// was committed, and so may a former leader that is cut off, or was until a moment ago.
+    /// The error for a consumer's offset beyond the log end. OFFSET_OUT_OF_RANGE makes the consumer reset its offset, so only a broker that is sure
+    /// to lead may return it. A follower may lack committed records, and so may a former leader that is, or recently was, cut off.
     /// </summary>
     private ErrorCode Beyond(FetchPartitionState state, Replica replica, FetchResponse.PartitionData data)
     {
@@ -292,7 +306,8 @@ public sealed class FetchReader(BrokerContext broker)
         }
 
         var leadership = replica.Leadership;
-        if (leadership.IsLeader && broker.Image.FindTopic(replica.TopicPartition.Topic)?.Find(replica.TopicPartition.Partition)?.LeaderEpoch == leadership.Epoch)
+        if (leadership.IsLeader
+            && broker.Image.FindTopic(replica.TopicPartition.Topic)?.Find(replica.TopicPartition.Partition)?.LeaderEpoch == leadership.Epoch)
         {
             return ErrorCode.OffsetOutOfRange;
         }
@@ -325,7 +340,10 @@ public sealed class FetchReader(BrokerContext broker)
         return new TopicPartition(topic, state.Key.Partition);
     }
 
-    /// <summary>Only a replica's present incarnation sees what is not committed, and only what it says of its log counts.</summary>
+    /// <summary>
+    /// Checks that the follower is an assigned replica with its current broker epoch. Only then may it read uncommitted records and report its
+    /// position.
+    /// </summary>
     private ErrorCode CheckFollower(FetchingFollower follower, FetchPartitionState state, out bool isInSync)
     {
         var partition = PartitionOf(state);
@@ -333,7 +351,7 @@ public sealed class FetchReader(BrokerContext broker)
         isInSync = assigned?.Isr.Contains(follower.BrokerId) is true;
         if (assigned?.Replicas.Contains(follower.BrokerId) is not true)
         {
-            // It may know of an assignment that this broker has yet to hear of, and asks again; one without an epoch has no such excuse.
+            // A follower with a leader epoch may know an assignment that this broker has not seen yet, so it gets an error that it retries.
             return state.CurrentLeaderEpoch >= 0 ? ErrorCode.UnknownLeaderEpoch : ErrorCode.NotLeaderOrFollower;
         }
 
@@ -342,11 +360,14 @@ public sealed class FetchReader(BrokerContext broker)
             : ErrorCode.NotLeaderOrFollower;
     }
 
-    /// <summary>Whether the follower's log is a part of ours: it showed so by the epoch of its last batch, or has none that we do not start after.</summary>
+    /// <summary>
+    /// Whether the follower's log is a prefix of the local log: it proved that with the epoch of its last batch, or it has no batch at or after the
+    /// local log start.
+    /// </summary>
     private static bool HoldsAllBelow(FetchPartitionState state, Log log) =>
         state.CurrentLeaderEpoch >= 0 && (state.LastFetchedEpoch >= 0 || state.FetchOffset <= log.LogStartOffset);
 
-    /// <summary>The client's log and ours part ways below its fetch offset: it must truncate first (KIP-595).</summary>
+    /// <summary>Whether the client's log diverges from the local log below its fetch offset. The client must then truncate first (KIP-595).</summary>
     private static bool Diverges(Replica replica, FetchPartitionState state, FetchResponse.PartitionData data)
     {
         var (epoch, endOffset) = replica.Log.EndOffsetForEpoch(state.LastFetchedEpoch);

@@ -2,26 +2,27 @@ using Milena.Replication;
 
 namespace Milena.Broker.Fetching;
 
-/// <summary>What one fetch looks at, and how it hears that it is worth looking again. Disposed when the fetch is answered.</summary>
+/// <summary>The partitions that one fetch reads, and the signal to read them again. Disposed when the fetch is answered.</summary>
 internal interface IFetchScope : IDisposable
 {
     IReadOnlyCollection<FetchPartitionState> Partitions { get; }
 
-    /// <summary>To be called before each look: what happens from now on wakes the next wait.</summary>
+    /// <summary>Call this before each read. Changes from then on wake the next wait.</summary>
     void Look();
 
-    /// <summary>To be called before the first wait, and before the look that precedes it.</summary>
+    /// <summary>Call this before the first wait, and before the read that precedes it.</summary>
     void Listen();
 
     FetchWait News { get; }
 }
 
 /// <summary>A consumer's fetch: all partitions that it names, or its session has.</summary>
-internal sealed class NamedPartitions(IReadOnlyList<FetchPartitionState> partitions, Func<IReadOnlyList<Replica>> replicas, bool isFollower) : IFetchScope
+internal sealed class NamedPartitions(IReadOnlyList<FetchPartitionState> partitions, Func<IReadOnlyList<Replica>> replicas, bool isFollower)
+    : IFetchScope
 {
     private IReadOnlyList<Replica> _replicas = [];
 
-    // Most fetches find something at once.
+    // Created lazily, because most fetches find records at once.
     private FetchWait? _news;
 
     public IReadOnlyCollection<FetchPartitionState> Partitions => partitions;
@@ -56,10 +57,12 @@ internal sealed class NamedPartitions(IReadOnlyList<FetchPartitionState> partiti
     }
 }
 
-/// <summary>A follower's fetch in a session: the partitions that it names, and those that had news since its last one, or have while it waits.</summary>
+/// <summary>
+/// A follower's fetch in a session: the partitions that it names, and those that changed since its last fetch or change while it waits.
+/// </summary>
 internal sealed class PartitionsWithNews(ReadyPartitions ready) : IFetchScope
 {
-    // Each once, however often it has news.
+    // A set, so that a partition that changes repeatedly is read once.
     private readonly HashSet<FetchPartitionState> _partitions = [];
 
     public IReadOnlyCollection<FetchPartitionState> Partitions => _partitions;
@@ -79,7 +82,7 @@ internal sealed class PartitionsWithNews(ReadyPartitions ready) : IFetchScope
 
     public void Dispose()
     {
-        // Who was served goes last: one that is far behind must not take all there is from those behind it, fetch after fetch.
+        // Served partitions go last, so that a partition that is far behind does not starve the others in every fetch.
         foreach (var partition in _partitions.Where(partition => !partition.IsSettled).OrderBy(partition => partition.IsServed))
         {
             ready.Add(partition);

@@ -5,7 +5,7 @@ namespace Milena.Broker.Fetching;
 /// <summary>A partition as a fetch names it: by topic id from version 13, by name before.</summary>
 public readonly record struct FetchPartitionKey(Guid TopicId, string Topic, int Partition);
 
-/// <summary>What a client wants of one partition, and what it was last told of it.</summary>
+/// <summary>What a client requests of one partition, and what the last response reported.</summary>
 public sealed class FetchPartitionState(FetchPartitionKey key)
 {
     public FetchPartitionKey Key { get; } = key;
@@ -17,27 +17,29 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
     /// <summary>Where a follower's own log starts; -1 for consumers.</summary>
     public long LogStartOffset { get; private set; } = -1;
 
-    /// <summary>In a follower's session: how it hears of news. Null until it was looked at where its replica was.</summary>
+    /// <summary>In a follower's session: the subscription to the replica's changes. Null until a read has found the replica.</summary>
     public PartitionWatch? Watch { get; set; }
 
-    /// <summary>In a follower's session: it is to be looked at. As the next one, it belongs to <see cref="ReadyPartitions"/>.</summary>
+    /// <summary>In a follower's session: the partition must be read. <see cref="ReadyPartitions"/> owns this property and the next one.</summary>
     public bool IsReady { get; set; }
 
     public bool IsForgotten { get; set; }
 
-    /// <summary>In a follower's session: the last look found nothing that a later one would have to look for unasked.</summary>
+    /// <summary>In a follower's session: the partition need not be read again until it changes or the follower names it.</summary>
     public bool IsSettled { get; set; }
 
-    /// <summary>In a follower's session: the last look found records to send.</summary>
+    /// <summary>In a follower's session: the last read found records to send.</summary>
     public bool IsServed { get; set; }
 
-    /// <summary>The last look found records that only the tiered storage has any more.</summary>
+    /// <summary>The last read found records that exist only in the tiered storage.</summary>
     public bool IsTiered { get; set; }
 
-    /// <summary>How long it has to wait from the last look on, because its leader's throttle holds it back; zero where it does not.</summary>
+    /// <summary>How long the leader's throttle holds the partition back, counted from the last read; zero if it is not throttled.</summary>
     public TimeSpan HeldBackFor { get; set; }
 
-    /// <summary>The last look found that a consumer has come further than the log of a broker that hears nothing of the metadata quorum.</summary>
+    /// <summary>
+    /// The last read found a consumer's offset beyond the log end, while this broker had no recent contact with the metadata quorum.
+    /// </summary>
     public bool IsOutrun { get; set; }
 
     private long _toldHighWatermark = -1;
@@ -55,7 +57,9 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
     /// <summary>Whether the last answer said the same of the high watermark and of the log's start.</summary>
     public bool Knows(long highWatermark, long logStartOffset) => (_toldHighWatermark, _toldLogStartOffset) == (highWatermark, logStartOffset);
 
-    /// <summary>Whether an incremental answer must name the partition: it has records or an error, or something the client was told has changed.</summary>
+    /// <summary>
+    /// Whether an incremental answer must name the partition: it has records or an error, or something the client was told has changed.
+    /// </summary>
     public bool MustTell(FetchResponse.PartitionData answer)
     {
         var mustTell = !answer.Records.IsEmpty
@@ -75,8 +79,8 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
 /// <summary>The partitions that one client keeps fetching, so that its requests name only what changes (KIP-227).</summary>
 /// <remarks>Not thread-safe: <see cref="FetchSessions"/> holds its lock around every call.</remarks>
 /// <param name="follower">The broker whose session it is; null for a consumer's.</param>
-/// <param name="nowMs">Of a clock that nobody sets.</param>
-/// <param name="ready">Of a follower's session; null for a consumer's.</param>
+/// <param name="nowMs">The current time on a monotonic clock.</param>
+/// <param name="ready">The changed partitions of a follower's session; null for a consumer's session.</param>
 public sealed class FetchSession(int id, bool usesTopicIds, int? follower, long nowMs, ReadyPartitions? ready)
 {
     private readonly Dictionary<FetchPartitionKey, LinkedListNode<FetchPartitionState>> _byKey = [];
@@ -90,7 +94,7 @@ public sealed class FetchSession(int id, bool usesTopicIds, int? follower, long 
 
     public int? Follower => follower;
 
-    /// <summary>Which of the partitions may have news; null for a consumer's session, of which all are looked at each time.</summary>
+    /// <summary>The partitions that may have changed; null for a consumer's session, whose partitions are all read each time.</summary>
     public ReadyPartitions? Ready => ready;
 
     /// <summary>The epoch that the client's next request must carry.</summary>
@@ -132,7 +136,7 @@ public sealed class FetchSession(int id, bool usesTopicIds, int? follower, long 
         }
     }
 
-    /// <summary>Has a follower's partitions looked at, all of them, if that has not been done for so long.</summary>
+    /// <summary>Marks all partitions of a follower's session as ready, at most once per interval.</summary>
     public void LookAtAll(long atMs, long intervalMs)
     {
         if (ready is not null && atMs - _allLookedAtMs >= intervalMs)
@@ -145,10 +149,10 @@ public sealed class FetchSession(int id, bool usesTopicIds, int? follower, long 
         }
     }
 
-    /// <summary>Nobody fetches in it any more.</summary>
+    /// <summary>Ends the session and stops watching its replicas.</summary>
     public void End() => ready?.End(_inOrder);
 
-    /// <summary>The wrap goes to 1: 0 asks for a new session.</summary>
+    /// <summary>Advances the epoch. It wraps to 1, because 0 asks for a new session.</summary>
     public void Advance() => NextEpoch = NextEpoch == int.MaxValue ? 1 : NextEpoch + 1;
 
     /// <summary>A partition that just had records goes to the end, so that a busy one does not starve the others.</summary>

@@ -4,27 +4,30 @@ using Milena.Protocol;
 namespace Milena.Broker.Fetching;
 
 /// <summary>How one fetch is to be served.</summary>
-/// <param name="Partitions">As they were when the fetch began: a second fetch of the same session must not change them under the first.</param>
+/// <param name="Partitions">
+/// The partitions as they were when the fetch began. A second fetch of the same session must not change the list of the first.
+/// </param>
 /// <param name="Incremental">The answer names only partitions that have something new.</param>
-/// <param name="Ready">In a follower's session: the partitions to look at, instead of all.</param>
-public readonly record struct FetchPlan(ErrorCode Error, int SessionId, IReadOnlyList<FetchPartitionState> Partitions, bool Incremental, ReadyPartitions? Ready = null)
+/// <param name="Ready">In a follower's session: the partitions to read, instead of all.</param>
+public readonly record struct FetchPlan(
+    ErrorCode Error, int SessionId, IReadOnlyList<FetchPartitionState> Partitions, bool Incremental, ReadyPartitions? Ready = null)
 {
     public static FetchPlan Refuse(ErrorCode error) => new(error, 0, [], Incremental: true);
 }
 
 /// <summary>The fetch sessions of this broker: a bounded number.</summary>
 /// <remarks>
-/// When all places are taken, the longest unused session gives way if it has been idle long enough, and a consumer's to a follower in any case: a follower
-/// without a session names thousands of partitions in each fetch, a consumer a few.
+/// When all slots are taken, the least recently used session is evicted if it has been idle long enough. A follower may always evict a consumer's
+/// session: without a session, a follower names thousands of partitions in each fetch, and a consumer only a few.
 /// </remarks>
-/// <param name="lookAtAll">How often all partitions of a follower's session are looked at, whether anything was heard of them or not.</param>
+/// <param name="lookAtAll">How often all partitions of a follower's session are read, even if no change was reported.</param>
 /// <param name="gather">The least time between two answers to a follower that carry little, see <see cref="FetchGathering"/>.</param>
 public sealed class FetchSessions(int slots, TimeSpan lookAtAll, TimeSpan gather, TimeProvider time, Random random)
 {
     /// <summary>Kafka's <c>min.incremental.fetch.session.eviction.ms</c>: a session used more recently keeps its place.</summary>
     private static readonly TimeSpan MinIdleToEvict = TimeSpan.FromMinutes(2);
 
-    /// <summary>Far shorter than any follower's lag may be; and what it costs then is no matter.</summary>
+    /// <summary>The longest interval between reads of all partitions. It is far shorter than a follower's allowed lag, and costs little.</summary>
     private static readonly TimeSpan LookAtAllAtMost = TimeSpan.FromSeconds(1);
 
     private const int LooksPerLag = 4;
@@ -41,7 +44,8 @@ public sealed class FetchSessions(int slots, TimeSpan lookAtAll, TimeSpan gather
     {
         var lag = broker.Replicas.Settings.MaxLag / LooksPerLag;
         return new FetchSessions(
-            broker.Settings.GetInt("max.incremental.fetch.session.cache.slots"), lag < LookAtAllAtMost ? lag : LookAtAllAtMost, gather, broker.Time, Random.Shared);
+            broker.Settings.GetInt("max.incremental.fetch.session.cache.slots"), lag < LookAtAllAtMost ? lag : LookAtAllAtMost, gather, broker.Time,
+            Random.Shared);
     }
 
     public int Count
@@ -58,7 +62,7 @@ public sealed class FetchSessions(int slots, TimeSpan lookAtAll, TimeSpan gather
     private long NowMs => (long)time.GetElapsedTime(_started).TotalMilliseconds;
 
     /// <param name="follower">The broker that fetches; null for a consumer.</param>
-    /// <param name="mayHaveSession">Whether one may be begun for it.</param>
+    /// <param name="mayHaveSession">Whether a session may be created for this client.</param>
     public FetchPlan Plan(FetchRequest request, bool usesTopicIds, int? follower = null, bool mayHaveSession = true)
     {
         lock (_gate)
@@ -69,13 +73,14 @@ public sealed class FetchSessions(int slots, TimeSpan lookAtAll, TimeSpan gather
                 var wantsSession = mayHaveSession && request.SessionEpoch == InitialEpoch && request.Topics.Count > 0;
                 if (wantsSession && follower is { } broker && _byFollower.TryGetValue(broker, out var before))
                 {
-                    // It has one connection, and has lost the one before.
+                    // A follower has one connection, so it has lost the connection of its earlier session.
                     Remove(before);
                 }
 
                 var id = wantsSession && HasRoom(follower is not null) ? NewId() : 0;
                 var ofFollower = id != 0 ? follower : null;
-                var session = new FetchSession(id, usesTopicIds, ofFollower, NowMs, ofFollower is null ? null : new ReadyPartitions(new FetchGathering(gather, time)));
+                var session = new FetchSession(
+                    id, usesTopicIds, ofFollower, NowMs, ofFollower is null ? null : new ReadyPartitions(new FetchGathering(gather, time)));
                 session.Update(request);
                 Keep(session);
                 return new FetchPlan(ErrorCode.None, session.Id, [.. session.Partitions], Incremental: false, session.Ready);

@@ -2,15 +2,15 @@ using Milena.Replication;
 
 namespace Milena.Broker.Fetching;
 
-/// <summary>The partitions of a follower's session that may have news for it, in the order in which they came to have them.</summary>
+/// <summary>The partitions of a follower's session that may have changed, in the order of their changes.</summary>
 /// <remarks>
-/// A follower follows thousands of partitions, most of which are quiet, and asks thousands of times a second: what one fetch costs must depend on
-/// what happened since the last one, and not on how many partitions there are. Safe for several threads.
+/// A follower follows thousands of partitions, most of them idle, and fetches thousands of times a second. The cost of a fetch must therefore depend
+/// on the changes since the last one, not on the number of partitions. Thread-safe.
 /// </remarks>
-/// <param name="gathering">How long its fetches wait for more.</param>
+/// <param name="gathering">Decides how long the session's fetches wait for more records.</param>
 public sealed class ReadyPartitions(FetchGathering gathering)
 {
-    // Whoever holds a replica's waiters takes the first of these; who holds the second takes the waiters', or the first. Nobody takes them the other way round.
+    // Lock order: _watching, then the lock of a replica's waiters, then _gate. No thread takes them in the opposite order.
     private readonly Lock _gate = new();
     private readonly Lock _watching = new();
     private readonly Queue<FetchPartitionState> _ready = new();
@@ -18,10 +18,10 @@ public sealed class ReadyPartitions(FetchGathering gathering)
 
     public FetchGathering Gathering => gathering;
 
-    /// <summary>Woken when a partition has news while nobody looks.</summary>
+    /// <summary>Woken when a partition changes between two reads.</summary>
     public FetchWait News { get; } = new();
 
-    /// <summary>Looked at by the next fetch, and by none that waits.</summary>
+    /// <summary>Marks a partition for the next read, without waking a waiting fetch.</summary>
     public void Add(FetchPartitionState partition)
     {
         lock (_gate)
@@ -34,7 +34,7 @@ public sealed class ReadyPartitions(FetchGathering gathering)
         }
     }
 
-    /// <summary>From now on the partition is ready whenever that replica has something new. To be called before it is looked at.</summary>
+    /// <summary>Marks the partition as ready whenever the replica changes from now on. Call this before reading the partition.</summary>
     public void Watch(FetchPartitionState partition, Replica replica)
     {
         if (ReferenceEquals(partition.Watch?.Replica, replica))
@@ -54,7 +54,9 @@ public sealed class ReadyPartitions(FetchGathering gathering)
         }
     }
 
-    /// <summary>The partition is in the session no longer. If it comes back it is another one, and nothing may be answered for what this one asked.</summary>
+    /// <summary>
+    /// Removes a partition from the session. If it is added again it gets a new state, and nothing may be answered for the old one.
+    /// </summary>
     public void Forget(FetchPartitionState partition)
     {
         lock (_watching)
@@ -68,7 +70,7 @@ public sealed class ReadyPartitions(FetchGathering gathering)
         }
     }
 
-    /// <summary>The session is over; a fetch in it that is still under way hears of nothing more.</summary>
+    /// <summary>Ends the session. A fetch that is still running gets no more notifications.</summary>
     public void End(IEnumerable<FetchPartitionState> partitions)
     {
         lock (_watching)
@@ -111,7 +113,7 @@ public sealed class PartitionWatch : IFetchWaiter, IDisposable
         replica.AppendWaiters.Add(this);
     }
 
-    /// <summary>The one that it hears of. A partition may get another one later.</summary>
+    /// <summary>The watched replica. A partition may get another replica later.</summary>
     public Replica Replica { get; }
 
     public void Wake()

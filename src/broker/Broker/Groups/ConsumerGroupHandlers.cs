@@ -6,7 +6,9 @@ using Milena.Security;
 
 namespace Milena.Broker.Groups;
 
-/// <summary>Members of consumer groups join, live and leave by it. What they subscribe to by name they must be allowed to see.</summary>
+/// <summary>
+/// ConsumerGroupHeartbeat: members join, stay in and leave consumer groups. They must be allowed to describe the topics that they name.
+/// </summary>
 public sealed class ConsumerGroupHeartbeatHandler(GroupRouting routing) : GuardedApiHandler<ConsumerGroupHeartbeatRequest>(
     ApiKey.ConsumerGroupHeartbeat, new(0, 1), [new(Operation.Read, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
 {
@@ -17,16 +19,18 @@ public sealed class ConsumerGroupHeartbeatHandler(GroupRouting routing) : Guarde
             return new ConsumerGroupHeartbeatResponse { ErrorCode = ErrorCode.TopicAuthorizationFailed };
         }
 
-        // A group without a name has no coordinator, whatever partition the hash of nothing points at.
+        // An empty group id has no coordinator, even though its hash points at a partition.
         var answer = request.GroupId.Length == 0
             ? CoordinatorAnswer.Failed(ErrorCode.InvalidRequest)
-            : await routing.AskAsync(context, request.GroupId, request, maySeeTopic: topic => context.WouldAllow(Operation.Describe, Resource.Topic(topic)));
+            : await routing.AskAsync(
+                context, request.GroupId, request, maySeeTopic: topic => context.WouldAllow(Operation.Describe, Resource.Topic(topic)));
         return answer.Response ?? new ConsumerGroupHeartbeatResponse { ErrorCode = answer.Error };
     }
 
     protected override Resource ResourceOf(ConsumerGroupHeartbeatRequest request) => Resource.Group(request.GroupId);
 
-    protected override IResponseMessage Refuse(ConsumerGroupHeartbeatRequest request, short version, ErrorCode error) => new ConsumerGroupHeartbeatResponse { ErrorCode = error };
+    protected override IResponseMessage Refuse(ConsumerGroupHeartbeatRequest request, short version, ErrorCode error) =>
+        new ConsumerGroupHeartbeatResponse { ErrorCode = error };
 }
 
 /// <summary>Describes consumer groups, each by its own coordinator. A group with topics that the client may not see is not described.</summary>
@@ -60,7 +64,8 @@ public sealed class ConsumerGroupDescribeHandler(GroupRouting routing) : ApiHand
 
         return new ConsumerGroupDescribeResponse
         {
-            Groups = [.. refused.Select(group => new ConsumerGroupDescribeResponse.DescribedGroup { GroupId = group, ErrorCode = ErrorCode.GroupAuthorizationFailed }), .. groups],
+            Groups = [.. refused.Select(group =>
+                new ConsumerGroupDescribeResponse.DescribedGroup { GroupId = group, ErrorCode = ErrorCode.GroupAuthorizationFailed }), .. groups],
         };
     }
 

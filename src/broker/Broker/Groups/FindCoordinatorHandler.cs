@@ -7,10 +7,18 @@ using Milena.Security;
 
 namespace Milena.Broker.Groups;
 
-/// <summary>Tells which broker coordinates a group or a transactional id; makes the coordinators' topic at its first use.</summary>
+/// <summary>Finds the broker that coordinates a group or a transactional id. Creates the coordinators' topic at its first use.</summary>
 /// <param name="shares">Null for a broker without share groups.</param>
-public sealed class FindCoordinatorHandler(BrokerContext broker, GroupRouting groups, TransactionRouting transactions, TopicAutoCreation autoCreation, ShareStates? shares = null) : ApiHandler<FindCoordinatorRequest>(
-    ApiKey.FindCoordinator, new(0, 6), [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.TransactionalId), new(Operation.ClusterAction, ResourceType.Cluster)])
+public sealed class FindCoordinatorHandler(
+    BrokerContext broker, GroupRouting groups, TransactionRouting transactions, TopicAutoCreation autoCreation, ShareStates? shares = null)
+    : ApiHandler<FindCoordinatorRequest>(
+        ApiKey.FindCoordinator,
+        new(0, 6),
+        [
+            new(Operation.Describe, ResourceType.Group),
+            new(Operation.Describe, ResourceType.TransactionalId),
+            new(Operation.ClusterAction, ResourceType.Cluster)
+        ])
 {
     /// <summary>From this version on a request asks for several keys (KIP-699).</summary>
     private const short BatchVersion = 4;
@@ -19,7 +27,7 @@ public sealed class FindCoordinatorHandler(BrokerContext broker, GroupRouting gr
     private const short ShareVersion = 6;
 
     /// <summary>One kind of coordinator.</summary>
-    /// <param name="Topic">That holds its state.</param>
+    /// <param name="Topic">The topic that holds the coordinators' state.</param>
     private sealed record Kind(string Topic, ResourceType Resource, Func<string, TopicPartition?> PartitionOf);
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, FindCoordinatorRequest request)
@@ -29,10 +37,13 @@ public sealed class FindCoordinatorHandler(BrokerContext broker, GroupRouting gr
         {
             0 => new(TopicNames.ConsumerOffsets, ResourceType.Group, groups.PartitionOf),
             1 => new(TopicNames.TransactionState, ResourceType.TransactionalId, transactions.PartitionOf),
-            2 when shares is not null && context.ApiVersion >= ShareVersion => new(TopicNames.ShareGroupState, ResourceType.Cluster, key => SharePartitionId.TryParse(key, out var id) ? shares.PartitionOf(id) : null),
+            2 when shares is not null && context.ApiVersion >= ShareVersion => new(
+                TopicNames.ShareGroupState, ResourceType.Cluster, key => SharePartitionId.TryParse(key, out var id) ? shares.PartitionOf(id) : null),
             _ => null,
         };
-        var creation = kind is not null && keys.Exists(key => Check(context, kind, key) == ErrorCode.None) ? await CreateTopicAsync(kind.Topic) : ErrorCode.None;
+        var creation = kind is not null && keys.Exists(key => Check(context, kind, key) == ErrorCode.None)
+            ? await CreateTopicAsync(kind.Topic)
+            : ErrorCode.None;
         var found = keys.ConvertAll(key => kind is null
             ? Refuse(key, ErrorCode.InvalidRequest, $"There are no coordinators of type {request.KeyType}.")
             : Find(context, kind, key, creation));
@@ -53,7 +64,9 @@ public sealed class FindCoordinatorHandler(BrokerContext broker, GroupRouting gr
 
     /// <summary>Only brokers look for the states of share partitions.</summary>
     private static ErrorCode Check(RequestContext context, Kind kind, string key) =>
-        kind.Resource == ResourceType.Cluster ? context.Check(Operation.ClusterAction, Resource.Cluster) : context.Check(Operation.Describe, new(kind.Resource, key));
+        kind.Resource == ResourceType.Cluster
+            ? context.Check(Operation.ClusterAction, Resource.Cluster)
+            : context.Check(Operation.Describe, new(kind.Resource, key));
 
     private async Task<ErrorCode> CreateTopicAsync(string topic) =>
         broker.Image.FindTopic(topic) is not null ? ErrorCode.None : (await autoCreation.CreateAsync([topic]))[topic];
@@ -73,7 +86,8 @@ public sealed class FindCoordinatorHandler(BrokerContext broker, GroupRouting gr
         var leader = broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition)?.Leader ?? -1;
         if (leader == broker.BrokerId && broker.Replicas.Contact.IsLost)
         {
-            return Refuse(key, ErrorCode.CoordinatorNotAvailable, "This broker hears nothing of the metadata quorum; others may know the coordinator now.");
+            return Refuse(
+                key, ErrorCode.CoordinatorNotAvailable, "This broker hears nothing of the metadata quorum; others may know the coordinator now.");
         }
 
         return broker.EndPointOf(leader, context.Connection.ListenerName) is { } endPoint

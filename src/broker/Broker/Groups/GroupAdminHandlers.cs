@@ -29,7 +29,8 @@ public sealed class DescribeGroupsHandler(GroupRouting routing) : ApiHandler<Des
 
         return new DescribeGroupsResponse
         {
-            Groups = [.. refused.Select(group => new DescribeGroupsResponse.DescribedGroup { GroupId = group, ErrorCode = ErrorCode.GroupAuthorizationFailed }), .. groups],
+            Groups = [.. refused.Select(group =>
+                new DescribeGroupsResponse.DescribedGroup { GroupId = group, ErrorCode = ErrorCode.GroupAuthorizationFailed }), .. groups],
         };
     }
 }
@@ -51,7 +52,7 @@ public sealed class ListGroupsHandler(GroupRouting routing) : ApiHandler<ListGro
             }
             else if (answer.Error != ErrorCode.NotCoordinator)
             {
-                // A list with holes would be taken for the whole truth.
+                // Fail the whole request: the client would take a partial list for a complete one.
                 return new ListGroupsResponse { ErrorCode = answer.Error };
             }
         }
@@ -80,7 +81,11 @@ public sealed class DeleteGroupsHandler(GroupRouting routing) : ApiHandler<Delet
             some => new DeleteGroupsRequest { GroupsNames = some },
             answer => answer.Results,
             (group, error) => new() { GroupId = group, ErrorCode = error });
-        results.AddRange(refused.Select(group => new DeleteGroupsResponse.DeletableGroupResult { GroupId = group, ErrorCode = ErrorCode.GroupAuthorizationFailed }));
+        results.AddRange(refused.Select(group => new DeleteGroupsResponse.DeletableGroupResult
+        {
+            GroupId = group,
+            ErrorCode = ErrorCode.GroupAuthorizationFailed
+        }));
         return new DeleteGroupsResponse { Results = results };
     }
 }
@@ -120,11 +125,14 @@ public sealed class OffsetDeleteHandler(BrokerContext broker, GroupRouting routi
 
     protected override Resource ResourceOf(OffsetDeleteRequest request) => Resource.Group(request.GroupId);
 
-    protected override IResponseMessage Refuse(OffsetDeleteRequest request, short version, ErrorCode error) => new OffsetDeleteResponse { ErrorCode = error };
+    protected override IResponseMessage Refuse(OffsetDeleteRequest request, short version, ErrorCode error) =>
+        new OffsetDeleteResponse { ErrorCode = error };
 
-    private static OffsetDeleteResponse.OffsetDeleteResponseTopic Answer(string topic, List<OffsetDeleteRequest.OffsetDeleteRequestPartition> partitions, ErrorCode error) => new()
-    {
-        Name = topic,
-        Partitions = partitions.ConvertAll(partition => new OffsetDeleteResponse.OffsetDeleteResponsePartition { PartitionIndex = partition.PartitionIndex, ErrorCode = error }),
-    };
+    private static OffsetDeleteResponse.OffsetDeleteResponseTopic Answer(
+        string topic, List<OffsetDeleteRequest.OffsetDeleteRequestPartition> partitions, ErrorCode error) => new()
+        {
+            Name = topic,
+            Partitions = partitions.ConvertAll(
+                partition => new OffsetDeleteResponse.OffsetDeleteResponsePartition { PartitionIndex = partition.PartitionIndex, ErrorCode = error }),
+        };
 }

@@ -7,7 +7,7 @@ using Milena.Security;
 
 namespace Milena.Broker.Groups;
 
-/// <summary>Which partition of the offsets topic a group belongs to, and the way to the coordinator that runs there.</summary>
+/// <summary>Maps a group to its partition of the offsets topic, and sends requests to the coordinator of that partition.</summary>
 public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coordinators)
 {
     /// <summary>Null while the offsets topic does not exist.</summary>
@@ -22,21 +22,39 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
         ? AskAsync(context, partition, request)
         : Task.FromResult(CoordinatorAnswer.Failed(ErrorCode.NotCoordinator));
 
-    /// <summary>As <see cref="AskAsync(RequestContext, string, IRequestMessage)"/>, for a request that may find topics by a regular expression.</summary>
-    public Task<CoordinatorAnswer> AskAsync(RequestContext context, string groupId, IRequestMessage request, Func<string, bool> maySeeTopic) => PartitionOf(groupId) is { } partition
-        ? coordinators.AskAsync(partition, new CoordinatorRequest(request, context.ApiVersion, context.ClientId ?? "", $"/{context.Connection.RemoteAddress}", ReplyTo: null!) { MaySeeTopic = maySeeTopic })
-        : Task.FromResult(CoordinatorAnswer.Failed(ErrorCode.NotCoordinator));
+    /// <summary>
+    /// As <see cref="AskAsync(RequestContext, string, IRequestMessage)"/>, for a request that may find topics by a regular expression.
+    /// </summary>
+    public Task<CoordinatorAnswer> AskAsync(RequestContext context, string groupId, IRequestMessage request, Func<string, bool> maySeeTopic) =>
+        PartitionOf(groupId) is { } partition
+            ? coordinators.AskAsync(
+                partition,
+                new CoordinatorRequest(request, context.ApiVersion, context.ClientId ?? "", $"/{context.Connection.RemoteAddress}", ReplyTo: null!)
+                {
+                    MaySeeTopic = maySeeTopic
+                })
+            : Task.FromResult(CoordinatorAnswer.Failed(ErrorCode.NotCoordinator));
 
     public Task<CoordinatorAnswer> AskAsync(RequestContext context, TopicPartition partition, IRequestMessage request) =>
         coordinators.AskAsync(partition, request, context.ApiVersion, context.ClientId ?? "", $"/{context.Connection.RemoteAddress}");
 
-    /// <summary>As <see cref="AskAsync(RequestContext, string, IRequestMessage)"/>, for a request that is a part of a producer's transaction.</summary>
+    /// <summary>
+    /// As <see cref="AskAsync(RequestContext, string, IRequestMessage)"/>, for a request that is a part of a producer's transaction.
+    /// </summary>
     /// <param name="entry">As in <see cref="CoordinatorRequest.Entry"/>.</param>
-    public Task<CoordinatorAnswer> AskAsync(RequestContext context, string groupId, IRequestMessage request, TransactionalProducer producer, long? entry) => PartitionOf(groupId) is { } partition
-        ? coordinators.AskAsync(partition, new CoordinatorRequest(request, context.ApiVersion, context.ClientId ?? "", $"/{context.Connection.RemoteAddress}", ReplyTo: null!) { Producer = producer, Entry = entry })
-        : Task.FromResult(CoordinatorAnswer.Failed(ErrorCode.NotCoordinator));
+    public Task<CoordinatorAnswer> AskAsync(
+        RequestContext context, string groupId, IRequestMessage request, TransactionalProducer producer, long? entry) =>
+        PartitionOf(groupId) is { } partition
+            ? coordinators.AskAsync(
+                partition,
+                new CoordinatorRequest(request, context.ApiVersion, context.ClientId ?? "", $"/{context.Connection.RemoteAddress}", ReplyTo: null!)
+                {
+                    Producer = producer,
+                    Entry = entry
+                })
+            : Task.FromResult(CoordinatorAnswer.Failed(ErrorCode.NotCoordinator));
 
-    /// <summary>Splits what is asked about several groups by their partitions, asks all at once, and puts each group's part of the answers together.</summary>
+    /// <summary>Splits a request for several groups by coordinator partition, sends all parts at once, and collects each group's result.</summary>
     /// <param name="ask">The request for some of the groups.</param>
     /// <param name="taken">The parts of an answer.</param>
     /// <param name="failed">The part of a group whose coordinator cannot answer.</param>
@@ -67,7 +85,7 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
 
 /// <summary>A request about one group that its coordinator answers as a whole.</summary>
 /// <param name="failed">The answer when the coordinator cannot give one.</param>
-/// <param name="check">What is wrong with a request, before anybody looks for its group.</param>
+/// <param name="check">Validates a request before its group is looked up.</param>
 public sealed class OneGroupHandler<TRequest>(
     ApiKey key,
     VersionRange versions,
@@ -79,7 +97,7 @@ public sealed class OneGroupHandler<TRequest>(
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, TRequest request)
     {
-        // A group without a name has no coordinator, whatever partition the hash of nothing points at.
+        // An empty group id has no coordinator, even though its hash points at a partition.
         var error = check?.Invoke(request, context.ApiVersion) is { } wrong and not ErrorCode.None ? wrong
             : groupOf(request).Length == 0 ? ErrorCode.InvalidGroupId
             : ErrorCode.None;
@@ -102,20 +120,38 @@ public static class MembershipHandlers
 
     public static IEnumerable<IApiHandler> All(GroupRouting routing) =>
     [
-        new OneGroupHandler<JoinGroupRequest>(ApiKey.JoinGroup, new(0, 9), routing, request => request.GroupId, (request, version, error) => new JoinGroupResponse
-        {
-            ErrorCode = error,
-            MemberId = request.MemberId,
-            ProtocolName = version >= JoinProtocolNameIsNullable ? null : "",
-        }),
-        new OneGroupHandler<SyncGroupRequest>(ApiKey.SyncGroup, new(0, 5), routing, request => request.GroupId, (_, _, error) => new SyncGroupResponse { ErrorCode = WhileLoading(error, ErrorCode.RebalanceInProgress) }, CheckSync),
-        new OneGroupHandler<HeartbeatRequest>(ApiKey.Heartbeat, new(0, 4), routing, request => request.GroupId, (_, _, error) => new HeartbeatResponse { ErrorCode = WhileLoading(error, ErrorCode.None) }),
-        new OneGroupHandler<LeaveGroupRequest>(ApiKey.LeaveGroup, new(0, 5), routing, request => request.GroupId, (_, _, error) => new LeaveGroupResponse { ErrorCode = error }),
+        new OneGroupHandler<JoinGroupRequest>(
+            ApiKey.JoinGroup, new(0, 9), routing, request => request.GroupId, (request, version, error) => new JoinGroupResponse
+            {
+                ErrorCode = error,
+                MemberId = request.MemberId,
+                ProtocolName = version >= JoinProtocolNameIsNullable ? null : "",
+            }),
+        new OneGroupHandler<SyncGroupRequest>(
+            ApiKey.SyncGroup,
+            new(0, 5),
+            routing,
+            request => request.GroupId,
+            (_, _, error) => new SyncGroupResponse { ErrorCode = WhileLoading(error, ErrorCode.RebalanceInProgress) },
+            CheckSync),
+        new OneGroupHandler<HeartbeatRequest>(
+            ApiKey.Heartbeat,
+            new(0, 4),
+            routing,
+            request => request.GroupId,
+            (_, _, error) => new HeartbeatResponse { ErrorCode = WhileLoading(error, ErrorCode.None) }),
+        new OneGroupHandler<LeaveGroupRequest>(
+            ApiKey.LeaveGroup, new(0, 5), routing, request => request.GroupId, (_, _, error) => new LeaveGroupResponse { ErrorCode = error }),
     ];
 
-    /// <summary>Consumers do not know that error in these answers: Java's throws it out of poll(), others end their sessions.</summary>
+    /// <summary>
+    /// Replaces COORDINATOR_LOAD_IN_PROGRESS, which consumers do not expect in these responses: Java's throws it from poll(), and others end their
+    /// sessions.
+    /// </summary>
     private static ErrorCode WhileLoading(ErrorCode error, ErrorCode known) => error == ErrorCode.CoordinatorLoadInProgress ? known : error;
 
     private static ErrorCode CheckSync(SyncGroupRequest request, short version) =>
-        version >= SyncNamesProtocol && (request.ProtocolType is null || request.ProtocolName is null) ? ErrorCode.InconsistentGroupProtocol : ErrorCode.None;
+        version >= SyncNamesProtocol && (request.ProtocolType is null || request.ProtocolName is null)
+            ? ErrorCode.InconsistentGroupProtocol
+            : ErrorCode.None;
 }

@@ -8,9 +8,9 @@ namespace Milena.Broker.Groups;
 
 /// <summary>Commits offsets of the partitions that exist; the others are answered here.</summary>
 /// <remarks>
-/// A topic's name may belong to a new topic of which this broker has not heard yet, and the offset would be purged with the former one. So a commit
-/// by name from outside of the group is confirmed only with the controller's latest metadata. Members have fetched their offsets first, which
-/// brings the broker up to date.
+/// A name may belong to a new topic that this broker has not seen yet, and the offset would then be purged with the former topic. So a commit by name
+/// from outside the group is confirmed only against the controller's latest metadata. Members have fetched their offsets first, which brings the
+/// broker up to date.
 /// </remarks>
 public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routing) : GuardedApiHandler<OffsetCommitRequest>(
     ApiKey.OffsetCommit, new(2, 10), [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
@@ -45,7 +45,8 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
         var isCurrent = context.ApiVersion >= TopicIdVersion || request.GenerationIdOrMemberEpoch >= 0 || await AreCurrentAsync(known);
         var answer = await asked;
         answer = isCurrent || answer.Response is null ? answer : CoordinatorAnswer.Failed(ErrorCode.CoordinatorNotAvailable);
-        response.Topics.AddRange(answer.Response is OffsetCommitResponse committed ? committed.Topics : known.Select(topic => Answer(topic, _ => answer.Error)));
+        response.Topics.AddRange(
+            answer.Response is OffsetCommitResponse committed ? committed.Topics : known.Select(topic => Answer(topic, _ => answer.Error)));
         response.Topics = Merge(response.Topics);
         return response;
     }
@@ -67,7 +68,8 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
     {
         var byId = context.ApiVersion >= TopicIdVersion;
         var found = byId ? broker.Image.FindTopic(topic.TopicId) : broker.Image.FindTopic(topic.Name);
-        if ((found is not null || !byId) && context.Check(Operation.Read, Resource.Topic(found?.Name ?? topic.Name)) is var refusal and not ErrorCode.None)
+        if ((found is not null || !byId)
+            && context.Check(Operation.Read, Resource.Topic(found?.Name ?? topic.Name)) is var refusal and not ErrorCode.None)
         {
             response.Topics.Add(Answer(topic, _ => refusal));
             return;
@@ -94,16 +96,17 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
         }
     }
 
-    private static OffsetCommitResponse.OffsetCommitResponseTopic Answer(OffsetCommitRequest.OffsetCommitRequestTopic topic, Func<int, ErrorCode> error) => new()
-    {
-        Name = topic.Name,
-        TopicId = topic.TopicId,
-        Partitions = topic.Partitions.ConvertAll(partition => new OffsetCommitResponse.OffsetCommitResponsePartition
+    private static OffsetCommitResponse.OffsetCommitResponseTopic Answer(
+        OffsetCommitRequest.OffsetCommitRequestTopic topic, Func<int, ErrorCode> error) => new()
         {
-            PartitionIndex = partition.PartitionIndex,
-            ErrorCode = error(partition.PartitionIndex),
-        }),
-    };
+            Name = topic.Name,
+            TopicId = topic.TopicId,
+            Partitions = topic.Partitions.ConvertAll(partition => new OffsetCommitResponse.OffsetCommitResponsePartition
+            {
+                PartitionIndex = partition.PartitionIndex,
+                ErrorCode = error(partition.PartitionIndex),
+            }),
+        };
 
     private static List<OffsetCommitResponse.OffsetCommitResponseTopic> Merge(List<OffsetCommitResponse.OffsetCommitResponseTopic> topics) =>
     [

@@ -7,8 +7,8 @@ using Milena.Security;
 
 namespace Milena.Broker.Groups;
 
-/// <summary>Tells what groups have committed: one group before version 8, several of perhaps several coordinators since.</summary>
-/// <remarks>Topics are told apart by their ids in every version: an offset of a deleted topic is none of the topic that was made under its name.</remarks>
+/// <summary>Returns committed offsets: of one group before version 8, and of several groups, possibly on several coordinators, since then.</summary>
+/// <remarks>Topics are compared by id in every version: an offset of a deleted topic does not apply to a new topic with the same name.</remarks>
 public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routing) : ApiHandler<OffsetFetchRequest>(
     ApiKey.OffsetFetch, new(1, 10), [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
 {
@@ -37,7 +37,7 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
         var byId = context.ApiVersion >= TopicIdVersion;
         var refused = context.TakeRefused(request.Groups, Operation.Describe, group => Resource.Group(group.GroupId))
             .Select(group => Refuse(group, ErrorCode.GroupAuthorizationFailed)).ToList();
-        // With older metadata, a consumer of a topic that was just made again would be told the offset of the former one, and skip records.
+        // Catch up first. With stale metadata, a consumer of a recreated topic would get the offset of the former topic, and skip records.
         if (!byId && request.Groups.Count > 0 && !await broker.TryCatchUpAsync())
         {
             return [.. request.Groups.Select(group => Refuse(group, ErrorCode.NotCoordinator)), .. refused];
@@ -61,14 +61,16 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             }
         }
 
-        var groups = await routing.ScatterAsync<OffsetFetchRequest.OffsetFetchRequestGroup, OffsetFetchResponse, OffsetFetchResponse.OffsetFetchResponseGroup>(
-            context,
-            request.Groups,
-            group => group.GroupId,
-            some => new OffsetFetchRequest { Groups = some, RequireStable = request.RequireStable },
-            answer => answer.Groups,
-            // A commit that failed in front of it is why the coordinator is not available. Older consumers throw that error, and ask again after the other.
-            (group, error) => Refuse(group, error == ErrorCode.CoordinatorNotAvailable ? ErrorCode.NotCoordinator : error));
+        var groups =
+            await routing.ScatterAsync<OffsetFetchRequest.OffsetFetchRequestGroup, OffsetFetchResponse, OffsetFetchResponse.OffsetFetchResponseGroup>(
+                context,
+                request.Groups,
+                group => group.GroupId,
+                some => new OffsetFetchRequest { Groups = some, RequireStable = request.RequireStable },
+                answer => answer.Groups,
+                // The coordinator is unavailable because an earlier commit failed. Older consumers throw on that error, but retry after
+                // NOT_COORDINATOR.
+                (group, error) => Refuse(group, error == ErrorCode.CoordinatorNotAvailable ? ErrorCode.NotCoordinator : error));
         foreach (var group in groups.Where(group => group.ErrorCode == ErrorCode.None))
         {
             if (whole.Contains(group.GroupId))
@@ -85,7 +87,8 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     }
 
     /// <summary>Takes topics whose id the cluster does not know out of the request, and answers them.</summary>
-    private static List<OffsetFetchResponse.OffsetFetchResponseTopics> TakeUnknown(MetadataImage image, OffsetFetchRequest.OffsetFetchRequestGroup group)
+    private static List<OffsetFetchResponse.OffsetFetchResponseTopics> TakeUnknown(
+        MetadataImage image, OffsetFetchRequest.OffsetFetchRequestGroup group)
     {
         var missing = group.Topics?.FindAll(topic => image.FindTopic(topic.TopicId) is null) ?? [];
         group.Topics?.RemoveAll(missing.Contains);
@@ -105,7 +108,10 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
         }
     }
 
-    /// <summary>Of all that a group has committed, what was not committed for a topic whose name another one has now. Where topics are answered by id, they must exist.</summary>
+    /// <summary>
+    /// Drops the offsets of deleted topics whose name now belongs to another topic. If the response uses topic ids, it also drops topics that do not
+    /// exist.
+    /// </summary>
     private static List<OffsetFetchResponse.OffsetFetchResponseTopics> WithoutStale(
         MetadataImage image, List<OffsetFetchResponse.OffsetFetchResponseTopics> topics, bool byId) =>
     [

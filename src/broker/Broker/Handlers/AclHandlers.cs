@@ -18,7 +18,8 @@ public sealed class DescribeAclsHandler(BrokerContext broker) : GuardedApiHandle
         }
 
         var filter = new RuleFilter(
-            request.ResourceTypeFilter, request.ResourceNameFilter, request.PatternTypeFilter, request.PrincipalFilter, request.HostFilter, request.Operation, request.PermissionType);
+            request.ResourceTypeFilter, request.ResourceNameFilter, request.PatternTypeFilter, request.PrincipalFilter, request.HostFilter,
+            request.Operation, request.PermissionType);
         if (filter.Check() is { } wrong)
         {
             return Answer(new DescribeAclsResponse { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = wrong });
@@ -28,19 +29,23 @@ public sealed class DescribeAclsHandler(BrokerContext broker) : GuardedApiHandle
         {
             Resources = [.. broker.Image.Access.Rules.Values.Where(filter.Takes)
                 .GroupBy(rule => (rule.ResourceType, rule.ResourceName, rule.Pattern))
-                .OrderBy(group => group.Key.ResourceType).ThenBy(group => group.Key.ResourceName, StringComparer.Ordinal).ThenBy(group => group.Key.Pattern)
+                .OrderBy(group => group.Key.ResourceType)
+                .ThenBy(group => group.Key.ResourceName, StringComparer.Ordinal)
+                .ThenBy(group => group.Key.Pattern)
                 .Select(group => new DescribeAclsResponse.DescribeAclsResource
                 {
                     ResourceType = (sbyte)group.Key.ResourceType,
                     ResourceName = group.Key.ResourceName,
                     PatternType = (sbyte)group.Key.Pattern,
-                    Acls = [.. group.OrderBy(rule => rule.Principal, StringComparer.Ordinal).ThenBy(rule => rule.Operation).Select(rule => new DescribeAclsResponse.AclDescription
-                    {
-                        Principal = rule.Principal,
-                        Host = rule.Host,
-                        Operation = (sbyte)rule.Operation,
-                        PermissionType = (sbyte)rule.Permission,
-                    })],
+                    Acls = [.. group.OrderBy(rule => rule.Principal, StringComparer.Ordinal)
+                        .ThenBy(rule => rule.Operation)
+                        .Select(rule => new DescribeAclsResponse.AclDescription
+                        {
+                            Principal = rule.Principal,
+                            Host = rule.Host,
+                            Operation = (sbyte)rule.Operation,
+                            PermissionType = (sbyte)rule.Permission,
+                        })],
                 })],
         });
     }
@@ -64,7 +69,8 @@ public sealed class CreateAclsHandler(BrokerContext broker) : GuardedApiHandler<
         return response ?? Failed(request, error, null);
     }
 
-    protected override IResponseMessage Refuse(CreateAclsRequest request, short version, ErrorCode error) => Failed(request, error, RequestAuthorization.Explain(error));
+    protected override IResponseMessage Refuse(CreateAclsRequest request, short version, ErrorCode error) =>
+        Failed(request, error, RequestAuthorization.Explain(error));
 
     private static CreateAclsResponse Failed(CreateAclsRequest request, ErrorCode error, string? why) =>
         new() { Results = request.Creations.ConvertAll(_ => new CreateAclsResponse.AclCreationResult { ErrorCode = error, ErrorMessage = why }) };
@@ -85,10 +91,14 @@ public sealed class DeleteAclsHandler(BrokerContext broker) : GuardedApiHandler<
         return response ?? Failed(request, error, null);
     }
 
-    protected override IResponseMessage Refuse(DeleteAclsRequest request, short version, ErrorCode error) => Failed(request, error, RequestAuthorization.Explain(error));
+    protected override IResponseMessage Refuse(DeleteAclsRequest request, short version, ErrorCode error) =>
+        Failed(request, error, RequestAuthorization.Explain(error));
 
     private static DeleteAclsResponse Failed(DeleteAclsRequest request, ErrorCode error, string? why) =>
-        new() { FilterResults = request.Filters.ConvertAll(_ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = error, ErrorMessage = why }) };
+        new()
+        {
+            FilterResults = request.Filters.ConvertAll(_ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = error, ErrorMessage = why })
+        };
 }
 
 internal static class AclsDisabled

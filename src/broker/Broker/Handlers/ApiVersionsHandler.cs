@@ -6,11 +6,13 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Tells a client what is served here, and takes down which client it is (KIP-511, KIP-584).</summary>
+/// <summary>Reports the served APIs and features, and stores the name and version of the client's software (KIP-511, KIP-584).</summary>
 public sealed partial class ApiVersionsHandler(BrokerContext broker, Func<IEnumerable<ApiInfo>> served) : ApiHandler<ApiVersionsRequest>(
     ApiKey.ApiVersions, new(0, 4), [])
 {
-    /// <summary>Clients built on librdkafka switch compression off when Produce 0 to 2 are not listed, though nobody sends them (KAFKA-18659).</summary>
+    /// <summary>
+    /// Produce is advertised from version 0, although no client sends 0 to 2: librdkafka switches compression off otherwise (KAFKA-18659).
+    /// </summary>
     private const short AdvertisedProduceMin = 0;
 
     private const short LevelZeroVersion = 4;
@@ -37,20 +39,23 @@ public sealed partial class ApiVersionsHandler(BrokerContext broker, Func<IEnume
                 MinVersion = api.Key == (short)ApiKey.Produce ? AdvertisedProduceMin : api.MinVersion,
                 MaxVersion = api.MaxVersion,
             })],
-            // Clients that know version 3 at most fail upon a feature that begins at level 0, as Kafka's do.
-            SupportedFeatures = [.. Features.Supported.Append(Features.Quorum).Where(feature => feature.Min > 0 || context.ApiVersion >= LevelZeroVersion).Select(feature => new ApiVersionsResponse.SupportedFeatureKey
-            {
-                Name = feature.Name,
-                MinVersion = feature.Min,
-                MaxVersion = feature.Max,
-            })],
+            // Clients of version 3 or lower, such as Kafka's, fail on a feature whose lowest level is 0.
+            SupportedFeatures = [.. Features.Supported.Append(Features.Quorum)
+                .Where(feature => feature.Min > 0 || context.ApiVersion >= LevelZeroVersion)
+                .Select(feature => new ApiVersionsResponse.SupportedFeatureKey
+                {
+                    Name = feature.Name,
+                    MinVersion = feature.Min,
+                    MaxVersion = feature.Max,
+                })],
             FinalizedFeaturesEpoch = image.Offset,
-            FinalizedFeatures = [.. image.Features.Append(new(Features.Quorum.Name, Features.Quorum.Max)).Select(feature => new ApiVersionsResponse.FinalizedFeatureKey
-            {
-                Name = feature.Key,
-                MinVersionLevel = feature.Value,
-                MaxVersionLevel = feature.Value,
-            })],
+            FinalizedFeatures = [.. image.Features.Append(new(Features.Quorum.Name, Features.Quorum.Max))
+                .Select(feature => new ApiVersionsResponse.FinalizedFeatureKey
+                {
+                    Name = feature.Key,
+                    MinVersionLevel = feature.Value,
+                    MaxVersionLevel = feature.Value,
+                })],
         });
     }
 

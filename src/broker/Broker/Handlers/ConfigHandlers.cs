@@ -9,7 +9,7 @@ using Milena.Settings;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Says which settings a topic or broker has, where each comes from, and what else would set it.</summary>
+/// <summary>Describes the settings of a topic, broker or group, with the source and the synonyms of each.</summary>
 public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<DescribeConfigsRequest>(
     ApiKey.DescribeConfigs, new(1, 4),
     [
@@ -19,12 +19,17 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     ])
 {
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeConfigsRequest request) =>
-        Answer(new DescribeConfigsResponse { Results = [.. request.Resources.Select(resource => Describe(context, resource, request.IncludeSynonyms))] });
+        Answer(new DescribeConfigsResponse
+        {
+            Results = [.. request.Resources.Select(resource => Describe(context, resource, request.IncludeSynonyms))]
+        });
 
-    private DescribeConfigsResponse.DescribeConfigsResult Describe(RequestContext context, DescribeConfigsRequest.DescribeConfigsResource resource, bool withSynonyms)
+    private DescribeConfigsResponse.DescribeConfigsResult Describe(
+        RequestContext context, DescribeConfigsRequest.DescribeConfigsResource resource, bool withSynonyms)
     {
         var result = new DescribeConfigsResponse.DescribeConfigsResult { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName };
-        if (context.Check(Operation.DescribeConfigs, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName)) is var refusal and not ErrorCode.None)
+        if (context.Check(Operation.DescribeConfigs, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName))
+            is var refusal and not ErrorCode.None)
         {
             (result.ErrorCode, result.ErrorMessage) = (refusal, RequestAuthorization.Explain(refusal));
             return result;
@@ -44,7 +49,9 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             { Type: ConfigResourceType.Group } => SettingTable.Group.All.Select(definition => broker.Configs.Group(image, target.Name, definition)),
             { Type: ConfigResourceType.Topic } => SettingTable.Topic.All.Select(definition => broker.Configs.Topic(image, target.Name, definition)),
             { Name: "" } => image.ConfigOf(ConfigResource.AllBrokers).Select(config => DefaultOfAllBrokers(config.Key, config.Value)),
-            _ => SettingTable.Broker.All.Concat(Temporary(image, target)).Select(definition => broker.Configs.Broker(image, definition)).Concat(LeftTierStoreOf(broker)),
+            _ => SettingTable.Broker.All.Concat(Temporary(image, target))
+                .Select(definition => broker.Configs.Broker(image, definition))
+                .Concat(LeftTierStoreOf(broker)),
         };
         result.Configs.AddRange(configs
             .Where(config => resource.ConfigurationKeys is null or []
@@ -58,7 +65,8 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     private (ErrorCode Error, string? Message) Check(ConfigResource target) => target.Type switch
     {
         ConfigResourceType.Topic when !TopicNames.TryValidate(target.Name, out var wrong) => (ErrorCode.InvalidTopicException, wrong),
-        ConfigResourceType.Topic when broker.Image.FindTopic(target.Name) is null => (ErrorCode.UnknownTopicOrPartition, "This server does not host this topic-partition."),
+        ConfigResourceType.Topic when broker.Image.FindTopic(target.Name) is null =>
+            (ErrorCode.UnknownTopicOrPartition, "This server does not host this topic-partition."),
         ConfigResourceType.Topic => (ErrorCode.None, null),
         ConfigResourceType.Group when target.Name.Length == 0 => (ErrorCode.InvalidRequest, "Default group resources are not allowed."),
         ConfigResourceType.Group => (ErrorCode.None, null),
@@ -70,9 +78,11 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     };
 
     private static IEnumerable<SettingDefinition> Temporary(MetadataImage image, ConfigResource target) =>
-        image.ConfigOf(target).Keys.Union(image.ConfigOf(ConfigResource.AllBrokers).Keys).Where(DynamicBrokerSettings.IsTemporary).Select(name => DynamicBrokerSettings.Find(name)!);
+        image.ConfigOf(target).Keys.Union(image.ConfigOf(ConfigResource.AllBrokers).Keys)
+            .Where(DynamicBrokerSettings.IsTemporary)
+            .Select(name => DynamicBrokerSettings.Find(name)!);
 
-    /// <summary>Told only to clients that ask for it by its name, as all defaults beyond Kafka's are.</summary>
+    /// <summary>Reported only to clients that ask for it by name, like all defaults that Kafka does not have.</summary>
     private static IEnumerable<ResolvedConfig> LeftTierStoreOf(BrokerContext broker) => broker.LeftTierStore() is not { } place ? []
         : [new ResolvedConfig(new SettingDefinition(LeftTierStore.Setting, SettingType.String, null, "", []), place, ConfigSource.Default, [])];
 
@@ -94,7 +104,7 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             ConfigSource = (sbyte)config.Source,
             IsSensitive = secret,
             ConfigType = (sbyte)config.Definition.Type,
-            // There is none to give, not even to a client that asks.
+            // Settings have no documentation here, even if the client asks for it.
             Documentation = null,
             Synonyms = withSynonyms
                 ? [.. config.Synonyms.Select(synonym => new DescribeConfigsResponse.DescribeConfigsSynonym
@@ -108,15 +118,21 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     }
 }
 
-/// <summary>Names what settings can be set on: topics and brokers that there are, groups and client metrics that have some (KIP-1142).</summary>
+/// <summary>Lists the configurable resources: existing topics and brokers, and groups and client metrics that have settings (KIP-1142).</summary>
 public sealed class ListConfigResourcesHandler(BrokerContext broker) : GuardedApiHandler<ListConfigResourcesRequest>(
     ApiKey.ListConfigResources, new(0, 1), [new(Operation.DescribeConfigs, ResourceType.Cluster)])
 {
-    /// <summary>Before, there were only client metrics to list (KIP-714).</summary>
+    /// <summary>Earlier versions list only client metrics (KIP-714).</summary>
     private const short TypesVersion = 1;
 
     private static readonly ConfigResourceType[] Types =
-        [ConfigResourceType.Topic, ConfigResourceType.Broker, ConfigResourceType.BrokerLogger, ConfigResourceType.ClientMetrics, ConfigResourceType.Group];
+        [
+            ConfigResourceType.Topic,
+            ConfigResourceType.Broker,
+            ConfigResourceType.BrokerLogger,
+            ConfigResourceType.ClientMetrics,
+            ConfigResourceType.Group
+        ];
 
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ListConfigResourcesRequest request)
     {
@@ -137,13 +153,15 @@ public sealed class ListConfigResourcesHandler(BrokerContext broker) : GuardedAp
         });
     }
 
-    protected override IResponseMessage Refuse(ListConfigResourcesRequest request, short version, ErrorCode error) => new ListConfigResourcesResponse { ErrorCode = error };
+    protected override IResponseMessage Refuse(ListConfigResourcesRequest request, short version, ErrorCode error) =>
+        new ListConfigResourcesResponse { ErrorCode = error };
 
     private static IEnumerable<string> NamesOf(MetadataImage image, ConfigResourceType type, string listener) => type switch
     {
         ConfigResourceType.Topic => image.TopicsByName.Keys,
-        ConfigResourceType.Broker or ConfigResourceType.BrokerLogger => image.Brokers.Values.Where(one => !one.Fenced && one.EndPoint(listener) is not null)
-            .Select(one => one.Id.ToString(CultureInfo.InvariantCulture)),
+        ConfigResourceType.Broker or ConfigResourceType.BrokerLogger =>
+            image.Brokers.Values.Where(one => !one.Fenced && one.EndPoint(listener) is not null)
+                .Select(one => one.Id.ToString(CultureInfo.InvariantCulture)),
         _ => image.Configs.Keys.Where(resource => resource.Type == type).Select(resource => resource.Name),
     };
 }
@@ -166,9 +184,16 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
                     .Where(config => config.Name == CordonedLogDirs.Setting)
                     .Select(config => CordonChecks.Refusal(broker, one.ResourceType, one.ResourceName, config.ConfigOperation, config.Value))
                     .FirstOrDefault(why => why is not null) is { } why ? Result(one, ErrorCode.InvalidRequest, why) : null);
-        var asked = new IncrementalAlterConfigsRequest { Resources = [.. request.Resources.Where((_, index) => refused[index] is null)], ValidateOnly = request.ValidateOnly };
+        var asked = new IncrementalAlterConfigsRequest
+        {
+            Resources = [.. request.Resources.Where((_, index) => refused[index] is null)],
+            ValidateOnly = request.ValidateOnly
+        };
         var (response, error) = await ControllerCalls.AskAsync<IncrementalAlterConfigsResponse>(broker, asked, timeoutMs: 0);
-        return new IncrementalAlterConfigsResponse { Responses = CordonChecks.Merge(refused, response?.Responses ?? asked.Resources.ConvertAll(one => Result(one, error))) };
+        return new IncrementalAlterConfigsResponse
+        {
+            Responses = CordonChecks.Merge(refused, response?.Responses ?? asked.Resources.ConvertAll(one => Result(one, error)))
+        };
     }
 
     private static IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Result(
@@ -199,24 +224,32 @@ public sealed class AlterConfigsHandler(BrokerContext broker) : ApiHandler<Alter
                     .Where(config => config.Name == CordonedLogDirs.Setting)
                     .Select(config => CordonChecks.Refusal(broker, one.ResourceType, one.ResourceName, CordonChecks.Set, config.Value))
                     .FirstOrDefault(why => why is not null) is { } why ? Result(one, ErrorCode.InvalidRequest, why) : null);
-        var asked = new AlterConfigsRequest { Resources = [.. request.Resources.Where((_, index) => refused[index] is null)], ValidateOnly = request.ValidateOnly };
+        var asked = new AlterConfigsRequest
+        {
+            Resources = [.. request.Resources.Where((_, index) => refused[index] is null)],
+            ValidateOnly = request.ValidateOnly
+        };
         var (response, error) = await ControllerCalls.AskAsync<AlterConfigsResponse>(broker, asked, timeoutMs: 0);
-        return new AlterConfigsResponse { Responses = CordonChecks.Merge(refused, response?.Responses ?? asked.Resources.ConvertAll(one => Result(one, error))) };
+        return new AlterConfigsResponse
+        {
+            Responses = CordonChecks.Merge(refused, response?.Responses ?? asked.Resources.ConvertAll(one => Result(one, error)))
+        };
     }
 
-    private static AlterConfigsResponse.AlterConfigsResourceResponse Result(AlterConfigsRequest.AlterConfigsResource resource, ErrorCode error, string? why = null) => new()
-    {
-        ResourceType = resource.ResourceType,
-        ResourceName = resource.ResourceName,
-        ErrorCode = error,
-        ErrorMessage = ErrorText.Clip(why),
-    };
+    private static AlterConfigsResponse.AlterConfigsResourceResponse Result(
+        AlterConfigsRequest.AlterConfigsResource resource, ErrorCode error, string? why = null) => new()
+        {
+            ResourceType = resource.ResourceType,
+            ResourceName = resource.ResourceName,
+            ErrorCode = error,
+            ErrorMessage = ErrorText.Clip(why),
+        };
 }
 
-/// <summary>The resource that a client needs a permission on for the settings of another one.</summary>
+/// <summary>Maps a config resource to the resource on which a client needs the permission.</summary>
 internal static class ConfigAccess
 {
-    /// <summary>Topics and groups speak for themselves; brokers, their loggers and client metrics are the cluster's.</summary>
+    /// <summary>Topics and groups have their own permissions. Brokers, their loggers and client metrics need a permission on the cluster.</summary>
     public static Resource ResourceOf(sbyte type, string name) => (ConfigResourceType)type switch
     {
         ConfigResourceType.Topic => Resource.Topic(name),

@@ -15,14 +15,15 @@ public sealed class UpdateFeaturesHandler(BrokerContext broker) : GuardedApiHand
     {
         foreach (var update in request.FeatureUpdates)
         {
-            // Version 0 has this in the place of a type; Kafka takes no notice of it, and a downgrade needs a later version.
+            // Version 0 has this flag instead of an upgrade type. Kafka ignores it, so a downgrade needs a later version.
             update.AllowDowngrade = false;
         }
 
         var (response, error) = await ControllerCalls.AskAsync<UpdateFeaturesResponse>(broker, request, request.TimeoutMs);
         if (response is { ErrorCode: ErrorCode.None } && context.ApiVersion <= LastVersionWithResults)
         {
-            response.Results = [.. request.FeatureUpdates.Select(update => new UpdateFeaturesResponse.UpdatableFeatureResult { Feature = update.Feature })];
+            response.Results =
+                [.. request.FeatureUpdates.Select(update => new UpdateFeaturesResponse.UpdatableFeatureResult { Feature = update.Feature })];
         }
 
         return response ?? new UpdateFeaturesResponse { ErrorCode = error, ErrorMessage = null };

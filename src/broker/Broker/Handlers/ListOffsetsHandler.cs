@@ -62,9 +62,10 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
         return response;
     }
 
-    /// <param name="tiered">What is still to be asked of the tiered storage, and to be put into the answer.</param>
+    /// <param name="tiered">Collects the lookups in the tiered storage that must still complete the response.</param>
     private ListOffsetsResponse.ListOffsetsPartitionResponse TryFind(
-        ListOffsetsRequest request, string topic, ListOffsetsRequest.ListOffsetsPartition wanted, short version, List<Func<CancellationToken, Task>> tiered)
+        ListOffsetsRequest request, string topic, ListOffsetsRequest.ListOffsetsPartition wanted, short version,
+        List<Func<CancellationToken, Task>> tiered)
     {
         try
         {
@@ -87,7 +88,8 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
         }
     }
 
-    private async Task AddTieredAsync(Replica replica, long timestamp, ListOffsetsResponse.ListOffsetsPartitionResponse answer, short version, CancellationToken patience)
+    private async Task AddTieredAsync(
+        Replica replica, long timestamp, ListOffsetsResponse.ListOffsetsPartitionResponse answer, short version, CancellationToken patience)
     {
         if (!await _tiered.TryAddAsync(replica, timestamp, answer, patience))
         {
@@ -119,7 +121,8 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
         var end = request.ReplicaId != Consumer ? log.LogEndOffset
             : request.IsolationLevel == 1 ? replica.LastStableOffset
             : replica.HighWatermark;
-        // An open transaction that is older than the epoch holds back the end for readers of committed records, and not what is known of it.
+        // Compare the high watermark, not the last stable offset: an open transaction from an earlier epoch holds back the end for read_committed
+        // clients, but that end is still known.
         var isBehind = request.ReplicaId == Consumer && replica.HighWatermark < EpochStartOf(replica);
         switch (wanted.Timestamp)
         {
@@ -154,13 +157,14 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
     }
 
     /// <summary>
-    /// A new leader does not know at once how far its predecessor had committed. Until it has committed its own epoch's start, an end that
-    /// it told could lie before one that the client was told earlier (KIP-207).
+    /// The start offset of the leader's epoch. A new leader does not know at once how far its predecessor had committed. Until its high watermark
+    /// reaches this offset, it could report an end before one that the client got earlier (KIP-207).
     /// </summary>
     private static long EpochStartOf(Replica replica) =>
         replica.Log.LeaderEpochs.Starts is [.., var last] && last.Epoch == replica.Leadership.Epoch ? last.StartOffset : 0;
 
-    private static ErrorCode NotAvailable(short version) => version >= OffsetNotAvailableVersion ? ErrorCode.OffsetNotAvailable : ErrorCode.LeaderNotAvailable;
+    private static ErrorCode NotAvailable(short version) =>
+        version >= OffsetNotAvailableVersion ? ErrorCode.OffsetNotAvailable : ErrorCode.LeaderNotAvailable;
 
     private static bool IsServed(long timestamp, short version) => timestamp switch
     {

@@ -6,24 +6,30 @@ using Milena.Storage;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>How much each partition takes on each of this broker's disks, how far those are that move in, how much room is left there, and whether anything new may come.</summary>
+/// <summary>
+/// Describes this broker's log directories: partition sizes, the progress of incoming moves, free space, and whether each is cordoned.
+/// </summary>
 public sealed class DescribeLogDirsHandler(BrokerContext broker) : GuardedApiHandler<DescribeLogDirsRequest>(
     ApiKey.DescribeLogDirs, new(1, 5), [new(Operation.Describe, ResourceType.Cluster)])
 {
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeLogDirsRequest request)
     {
-        var wanted = request.Topics?.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition))).ToHashSet();
+        var wanted = request.Topics?.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
+            .ToHashSet();
         var directories = broker.Replicas.LogDirectories;
         var cordoned = broker.Replicas.CordonedDirectories;
         var response = new DescribeLogDirsResponse();
         response.Results.AddRange(directories.Failures.Select(one => Failed(one.Key)));
-        response.Results.AddRange(directories.All.Where(one => !directories.IsOffline(one.FullPath)).Select(one => Describe(one, wanted, cordoned.Contains(one.FullPath))));
+        response.Results.AddRange(
+            directories.All.Where(one => !directories.IsOffline(one.FullPath)).Select(one => Describe(one, wanted, cordoned.Contains(one.FullPath))));
         return Answer(response);
     }
 
-    protected override IResponseMessage Refuse(DescribeLogDirsRequest request, short version, ErrorCode error) => new DescribeLogDirsResponse { ErrorCode = error };
+    protected override IResponseMessage Refuse(DescribeLogDirsRequest request, short version, ErrorCode error) =>
+        new DescribeLogDirsResponse { ErrorCode = error };
 
-    private static DescribeLogDirsResponse.DescribeLogDirsResult Failed(string path) => new() { LogDir = path, ErrorCode = ErrorCode.KafkaStorageError };
+    private static DescribeLogDirsResponse.DescribeLogDirsResult Failed(string path) =>
+        new() { LogDir = path, ErrorCode = ErrorCode.KafkaStorageError };
 
     private DescribeLogDirsResponse.DescribeLogDirsResult Describe(LogDirectory directory, HashSet<TopicPartition>? wanted, bool isCordoned)
     {
@@ -46,7 +52,7 @@ public sealed class DescribeLogDirsHandler(BrokerContext broker) : GuardedApiHan
         }
         catch (LogIOException)
         {
-            // It has just failed, and the sink knows.
+            // The directory has just failed, and the failure is already reported.
             return Failed(directory.FullPath);
         }
     }
@@ -75,15 +81,19 @@ public sealed class DescribeLogDirsHandler(BrokerContext broker) : GuardedApiHan
         });
 }
 
-/// <summary>Moves replicas of this broker between its log directories (KIP-113). The answer says what begins; DescribeLogDirs tells how far it is.</summary>
+/// <summary>
+/// Moves replicas between this broker's log directories (KIP-113). The response reports which moves start; DescribeLogDirs shows their progress.
+/// </summary>
 public sealed class AlterReplicaLogDirsHandler(BrokerContext broker) : GuardedApiHandler<AlterReplicaLogDirsRequest>(
     ApiKey.AlterReplicaLogDirs, new(1, 2), [new(Operation.Alter, ResourceType.Cluster)])
 {
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AlterReplicaLogDirsRequest request) => Answer(Respond(request, broker.Replicas.MoveReplica));
+    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AlterReplicaLogDirsRequest request) =>
+        Answer(Respond(request, broker.Replicas.MoveReplica));
 
-    protected override IResponseMessage Refuse(AlterReplicaLogDirsRequest request, short version, ErrorCode error) => Respond(request, (_, _) => error);
+    protected override IResponseMessage Refuse(AlterReplicaLogDirsRequest request, short version, ErrorCode error) =>
+        Respond(request, (_, _) => error);
 
-    /// <param name="move">What comes of a partition that is to go to the directory with that path.</param>
+    /// <param name="move">Starts moving a partition to the directory with the given path, and returns the result.</param>
     private static AlterReplicaLogDirsResponse Respond(AlterReplicaLogDirsRequest request, Func<TopicPartition, string, ErrorCode> move)
     {
         var answers =
@@ -94,7 +104,11 @@ public sealed class AlterReplicaLogDirsHandler(BrokerContext broker) : GuardedAp
             group new AlterReplicaLogDirsResponse.AlterReplicaLogDirPartitionResult { PartitionIndex = partition, ErrorCode = error } by topic.Name;
         return new AlterReplicaLogDirsResponse
         {
-            Results = [.. answers.Select(topic => new AlterReplicaLogDirsResponse.AlterReplicaLogDirTopicResult { TopicName = topic.Key, Partitions = [.. topic] })],
+            Results = [.. answers.Select(topic => new AlterReplicaLogDirsResponse.AlterReplicaLogDirTopicResult
+            {
+                TopicName = topic.Key,
+                Partitions = [.. topic]
+            })],
         };
     }
 }

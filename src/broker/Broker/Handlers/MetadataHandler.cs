@@ -6,7 +6,7 @@ using Milena.Security;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Tells a client which brokers there are and who leads what; creates the topics it names where that is allowed.</summary>
+/// <summary>Reports the brokers and the partition leaders. Creates the named topics if that is allowed.</summary>
 public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation autoCreation) : ApiHandler<MetadataRequest>(
     ApiKey.Metadata, new(0, 13),
     [
@@ -28,7 +28,12 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
             return new MetadataResponse
             {
                 ClusterId = broker.ClusterId,
-                Topics = request.Topics.ConvertAll(topic => new MetadataResponse.MetadataResponseTopic { Name = topic.Name ?? "", TopicId = topic.TopicId, ErrorCode = ErrorCode.InvalidRequest }),
+                Topics = request.Topics.ConvertAll(topic => new MetadataResponse.MetadataResponseTopic
+                {
+                    Name = topic.Name ?? "",
+                    TopicId = topic.TopicId,
+                    ErrorCode = ErrorCode.InvalidRequest
+                }),
             };
         }
 
@@ -52,7 +57,8 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
         var describer = new TopicDescriber(image, context.Connection.ListenerName);
         if (all)
         {
-            response.Topics.AddRange(image.TopicsByName.Values.Where(topic => context.WouldAllow(Operation.Describe, Resource.Topic(topic.Name))).Select(topic => describer.Describe(topic, context.ApiVersion)));
+            response.Topics.AddRange(image.TopicsByName.Values.Where(topic => context.WouldAllow(Operation.Describe, Resource.Topic(topic.Name)))
+                .Select(topic => describer.Describe(topic, context.ApiVersion)));
         }
         else
         {
@@ -98,7 +104,9 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
 
         var refused = context.TakeRefused(missing, Operation.Create, Resource.Topic, elsewhere: Resource.Cluster);
         var created = missing.Count == 0 ? NoErrors : await autoCreation.CreateAsync(missing);
-        return refused.Count == 0 ? created : created.Concat(refused.Distinct().Select(name => KeyValuePair.Create(name, ErrorCode.TopicAuthorizationFailed))).ToDictionary();
+        return refused.Count == 0
+            ? created
+            : created.Concat(refused.Distinct().Select(name => KeyValuePair.Create(name, ErrorCode.TopicAuthorizationFailed))).ToDictionary();
     }
 
     private static MetadataResponse.MetadataResponseTopic Describe(
@@ -110,9 +118,10 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
     {
         var version = context.ApiVersion;
         var topic = wanted.TopicId != Guid.Empty ? image.FindTopic(wanted.TopicId) : image.FindTopic(wanted.Name ?? "");
-        if ((topic is not null || wanted.TopicId == Guid.Empty) && context.Check(Operation.Describe, Resource.Topic(topic?.Name ?? wanted.Name ?? "")) is var denied and not ErrorCode.None)
+        if ((topic is not null || wanted.TopicId == Guid.Empty)
+            && context.Check(Operation.Describe, Resource.Topic(topic?.Name ?? wanted.Name ?? "")) is var denied and not ErrorCode.None)
         {
-            // Only what the client has said itself: it must not learn whether the topic exists, nor its name.
+            // Return only what the client sent: it must not learn whether the topic exists, or its name.
             return new() { ErrorCode = denied, Name = wanted.TopicId != Guid.Empty ? null : wanted.Name, TopicId = wanted.TopicId };
         }
 

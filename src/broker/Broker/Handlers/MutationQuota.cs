@@ -9,9 +9,12 @@ internal static class MutationQuota
     public const string Exceeded = "The client has used up its quota of changes to partitions (controller_mutation_rate).";
 
     /// <summary>Takes the topics out of a list for which the client has no quota left.</summary>
-    /// <param name="strictFrom">Clients of older versions know no such error: they are served, and pause afterwards.</param>
+    /// <param name="strictFrom">
+    /// The first version that can be refused. Older clients do not know the error, so they are served and throttled afterwards.
+    /// </param>
     /// <returns>What was taken out, and how long the client has to pause.</returns>
-    public static (IReadOnlyList<T> Refused, int PauseMs) TakeExceeding<T>(BrokerContext broker, RequestContext context, List<T> topics, short strictFrom, Func<T, int> partitionsOf)
+    public static (IReadOnlyList<T> Refused, int PauseMs) TakeExceeding<T>(
+        BrokerContext broker, RequestContext context, List<T> topics, short strictFrom, Func<T, int> partitionsOf)
     {
         var quotas = broker.Quotas;
         if (!quotas.AreSet)

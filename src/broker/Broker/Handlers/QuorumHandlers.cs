@@ -7,7 +7,9 @@ using Milena.Security;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Says who votes on the metadata, who only follows, and how far each has come (KIP-595, KIP-836, KIP-853), as the quorum's leader sees it.</summary>
+/// <summary>
+/// Describes the voters and observers of the metadata quorum and their progress, as the leader sees them (KIP-595, KIP-836, KIP-853).
+/// </summary>
 public sealed class DescribeQuorumHandler(BrokerContext broker, ReplicatedMetadataLog quorum) : GuardedApiHandler<DescribeQuorumRequest>(
     ApiKey.DescribeQuorum, new(0, 2), [new(Operation.Describe, ResourceType.Cluster)])
 {
@@ -46,7 +48,9 @@ public sealed class AddRaftVoterHandler(ReplicatedMetadataLog quorum) : GuardedA
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AddRaftVoterRequest request)
     {
         var (response, error) = await QuorumCalls.AskAsync<AddRaftVoterResponse>(quorum, request, QuorumCalls.ChangeTimeout);
-        return response is { ErrorCode: not ErrorCode.NotLeaderOrFollower } ? response : new AddRaftVoterResponse { ErrorCode = error, ErrorMessage = null };
+        return response is { ErrorCode: not ErrorCode.NotLeaderOrFollower }
+            ? response
+            : new AddRaftVoterResponse { ErrorCode = error, ErrorMessage = null };
     }
 
     protected override IResponseMessage Refuse(AddRaftVoterRequest request, short version, ErrorCode error) =>
@@ -60,7 +64,9 @@ public sealed class RemoveRaftVoterHandler(ReplicatedMetadataLog quorum) : Guard
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, RemoveRaftVoterRequest request)
     {
         var (response, error) = await QuorumCalls.AskAsync<RemoveRaftVoterResponse>(quorum, request, QuorumCalls.ChangeTimeout);
-        return response is { ErrorCode: not ErrorCode.NotLeaderOrFollower } ? response : new RemoveRaftVoterResponse { ErrorCode = error, ErrorMessage = null };
+        return response is { ErrorCode: not ErrorCode.NotLeaderOrFollower }
+            ? response
+            : new RemoveRaftVoterResponse { ErrorCode = error, ErrorMessage = null };
     }
 
     protected override IResponseMessage Refuse(RemoveRaftVoterRequest request, short version, ErrorCode error) =>
@@ -69,16 +75,17 @@ public sealed class RemoveRaftVoterHandler(ReplicatedMetadataLog quorum) : Guard
 
 /// <summary>Asks the quorum's leader on a client's behalf.</summary>
 /// <remarks>
-/// The leader may be another one when the request arrives. Clients know that answer from controllers only, so from a broker it is
-/// NOT_CONTROLLER, upon which they try again.
+/// The leader may have changed when the request arrives. Clients expect NOT_LEADER_OR_FOLLOWER only from controllers, so a broker returns
+/// NOT_CONTROLLER, which they retry.
 /// </remarks>
 internal static class QuorumCalls
 {
     /// <summary>Longer than the leader takes for a change of the voters, whatever the client allows it.</summary>
     public static readonly TimeSpan ChangeTimeout = TimeSpan.FromMilliseconds(new QuorumSettings().VoterChangeMaxMs) + TimeSpan.FromSeconds(2);
 
-    /// <returns>The error is for where there is no response, or where the one who answers does not lead.</returns>
-    public static async Task<(TResponse? Response, ErrorCode Error)> AskAsync<TResponse>(ReplicatedMetadataLog quorum, IRequestMessage request, TimeSpan timeout)
+    /// <returns>The error applies if there is no response, or if the responding node is not the leader.</returns>
+    public static async Task<(TResponse? Response, ErrorCode Error)> AskAsync<TResponse>(
+        ReplicatedMetadataLog quorum, IRequestMessage request, TimeSpan timeout)
         where TResponse : class, IResponseMessage
     {
         try

@@ -23,10 +23,15 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
 
         return Answer(new DescribeClientQuotasResponse
         {
-            Entries = [.. broker.Image.Access.Quotas.Where(quota => Takes(request, quota.Key)).OrderBy(quota => quota.Key.ToString(), StringComparer.Ordinal)
+            Entries = [.. broker.Image.Access.Quotas.Where(quota => Takes(request, quota.Key))
+                .OrderBy(quota => quota.Key.ToString(), StringComparer.Ordinal)
                 .Select(quota => new DescribeClientQuotasResponse.EntryData
                 {
-                    Entity = [.. quota.Key.Parts.Select(part => new DescribeClientQuotasResponse.EntityData { EntityType = part.Type, EntityName = part.Name })],
+                    Entity = [.. quota.Key.Parts.Select(part => new DescribeClientQuotasResponse.EntityData
+                    {
+                        EntityType = part.Type,
+                        EntityName = part.Name
+                    })],
                     Values = [.. quota.Value.Select(value => new DescribeClientQuotasResponse.ValueData { Key = value.Key, Value = value.Value })],
                 })],
         });
@@ -39,7 +44,8 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
     {
         var parts = entity.Parts.ToDictionary(part => part.Type, part => part.Name);
         return (!request.Strict || parts.Count == request.Components.Count)
-            && request.Components.TrueForAll(component => parts.TryGetValue(component.EntityType, out var name) && (component.MatchType == AnyName || name == component.Match));
+            && request.Components.TrueForAll(
+                component => parts.TryGetValue(component.EntityType, out var name) && (component.MatchType == AnyName || name == component.Match));
     }
 
     private static (ErrorCode Error, string? Wrong) Check(List<DescribeClientQuotasRequest.ComponentData> components)
@@ -54,7 +60,9 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
 
             if (component.MatchType is not (Exact or Default or AnyName) || (component.Match is null) != (component.MatchType != Exact))
             {
-                return (ErrorCode.InvalidRequest, $"A {component.EntityType} is given by its name (match type 0), or without one as the default (1) or as any (2).");
+                return (
+                    ErrorCode.InvalidRequest,
+                    $"A {component.EntityType} is given by its name (match type 0), or without one as the default (1) or as any (2).");
             }
         }
 
@@ -75,7 +83,8 @@ public sealed class AlterClientQuotasHandler(BrokerContext broker) : GuardedApiH
         return response ?? Failed(request, error, null);
     }
 
-    protected override IResponseMessage Refuse(AlterClientQuotasRequest request, short version, ErrorCode error) => Failed(request, error, RequestAuthorization.Explain(error));
+    protected override IResponseMessage Refuse(AlterClientQuotasRequest request, short version, ErrorCode error) =>
+        Failed(request, error, RequestAuthorization.Explain(error));
 
     private static AlterClientQuotasResponse Failed(AlterClientQuotasRequest request, ErrorCode error, string? why) => new()
     {
@@ -83,7 +92,8 @@ public sealed class AlterClientQuotasHandler(BrokerContext broker) : GuardedApiH
         {
             ErrorCode = error,
             ErrorMessage = why,
-            Entity = entry.Entity.ConvertAll(part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
+            Entity = entry.Entity.ConvertAll(
+                part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
         }),
     };
 }

@@ -20,7 +20,7 @@ public sealed class AlterPartitionReassignmentsHandler(BrokerContext broker) : G
         new AlterPartitionReassignmentsResponse { ErrorCode = error, ErrorMessage = RequestAuthorization.Explain(error) };
 }
 
-/// <summary>Tells which partitions are on their way to other brokers, from this broker's own image.</summary>
+/// <summary>Lists the ongoing partition reassignments, from this broker's metadata image.</summary>
 public sealed class ListPartitionReassignmentsHandler(BrokerContext broker) : GuardedApiHandler<ListPartitionReassignmentsRequest>(
     ApiKey.ListPartitionReassignments, new(0, 0), [new(Operation.Describe, ResourceType.Cluster)])
 {

@@ -36,8 +36,9 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
                 continue;
             }
 
-            // Side by side: each waits for the same followers.
-            var answers = await Task.WhenAll(topic.Partitions.Select(partition => DeleteAsync(new TopicPartition(topic.Name, partition.PartitionIndex), partition.Offset, late.Token)));
+            // Delete in parallel, because all partitions wait for the same followers.
+            var answers = await Task.WhenAll(topic.Partitions.Select(
+                partition => DeleteAsync(new TopicPartition(topic.Name, partition.PartitionIndex), partition.Offset, late.Token)));
             response.Topics.Add(new() { Name = topic.Name, Partitions = [.. answers] });
         }
 
@@ -68,12 +69,15 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
             return (error, Unknown);
         }
 
-        // What is deleted in a log would show again from the tiered storage.
+        // Refuse tiered topics: records deleted from the local log would reappear from the tiered storage.
         var settings = replica!.Log.Settings;
-        return (settings.CleanupPolicy == CleanupPolicies.Compact || settings.RemoteStorageEnable ? ErrorCode.PolicyViolation : ErrorCode.None, Unknown);
+        return (
+            settings.CleanupPolicy == CleanupPolicies.Compact || settings.RemoteStorageEnable ? ErrorCode.PolicyViolation : ErrorCode.None, Unknown);
     }
 
-    /// <summary>A replica that still had them could lead tomorrow, and show them again.</summary>
+    /// <summary>
+    /// Deletes the records and waits for all available replicas. A replica that kept them could become the leader and serve them again.
+    /// </summary>
     private async Task<(ErrorCode Error, long LowWatermark)> DeleteEverywhereAsync(Replica replica, long offset, CancellationToken late)
     {
         bool IsAsked(int brokerId) => IsAvailable(replica.TopicPartition, brokerId);
@@ -88,7 +92,7 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
                 return (error, start);
             }
 
-            // An offset that was gone before is waited for, too: whoever asks again after a timeout wants to know the same.
+            // Wait even if the offset was already deleted: a client that retries after a timeout needs the same guarantee.
             return await replica.WhenDeletedAsync(offset < 0 ? start : offset, leaderEpoch, IsAsked, late)
                 ? (ErrorCode.None, replica.LowWatermark(IsAsked))
                 : (ErrorCode.NotLeaderOrFollower, Unknown);

@@ -4,7 +4,10 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Begins a login: the client names a mechanism, and hears which ones there are. The connection itself keeps the login (<see cref="ClientLogin"/>).</summary>
+/// <summary>
+/// Starts a login: the client names a mechanism and gets the list of supported ones. The connection keeps the login state
+/// (<see cref="ClientLogin"/>).
+/// </summary>
 public sealed class SaslHandshakeHandler() : ApiHandler<SaslHandshakeRequest>(ApiKey.SaslHandshake, new(0, 1), [])
 {
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, SaslHandshakeRequest request) =>
@@ -14,7 +17,8 @@ public sealed class SaslHandshakeHandler() : ApiHandler<SaslHandshakeRequest>(Ap
 /// <summary>Carries the messages of a login.</summary>
 public sealed class SaslAuthenticateHandler() : ApiHandler<SaslAuthenticateRequest>(ApiKey.SaslAuthenticate, new(0, 2), [])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, SaslAuthenticateRequest request) => context.Connection.Login is { } login
-        ? await login.ContinueAsync(context, request.AuthBytes)
-        : new SaslAuthenticateResponse { ErrorCode = ErrorCode.IllegalSaslState, ErrorMessage = "This listener has no SASL." };
+    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, SaslAuthenticateRequest request) =>
+        context.Connection.Login is { } login
+            ? await login.ContinueAsync(context, request.AuthBytes)
+            : new SaslAuthenticateResponse { ErrorCode = ErrorCode.IllegalSaslState, ErrorMessage = "This listener has no SASL." };
 }

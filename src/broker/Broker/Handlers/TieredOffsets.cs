@@ -6,10 +6,10 @@ using Milena.Tier;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Finds offsets of records that only the tiered storage has any more.</summary>
+/// <summary>Finds offsets of records that exist only in the tiered storage.</summary>
 internal sealed partial class TieredOffsets(BrokerContext broker)
 {
-    /// <summary>Each holds a piece of an object in memory.</summary>
+    /// <summary>Limits the concurrent lookups, because each holds a piece of an object in memory.</summary>
     private static readonly SemaphoreSlim Reads = new(8);
 
     private readonly ILogger _logger = broker.Logs.CreateLogger("Milena.Broker");
@@ -22,9 +22,10 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
         await Task.WhenAll(lookUps.Select(lookUp => lookUp(patience.Token)));
     }
 
-    /// <summary>Puts into an answer, which holds what the local log says, what lies before that.</summary>
+    /// <summary>Updates a response from the local log with the older records in the tiered storage.</summary>
     /// <returns>False when the tiered storage cannot be asked now.</returns>
-    public async ValueTask<bool> TryAddAsync(Replica replica, long timestamp, ListOffsetsResponse.ListOffsetsPartitionResponse answer, CancellationToken patience)
+    public async ValueTask<bool> TryAddAsync(
+        Replica replica, long timestamp, ListOffsetsResponse.ListOffsetsPartitionResponse answer, CancellationToken patience)
     {
         if (timestamp is ListOffsetsHandler.Latest or ListOffsetsHandler.EarliestLocal)
         {
@@ -39,7 +40,7 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
 
         if (timestamp is ListOffsetsHandler.LatestTiered or ListOffsetsHandler.EarliestPendingUpload && broker.Replicas.Tiers?.Trouble is not null)
         {
-            // Operators ask how copying goes, and it does not.
+            // Operators use these lookups to check the copying, so report that it is failing.
             return false;
         }
 
@@ -78,7 +79,7 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
 
         if (tier.LatestTimestamp(localStart) < wanted)
         {
-            // What is looked for is newer than all that is there.
+            // The wanted timestamp is newer than all tiered records.
             return true;
         }
 
@@ -94,7 +95,8 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
             {
                 if (await tier.FindByTimestampAsync(wanted, localStart, patience) is { IsFound: true } found)
                 {
-                    (answer.Offset, answer.Timestamp, answer.LeaderEpoch, answer.ErrorCode) = (found.Offset, found.TimestampMs, found.LeaderEpoch, ErrorCode.None);
+                    (answer.Offset, answer.Timestamp, answer.LeaderEpoch, answer.ErrorCode) =
+                        (found.Offset, found.TimestampMs, found.LeaderEpoch, ErrorCode.None);
                 }
 
                 return true;

@@ -24,7 +24,9 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, CreateTopicsRequest request)
     {
         var refused = context.TakeRefused(request.Topics, Operation.Create, topic => Resource.Topic(topic.Name), elsewhere: Resource.Cluster);
-        var (exceeding, pause) = request.ValidateOnly ? ([], 0) : MutationQuota.TakeExceeding(broker, context, request.Topics, StrictQuotaVersion, PartitionsOf);
+        var (exceeding, pause) = request.ValidateOnly
+            ? ([], 0)
+            : MutationQuota.TakeExceeding(broker, context, request.Topics, StrictQuotaVersion, PartitionsOf);
         var response = await CreateAsync(context, request);
         response.ThrottleTimeMs = pause;
         response.Topics.AddRange(exceeding.Select(topic => new CreateTopicsResponse.CreatableTopicResult
@@ -43,14 +45,24 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
     }
 
     private int PartitionsOf(CreateTopicsRequest.CreatableTopic topic) =>
-        topic.Assignments.Count > 0 ? topic.Assignments.Count : topic.NumPartitions > 0 ? topic.NumPartitions : broker.Settings.GetInt("num.partitions");
+        topic.Assignments.Count > 0 ? topic.Assignments.Count
+            : topic.NumPartitions > 0 ? topic.NumPartitions
+            : broker.Settings.GetInt("num.partitions");
 
     private async Task<CreateTopicsResponse> CreateAsync(RequestContext context, CreateTopicsRequest request)
     {
         var (response, error) = await ControllerCalls.AskAsync<CreateTopicsResponse>(broker, request, request.TimeoutMs);
         if (response is null)
         {
-            return new CreateTopicsResponse { Topics = [.. request.Topics.Select(topic => new CreateTopicsResponse.CreatableTopicResult { Name = topic.Name, ErrorCode = error, ErrorMessage = null })] };
+            return new CreateTopicsResponse
+            {
+                Topics = [.. request.Topics.Select(topic => new CreateTopicsResponse.CreatableTopicResult
+                {
+                    Name = topic.Name,
+                    ErrorCode = error,
+                    ErrorMessage = null
+                })]
+            };
         }
 
         if (!request.ValidateOnly)
@@ -97,7 +109,9 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
 
 /// <summary>Deletes topics through the controller.</summary>
 public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<DeleteTopicsRequest>(
-    ApiKey.DeleteTopics, new(1, 6), [new(Operation.Delete, ResourceType.Cluster), new(Operation.Delete, ResourceType.Topic), new(Operation.Describe, ResourceType.Topic)])
+    ApiKey.DeleteTopics,
+    new(1, 6),
+    [new(Operation.Delete, ResourceType.Cluster), new(Operation.Delete, ResourceType.Topic), new(Operation.Describe, ResourceType.Topic)])
 {
     private const short StrictQuotaVersion = 5;
 
@@ -120,7 +134,8 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
 
         var refused = TakeRefused(context, topics);
         var (exceeding, pause) = MutationQuota.TakeExceeding(broker, context, topics, StrictQuotaVersion, PartitionsOf);
-        var (response, error) = await ControllerCalls.AskAsync<DeleteTopicsResponse>(broker, new DeleteTopicsRequest { Topics = topics }, request.TimeoutMs);
+        var (response, error) = await ControllerCalls.AskAsync<DeleteTopicsResponse>(
+            broker, new DeleteTopicsRequest { Topics = topics }, request.TimeoutMs);
         response ??= Refuse(topics, error);
         response.ThrottleTimeMs = pause;
         response.Responses.AddRange(refused);
@@ -134,13 +149,20 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
         return response;
     }
 
-    /// <summary>Takes topics that the client may not delete out of the list. The answers name them, and tell whether they exist, only where it may describe them.</summary>
-    /// <remarks>The controller asks for no permission, and may know a topic that this broker has yet to hear of: such a topic goes there only by a name that the client may delete.</remarks>
-    private IEnumerable<DeleteTopicsResponse.DeletableTopicResult> TakeRefused(RequestContext context, List<DeleteTopicsRequest.DeleteTopicState> topics)
+    /// <summary>
+    /// Removes the topics that the client may not delete from the list. The results reveal a topic's name and existence only if the client may
+    /// describe it.
+    /// </summary>
+    /// <remarks>
+    /// The controller checks no permissions, and may know a topic that this broker has not seen yet. Such a topic is forwarded only if the client is
+    /// authorized for its name, or for the whole cluster.
+    /// </remarks>
+    private IEnumerable<DeleteTopicsResponse.DeletableTopicResult> TakeRefused(
+        RequestContext context, List<DeleteTopicsRequest.DeleteTopicState> topics)
     {
         var image = broker.Image;
         string? NameOf(DeleteTopicsRequest.DeleteTopicState topic) => topic.Name ?? image.FindTopic(topic.TopicId)?.Name;
-        // The name of a topic that only the controller knows is not known here: the cluster as a whole stands for it.
+        // If the id is unknown here, so is the name: require the permission on the whole cluster instead.
         var refused = topics.FindAll(topic => !(NameOf(topic) is { } name
             ? context.Allows(Operation.Delete, Resource.Topic(name), elsewhere: Resource.Cluster)
             : context.Allows(Operation.Delete, Resource.Cluster)));
@@ -149,13 +171,15 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
         {
             var name = NameOf(topic);
             var isShown = name is null || context.WouldAllow(Operation.Describe, Resource.Topic(name));
-            return isShown && (name is null || image.FindTopic(name) is null) ? DeleteTopicsDecision.Unknown(topic) : new DeleteTopicsResponse.DeletableTopicResult
-            {
-                Name = topic.Name ?? (isShown ? name : null),
-                TopicId = topic.TopicId,
-                ErrorCode = ErrorCode.TopicAuthorizationFailed,
-                ErrorMessage = RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed),
-            };
+            return isShown && (name is null || image.FindTopic(name) is null)
+                ? DeleteTopicsDecision.Unknown(topic)
+                : new DeleteTopicsResponse.DeletableTopicResult
+                {
+                    Name = topic.Name ?? (isShown ? name : null),
+                    TopicId = topic.TopicId,
+                    ErrorCode = ErrorCode.TopicAuthorizationFailed,
+                    ErrorMessage = RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed),
+                };
         });
     }
 
@@ -163,7 +187,15 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
         (topic.Name is { } name ? broker.Image.FindTopic(name) : broker.Image.FindTopic(topic.TopicId))?.Partitions.Length ?? 0;
 
     private static DeleteTopicsResponse Refuse(List<DeleteTopicsRequest.DeleteTopicState> topics, ErrorCode error) =>
-        new() { Responses = [.. topics.Select(topic => new DeleteTopicsResponse.DeletableTopicResult { Name = topic.Name, TopicId = topic.TopicId, ErrorCode = error })] };
+        new()
+        {
+            Responses = [.. topics.Select(topic => new DeleteTopicsResponse.DeletableTopicResult
+            {
+                Name = topic.Name,
+                TopicId = topic.TopicId,
+                ErrorCode = error
+            })]
+        };
 }
 
 /// <summary>Adds partitions to topics through the controller.</summary>
@@ -176,7 +208,8 @@ public sealed class CreatePartitionsHandler(BrokerContext broker) : ApiHandler<C
     {
         var refused = context.TakeRefused(request.Topics, Operation.Alter, topic => Resource.Topic(topic.Name));
         var (exceeding, pause) = request.ValidateOnly ? ([], 0) : MutationQuota.TakeExceeding(
-            broker, context, request.Topics, StrictQuotaVersion, topic => Math.Max(0, topic.Count - (broker.Image.FindTopic(topic.Name)?.Partitions.Length ?? topic.Count)));
+            broker, context, request.Topics, StrictQuotaVersion,
+            topic => Math.Max(0, topic.Count - (broker.Image.FindTopic(topic.Name)?.Partitions.Length ?? topic.Count)));
         var (response, error) = await ControllerCalls.AskAsync<CreatePartitionsResponse>(broker, request, request.TimeoutMs);
         if (response is not null && !request.ValidateOnly)
         {
@@ -185,7 +218,11 @@ public sealed class CreatePartitionsHandler(BrokerContext broker) : ApiHandler<C
 
         response ??= new CreatePartitionsResponse
         {
-            Results = [.. request.Topics.Select(topic => new CreatePartitionsResponse.CreatePartitionsTopicResult { Name = topic.Name, ErrorCode = error })],
+            Results = [.. request.Topics.Select(topic => new CreatePartitionsResponse.CreatePartitionsTopicResult
+            {
+                Name = topic.Name,
+                ErrorCode = error
+            })],
         };
         response.ThrottleTimeMs = pause;
         response.Results.AddRange(exceeding.Select(topic => new CreatePartitionsResponse.CreatePartitionsTopicResult
@@ -204,7 +241,7 @@ public sealed class CreatePartitionsHandler(BrokerContext broker) : ApiHandler<C
     }
 }
 
-/// <summary>Asks the controller on a client's behalf, and turns what goes wrong on the way into the code that makes a client try again.</summary>
+/// <summary>Forwards a client's request to the controller, and maps failures to error codes, retriable ones where a retry can help.</summary>
 internal static class ControllerCalls
 {
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromMinutes(5);
@@ -214,7 +251,9 @@ internal static class ControllerCalls
     {
         try
         {
-            var timeout = timeoutMs <= 0 ? TimeSpan.FromMilliseconds(broker.Settings.GetInt("request.timeout.ms")) : TimeSpan.FromMilliseconds(timeoutMs);
+            var timeout = timeoutMs <= 0
+                ? TimeSpan.FromMilliseconds(broker.Settings.GetInt("request.timeout.ms"))
+                : TimeSpan.FromMilliseconds(timeoutMs);
             return (await broker.Controller.AskAsync<TResponse>(request, timeout < MaxTimeout ? timeout : MaxTimeout), ErrorCode.None);
         }
         catch (TimeoutException)
@@ -227,7 +266,8 @@ internal static class ControllerCalls
         }
         catch (InvalidOperationException)
         {
-            // Too large for a question between nodes, or a controller of another version: trying again changes nothing, and the log says why.
+            // The request is too large for a message between nodes, or the controller has another version. A retry cannot help; the log has the
+            // reason.
             return (null, ErrorCode.UnknownServerError);
         }
     }

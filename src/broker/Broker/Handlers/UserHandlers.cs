@@ -7,14 +7,16 @@ using Milena.Security.Authentication;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Says which users can log in by SCRAM, and never with what (KIP-554).</summary>
+/// <summary>Lists the users that can log in by SCRAM, without their secrets (KIP-554).</summary>
 public sealed class DescribeUserScramCredentialsHandler(BrokerContext broker) : GuardedApiHandler<DescribeUserScramCredentialsRequest>(
     ApiKey.DescribeUserScramCredentials, new(0, 0), [new(Operation.Describe, ResourceType.Cluster)])
 {
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeUserScramCredentialsRequest request)
     {
         var users = broker.Image.Access.Users;
-        var asked = request.Users is { Count: > 0 } named ? named.GroupBy(user => user.Name, StringComparer.Ordinal).Select(group => (group.Key, group.Count())) : users.Keys.Select(name => (name, 1));
+        var asked = request.Users is { Count: > 0 } named
+            ? named.GroupBy(user => user.Name, StringComparer.Ordinal).Select(group => (group.Key, group.Count()))
+            : users.Keys.Select(name => (name, 1));
         return Answer(new DescribeUserScramCredentialsResponse
         {
             Results = [.. asked.Select(one => one switch
@@ -29,12 +31,13 @@ public sealed class DescribeUserScramCredentialsHandler(BrokerContext broker) : 
     protected override IResponseMessage Refuse(DescribeUserScramCredentialsRequest request, short version, ErrorCode error) =>
         new DescribeUserScramCredentialsResponse { ErrorCode = error, ErrorMessage = RequestAuthorization.Explain(error) };
 
-    private static DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult Described(string name, UserCredentials credentials) => new()
-    {
-        User = name,
-        CredentialInfos = [.. ScramHashes.All.Where(hash => credentials[hash] is not null).Select(hash =>
-            new DescribeUserScramCredentialsResponse.CredentialInfo { Mechanism = (sbyte)hash, Iterations = credentials[hash]!.Iterations })],
-    };
+    private static DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult Described(
+        string name, UserCredentials credentials) => new()
+        {
+            User = name,
+            CredentialInfos = [.. ScramHashes.All.Where(hash => credentials[hash] is not null).Select(hash =>
+                new DescribeUserScramCredentialsResponse.CredentialInfo { Mechanism = (sbyte)hash, Iterations = credentials[hash]!.Iterations })],
+        };
 
     private static DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult Failed(string name, ErrorCode error, string why) =>
         new() { User = name, ErrorCode = error, ErrorMessage = why };
@@ -50,11 +53,19 @@ public sealed class AlterUserScramCredentialsHandler(BrokerContext broker) : Gua
         return response ?? Failed(request, error, null);
     }
 
-    protected override IResponseMessage Refuse(AlterUserScramCredentialsRequest request, short version, ErrorCode error) => Failed(request, error, RequestAuthorization.Explain(error));
+    protected override IResponseMessage Refuse(AlterUserScramCredentialsRequest request, short version, ErrorCode error) =>
+        Failed(request, error, RequestAuthorization.Explain(error));
 
     private static AlterUserScramCredentialsResponse Failed(AlterUserScramCredentialsRequest request, ErrorCode error, string? why) => new()
     {
-        Results = [.. request.Deletions.Select(deletion => deletion.Name).Concat(request.Upsertions.Select(upsertion => upsertion.Name)).Distinct(StringComparer.Ordinal)
-            .Select(name => new AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult { User = name, ErrorCode = error, ErrorMessage = why })],
+        Results = [.. request.Deletions.Select(deletion => deletion.Name)
+            .Concat(request.Upsertions.Select(upsertion => upsertion.Name))
+            .Distinct(StringComparer.Ordinal)
+            .Select(name => new AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult
+            {
+                User = name,
+                ErrorCode = error,
+                ErrorMessage = why
+            })],
     };
 }

@@ -20,7 +20,8 @@ public sealed class RequestTimes(TimeProvider time)
         public Durations Durations { get; } = new(time);
 
         /// <summary>How often each version was asked, without those that never were.</summary>
-        public IEnumerable<(int Version, long Count)> ByVersion => _versions.Select((count, version) => (version, Interlocked.Read(ref _versions[version]))).Where(one => one.Item2 > 0);
+        public IEnumerable<(int Version, long Count)> ByVersion =>
+            _versions.Select((count, version) => (version, Interlocked.Read(ref _versions[version]))).Where(one => one.Item2 > 0);
 
         internal void Add(int version, TimeSpan took)
         {
@@ -59,7 +60,8 @@ public sealed class RequestTimes(TimeProvider time)
 
     private void Add(RequestContext context, long began)
     {
-        var kind = Volatile.Read(ref _kinds[context.ApiKey]) ?? Interlocked.CompareExchange(ref _kinds[context.ApiKey], new Kind(time), null) ?? _kinds[context.ApiKey]!;
+        var kind = Volatile.Read(ref _kinds[context.ApiKey]) ?? Interlocked.CompareExchange(ref _kinds[context.ApiKey], new Kind(time), null)
+            ?? _kinds[context.ApiKey]!;
         kind.Add(context.ApiVersion, time.GetElapsedTime(began));
     }
 }

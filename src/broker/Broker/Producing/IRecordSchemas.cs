@@ -3,21 +3,21 @@ namespace Milena.Broker.Producing;
 /// <summary>What a broker asks about the schemas that records name. Safe for several threads.</summary>
 public interface IRecordSchemas
 {
-    /// <summary>Judges a key or a value by what is in memory. Never waits.</summary>
+    /// <summary>Checks a key or a value against the schemas in memory. Never waits.</summary>
     /// <param name="header">The value of the header that may name the schema; empty where there is none.</param>
     /// <param name="data">The key or the value.</param>
-    /// <param name="mayPassLater">Whether the answer may be another one after <see cref="RefreshAsync"/>.</param>
+    /// <param name="mayPassLater">Whether the result may change after <see cref="RefreshAsync"/>.</param>
     /// <returns>What is wrong with it, in a sentence for the client; null where nothing is.</returns>
     string? FindProblem(SchemaDemand demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater);
 
-    /// <summary>Learns of every schema that was registered before this call.</summary>
+    /// <summary>Loads every schema that was registered before this call.</summary>
     /// <returns>Null, or why that is not possible now.</returns>
     Task<string?> RefreshAsync(CancellationToken cancellation);
 }
 
 /// <summary>What a topic demands of the keys, or of the values, of its records.</summary>
-/// <param name="OfKeys">Of the keys; otherwise of the values.</param>
-/// <param name="ChecksData">The bytes have to be data of the schema, and not only to name it.</param>
+/// <param name="OfKeys">True for the keys, false for the values.</param>
+/// <param name="ChecksData">True if the bytes must be valid for the schema, and not only name it.</param>
 public sealed record SchemaDemand(string Topic, bool OfKeys, SubjectStrategy Strategy, bool ChecksData);
 
 /// <summary>Which subject must have the schema, by the name of Confluent's class.</summary>

@@ -11,11 +11,14 @@ using Milena.Storage;
 
 namespace Milena.Broker.Producing;
 
-/// <summary>Appends record batches. Each is verified here, on the connection's thread, and handed to its replica before the next request is looked at.</summary>
+/// <summary>
+/// Appends record batches. Each is verified here, on the connection's thread, and handed to its replica before the next request is looked at.
+/// </summary>
 /// <param name="schemas">Null for a broker without a schema registry: topics that demand schemas refuse all records then.</param>
 /// <param name="transactions">Null for a broker that takes records of transactions as they come.</param>
-public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas = null, TransactionEntry? transactions = null) : ApiHandler<ProduceRequest>(
-    ApiKey.Produce, new(3, 13), [new(Operation.Write, ResourceType.Topic), new(Operation.Write, ResourceType.TransactionalId)])
+public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas = null, TransactionEntry? transactions = null)
+    : ApiHandler<ProduceRequest>(
+        ApiKey.Produce, new(3, 13), [new(Operation.Write, ResourceType.Topic), new(Operation.Write, ResourceType.TransactionalId)])
 {
     private const short LeaderHintVersion = 10;
 
@@ -35,14 +38,14 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         /// <summary>Set where there is a whole batch and a leader to take it.</summary>
         public Replica? Leader;
 
-        /// <summary>Of the batch as it came, like <see cref="Records"/>.</summary>
+        /// <summary>The size of the batch as it was received. <see cref="Records"/> is its record count.</summary>
         public int Bytes;
         public int Records;
 
         /// <summary>The coordinator of the batch's transaction has to be asked before it is appended.</summary>
         public bool MustEnter;
 
-        /// <summary>What this part becomes when its batch need not wait any more; null where it never had to.</summary>
+        /// <summary>The final state of this part after its batch has waited; null if it did not have to wait.</summary>
         public Task<Part>? Waiting;
     }
 
@@ -69,7 +72,7 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
             response.Responses.Add(answers);
         }
 
-        // What is left to be read of them is held by the replicas, until it is in their logs.
+        // Release the request's buffer. The replicas hold the bytes that they still need, until these are in their logs.
         context.LetGoOfBytes();
         return FinishAsync(context, request, response, parts);
     }
@@ -125,11 +128,12 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
 
         if (TopicNames.IsInternal(target.Name))
         {
-            (response.ErrorCode, response.ErrorMessage) = (ErrorCode.InvalidTopicException, $"The topic {target.Name} is internal: only the broker writes it.");
+            (response.ErrorCode, response.ErrorMessage) =
+                (ErrorCode.InvalidTopicException, $"The topic {target.Name} is internal: only the broker writes it.");
             return part;
         }
 
-        // From here on by its id: the batch must not end in a topic that is made under the name while it waits.
+        // Use the topic id from here on: a waiting batch must not land in a new topic that was created under the same name.
         var topicId = target.Id;
         response.ErrorCode = broker.FindLeader(topicId, partition.Index, currentLeaderEpoch: -1, out var replica);
         var queue = new WaitingBatches.Key(topicId, partition.Index);
@@ -139,13 +143,15 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
             return part;
         }
 
-        if (request.TransactionalId is not null && RecordBatchHeader.TryRead(partition.Records.Memory.Span, out var header) == ErrorCode.None && header.IsTransactional)
+        if (request.TransactionalId is not null && RecordBatchHeader.TryRead(partition.Records.Memory.Span, out var header) == ErrorCode.None
+            && header.IsTransactional)
         {
-            // Other producers have nothing to do with the transaction.
+            // Use a queue per producer, so that other producers do not wait for this transaction.
             queue = queue with { ProducerId = header.ProducerId };
         }
 
-        if (response.ErrorCode == ErrorCode.None && ((queue.ProducerId >= 0 && _waiting.MustWait(queue, ErrorCode.None)) || !TryAppend(context, request, partition, replica!, ref part)))
+        if (response.ErrorCode == ErrorCode.None
+            && ((queue.ProducerId >= 0 && _waiting.MustWait(queue, ErrorCode.None)) || !TryAppend(context, request, partition, replica!, ref part)))
         {
             part.Waiting = AppendInTurnAsync(context, request, partition, queue, part);
         }
@@ -153,7 +159,8 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         return part;
     }
 
-    private async Task<Part> AppendInTurnAsync(RequestContext context, ProduceRequest request, ProduceRequest.PartitionProduceData partition, WaitingBatches.Key queue, Part part)
+    private async Task<Part> AppendInTurnAsync(
+        RequestContext context, ProduceRequest request, ProduceRequest.PartitionProduceData partition, WaitingBatches.Key queue, Part part)
     {
         using var bytes = context.HoldBytes();
         return await _waiting.RunAsync(queue, async () =>
@@ -165,12 +172,14 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
 
             if (part.MustEnter)
             {
-                (part.Response.ErrorCode, part.Response.ErrorMessage) = (ErrorCode.InvalidTxnState, "The transaction has ended while its records were on the way.");
+                (part.Response.ErrorCode, part.Response.ErrorMessage) =
+                    (ErrorCode.InvalidTxnState, "The transaction has ended while its records were on the way.");
             }
             else if (await schemas!.RefreshAsync(context.Connection.Closed) is { } reason)
             {
-                // Of the errors after which producers try again, this one says that nothing was appended.
-                (part.Response.ErrorCode, part.Response.ErrorMessage) = (ErrorCode.NotEnoughReplicas, $"The schemas of the records cannot be checked now: {reason}");
+                // Producers retry after this error, and it guarantees that nothing was appended.
+                (part.Response.ErrorCode, part.Response.ErrorMessage) =
+                    (ErrorCode.NotEnoughReplicas, $"The schemas of the records cannot be checked now: {reason}");
             }
             else
             {
@@ -190,14 +199,21 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         {
             RecordBatchHeader.TryRead(partition.Records.Memory.Span, out var header);
             (part.Response.ErrorCode, part.Response.ErrorMessage) = await transactions!.EnterAsync(
-                request.TransactionalId!, part.Leader!, new TransactionalProducer(header.ProducerId, header.ProducerEpoch), context.ApiVersion, context.Connection.Closed);
+                request.TransactionalId!, part.Leader!, new TransactionalProducer(header.ProducerId, header.ProducerEpoch), context.ApiVersion,
+                context.Connection.Closed);
             return part.Response.ErrorCode == ErrorCode.None;
         }
     }
 
-    /// <param name="isRefreshed">All schemas are known that were registered before the request.</param>
-    /// <returns>False where they have to be read first, or the coordinator of the batch's transaction to be asked. Nothing has happened to the batch then.</returns>
-    private bool TryAppend(RequestContext context, ProduceRequest request, ProduceRequest.PartitionProduceData partition, Replica replica, ref Part part, bool isRefreshed = false)
+    /// <param name="isRefreshed">True if all schemas that were registered before the request are loaded.</param>
+    /// <returns>False if schemas must be loaded or the transaction coordinator must be asked first. The batch is then unchanged.</returns>
+    private bool TryAppend(
+        RequestContext context,
+        ProduceRequest request,
+        ProduceRequest.PartitionProduceData partition,
+        Replica replica,
+        ref Part part,
+        bool isRefreshed = false)
     {
         // The frame is this request's own, so its bytes may be stamped in place.
         var records = MemoryMarshal.AsMemory(partition.Records.Memory);
@@ -216,7 +232,8 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         part.MustEnter = false;
         if (isReadable && header.IsTransactional && transactions is not null)
         {
-            if (request.TransactionalId is null || context.Check(Operation.Write, Resource.TransactionalId(request.TransactionalId)) != ErrorCode.None)
+            if (request.TransactionalId is null
+                || context.Check(Operation.Write, Resource.TransactionalId(request.TransactionalId)) != ErrorCode.None)
             {
                 part.Response.ErrorCode = ErrorCode.TransactionalIdAuthorizationFailed;
                 return true;
@@ -255,7 +272,9 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         var completion = AppendCompletion.Rent(validated.Replacement ?? context.HoldBytes());
         part.Outcome = completion.Task;
         part.IsPending = true;
-        replica.Actor.Tell(new ReplicaActor.Append(validated.Replacement?.Memory ?? batch, request.Acks, completion, request.TimeoutMs, Entry: entry), ActorRefs.NoSender);
+        replica.Actor.Tell(
+            new ReplicaActor.Append(validated.Replacement?.Memory ?? batch, request.Acks, completion, request.TimeoutMs, Entry: entry),
+            ActorRefs.NoSender);
         return true;
     }
 
@@ -293,15 +312,16 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
 
         if (request.Acks == 0)
         {
-            // Nobody reads an answer, so an error can only be told by closing the connection: then the client looks again where to produce.
+            // With acks=0 there is no response, so an error is reported by closing the connection. The client then refreshes its metadata.
             return parts.TrueForAll(part => part.Response.ErrorCode == ErrorCode.None)
                 ? null
-                : throw new CloseConnectionException($"produce with acks=0 was refused with {parts.Find(part => part.Response.ErrorCode != ErrorCode.None).Response.ErrorCode}");
+                : throw new CloseConnectionException(
+                    $"produce with acks=0 was refused with {parts.Find(part => part.Response.ErrorCode != ErrorCode.None).Response.ErrorCode}");
         }
 
         if (broker.Replicas.Contact.IsLost && leadsElsewhere)
         {
-            // All that this broker could tell of leaders is old, and librdkafka, for one, goes on asking the broker that it talked to last.
+            // Close the connection: this broker's leader information is stale, and librdkafka keeps asking the broker that it used last.
             context.ClosesBecause = "a producer is to look for another leader: this broker hears nothing of the metadata quorum";
         }
         else if (context.ApiVersion >= LeaderHintVersion)
@@ -312,10 +332,13 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         return response;
     }
 
-    /// <summary>As Kafka: of a batch that was refused for what it says, not of one whose frame was already wrong.</summary>
+    /// <summary>
+    /// Adds the log start offset to an error, as Kafka does: for a batch that was refused for its content, but not for a malformed one.
+    /// </summary>
     private static void TellLogStartOffset(in Part part)
     {
-        if (part.Leader is { } leader && part.Response.ErrorCode is not (ErrorCode.None or ErrorCode.UnknownTopicOrPartition or ErrorCode.NotLeaderOrFollower
+        if (part.Leader is { } leader
+            && part.Response.ErrorCode is not (ErrorCode.None or ErrorCode.UnknownTopicOrPartition or ErrorCode.NotLeaderOrFollower
             or ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.CorruptMessage or ErrorCode.KafkaStorageError
             or ErrorCode.UnsupportedCompressionType))
         {

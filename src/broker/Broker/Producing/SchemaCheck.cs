@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Broker.Producing;
 
-/// <summary>Checks the records of one batch against what their topic demands. Null keys and values pass, as in Confluent Server: they are no data.</summary>
+/// <summary>Checks the records of one batch against their topic's schema requirements. Null keys and values pass, as in Confluent Server.</summary>
 /// <param name="schemas">Null where there is no schema registry.</param>
 internal sealed class SchemaCheck(TopicDemand demand, IRecordSchemas? schemas) : IRecordCheck
 {
@@ -25,7 +25,7 @@ internal sealed class SchemaCheck(TopicDemand demand, IRecordSchemas? schemas) :
         return problem;
     }
 
-    /// <summary>Of several headers with one name the last counts, as in Kafka's clients.</summary>
+    /// <summary>Finds a header. If several have the same name, the last one counts, as in Kafka's clients.</summary>
     private static ReadOnlySpan<byte> HeaderOf(in RecordView record, ReadOnlySpan<byte> name)
     {
         ReadOnlySpan<byte> found = default;

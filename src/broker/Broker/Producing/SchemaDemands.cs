@@ -8,9 +8,11 @@ namespace Milena.Broker.Producing;
 /// <summary>The topics whose records have to name schemas, as their settings say.</summary>
 internal sealed class SchemaDemands(BrokerContext broker)
 {
-    private volatile Snapshot _snapshot = new(ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>>.Empty, FrozenDictionary<string, TopicDemand>.Empty);
+    private volatile Snapshot _snapshot = new(
+        ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>>.Empty, FrozenDictionary<string, TopicDemand>.Empty);
 
-    private sealed record Snapshot(ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> Configs, FrozenDictionary<string, TopicDemand> ByTopic);
+    private sealed record Snapshot(
+        ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> Configs, FrozenDictionary<string, TopicDemand> ByTopic);
 
     /// <returns>Null for a topic that takes any record.</returns>
     public TopicDemand? Of(string topic)
@@ -18,14 +20,15 @@ internal sealed class SchemaDemands(BrokerContext broker)
         var (snapshot, configs) = (_snapshot, broker.Image.Configs);
         if (!ReferenceEquals(snapshot.Configs, configs))
         {
-            // Images share the settings until one changes. Two threads that do this at once do the same.
+            // Images share the same settings object until a setting changes. A race is harmless: both threads compute the same snapshot.
             _snapshot = snapshot = new Snapshot(configs, Read(configs));
         }
 
         return snapshot.ByTopic.Count == 0 ? null : snapshot.ByTopic.GetValueOrDefault(topic);
     }
 
-    private static FrozenDictionary<string, TopicDemand> Read(ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> configs) => configs
+    private static FrozenDictionary<string, TopicDemand> Read(
+        ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> configs) => configs
         .Where(one => one.Key.Type == ConfigResourceType.Topic)
         .Select(one => KeyValuePair.Create(one.Key.Name, new TopicDemand(
             DemandOf(one.Key.Name, one.Value, ofKeys: true, "confluent.key.schema.validation", "confluent.key.subject.name.strategy"),
@@ -33,11 +36,13 @@ internal sealed class SchemaDemands(BrokerContext broker)
         .Where(one => one.Value is not { Keys: null, Values: null })
         .ToFrozenDictionary();
 
-    private static SchemaDemand? DemandOf(string topic, ImmutableSortedDictionary<string, string> settings, bool ofKeys, string validation, string strategy)
+    private static SchemaDemand? DemandOf(
+        string topic, ImmutableSortedDictionary<string, string> settings, bool ofKeys, string validation, string strategy)
     {
         string Get(string name) => settings.GetValueOrDefault(name) ?? SettingTable.Topic.Find(name)!.Default!;
         return bool.Parse(Get(validation))
-            ? new SchemaDemand(topic, ofKeys, Enum.Parse<SubjectStrategy>(Get(strategy).Split('.')[^1]), ChecksData: Get("milena.schema.validation") == "full")
+            ? new SchemaDemand(
+                topic, ofKeys, Enum.Parse<SubjectStrategy>(Get(strategy).Split('.')[^1]), ChecksData: Get("milena.schema.validation") == "full")
             : null;
     }
 }

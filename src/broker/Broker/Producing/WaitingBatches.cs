@@ -2,10 +2,12 @@ using Milena.Model;
 
 namespace Milena.Broker.Producing;
 
-/// <summary>Holds batches of a partition, in the order in which they came, while this broker is about to lead it, or reads the schemas that they name.</summary>
+/// <summary>
+/// Holds batches of a partition, in the order in which they came, while this broker is about to lead it, or reads the schemas that they name.
+/// </summary>
 /// <remarks>
-/// Brokers name a leader as soon as the metadata does, and its replica takes a moment to take over. A producer that is refused in that moment
-/// waits for up to a second before it asks again, and may send the batches that it had on the way out of order.
+/// Brokers name a leader as soon as the metadata does, but its replica needs a moment to take over. A producer that is refused in that moment waits
+/// for up to a second before it retries, and may resend its in-flight batches out of order.
 /// </remarks>
 public sealed class WaitingBatches(BrokerContext broker)
 {
@@ -18,7 +20,7 @@ public sealed class WaitingBatches(BrokerContext broker)
     // Read without the lock, for every batch: most of the time there is no queue.
     private volatile bool _hasQueues;
 
-    /// <summary>What waits in one queue: the batches of a partition or, while only its transaction is to be looked at, those of one producer.</summary>
+    /// <summary>The key of a queue: a partition, or one producer in a partition if only its transaction must be verified.</summary>
     /// <param name="ProducerId">-1 for all producers.</param>
     public readonly record struct Key(Guid TopicId, int Partition, long ProducerId = -1);
 
@@ -49,7 +51,9 @@ public sealed class WaitingBatches(BrokerContext broker)
         }
     }
 
-    /// <summary>Runs an action once this broker leads the partition, or the wait for that is over, and when all earlier actions of the partition have ended.</summary>
+    /// <summary>
+    /// Runs an action once this broker leads the partition, or the wait for that is over, and when all earlier actions of the partition have ended.
+    /// </summary>
     public Task<T> RunAsync<T>(Key partition, Func<ValueTask<T>> action)
     {
         lock (_gate)
@@ -70,7 +74,7 @@ public sealed class WaitingBatches(BrokerContext broker)
 
     private async Task<T> RunAsync<T>(Key partition, Queue queue, Task before, Func<ValueTask<T>> action)
     {
-        // The caller holds the lock, so that the action must not run yet. A failure of an earlier action is told to its own caller.
+        // Always yield: the caller holds the lock, so the action must not run yet. The failure of an earlier action goes to that action's caller.
         await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         try
         {

@@ -1,6 +1,6 @@
 namespace Milena.Broker.Sharing;
 
-/// <summary>What a request may say about records, whatever their state.</summary>
+/// <summary>The checks of acknowledgements that do not depend on the state of the records.</summary>
 internal static class AcknowledgementRules
 {
     /// <param name="mayRenew">The request's version and its flag allow it.</param>
@@ -23,7 +23,9 @@ internal static class AcknowledgementRules
 
             if (types.FirstOrDefault(type => type < 0 || type > (sbyte)last, (sbyte)0) is var unknown and not 0)
             {
-                return unknown == (sbyte)AcknowledgeType.Renew ? "Only a request that says so may renew the locks of records." : $"There is no type of acknowledgement {unknown}.";
+                return unknown == (sbyte)AcknowledgeType.Renew
+                    ? "Only a request that says so may renew the locks of records."
+                    : $"There is no type of acknowledgement {unknown}.";
             }
 
             next = end + 1;

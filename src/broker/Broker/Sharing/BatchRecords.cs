@@ -3,7 +3,7 @@ using Milena.Storage;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>The records within a batch, for what a broker has to know of them itself.</summary>
+/// <summary>Visits the records of a batch, for the cases in which the broker itself must read them.</summary>
 internal static class BatchRecords
 {
     public delegate void Visitor(in RecordBatchHeader header, in RecordView record, long offset);

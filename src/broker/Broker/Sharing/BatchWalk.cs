@@ -7,17 +7,19 @@ using Milena.Storage;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>Looks at the batches of a stretch of the log, one after the other and no further than is asked for.</summary>
+/// <summary>Enumerates the batches of a log slice lazily, and reads no further than the caller asks.</summary>
 /// <param name="aborted">Transactions whose records consumers must not see.</param>
 internal sealed class BatchWalk(LogSlice slice, IReadOnlyList<AbortedTransaction> aborted)
 {
-    /// <summary>Small batches are read many at a time, of a large one little more than its header.</summary>
+    /// <summary>The size of one read: it covers many small batches, or little more than the header of a large one.</summary>
     private const int ChunkBytes = 8 << 10;
 
     /// <summary>Where each batch was, in the slice.</summary>
     private readonly List<(long First, long Last, int Start, int End)> _seen = [];
 
-    /// <param name="beforeEach">Is shown each batch, and where it begins in the slice, before it is looked at; null where nothing has to be known of the records in it.</param>
+    /// <param name="beforeEach">
+    /// Called with each batch's header and position before the batch is returned; null if the caller need not read the records.
+    /// </param>
     public IEnumerable<LogBatch> Batches(Action<RecordBatchHeader, int>? beforeEach = null)
     {
         foreach (var (header, position) in HeadersOf(slice))
@@ -48,7 +50,8 @@ internal sealed class BatchWalk(LogSlice slice, IReadOnlyList<AbortedTransaction
                 }
 
                 // The last batch may be cut.
-                if (RecordBatchHeader.TryRead(chunk.AsSpan(position - chunkStart, Math.Max(0, chunkStart + chunkLength - position)), out var header) != ErrorCode.None
+                if (RecordBatchHeader.TryRead(
+                    chunk.AsSpan(position - chunkStart, Math.Max(0, chunkStart + chunkLength - position)), out var header) != ErrorCode.None
                     || header.SizeInBytes > slice.Length - position)
                 {
                     yield break;
@@ -64,7 +67,7 @@ internal sealed class BatchWalk(LogSlice slice, IReadOnlyList<AbortedTransaction
         }
     }
 
-    /// <summary>The bytes of the batches that hold some offsets. The slice belongs to them from now on.</summary>
+    /// <summary>The bytes of the batches that contain a range of offsets. The result takes ownership of the slice.</summary>
     public Records RecordsOf(long first, long last)
     {
         var start = _seen.Find(batch => batch.Last >= first).Start;
@@ -78,7 +81,8 @@ internal sealed class BatchWalk(LogSlice slice, IReadOnlyList<AbortedTransaction
         {
             foreach (var transaction in aborted)
             {
-                if (transaction.ProducerId == header.ProducerId && transaction.FirstOffset <= header.BaseOffset && transaction.LastOffset >= header.BaseOffset)
+                if (transaction.ProducerId == header.ProducerId && transaction.FirstOffset <= header.BaseOffset
+                    && transaction.LastOffset >= header.BaseOffset)
                 {
                     return true;
                 }

@@ -13,27 +13,27 @@ using Milena.Storage;
 namespace Milena.Broker.Sharing;
 
 /// <summary>Records that a share group has given up.</summary>
-/// <param name="IsRejected">A consumer did; else they were delivered as often as the group allows.</param>
+/// <param name="IsRejected">True if a consumer rejected the records; false if they reached the group's delivery limit.</param>
 public readonly record struct DeadLetter(long First, long Last, short Deliveries, bool IsRejected);
 
 /// <summary>Writes what share groups give up to their dead-letter topics (KIP-1191).</summary>
 /// <remarks>
-/// The topic has to allow it, or a group could write to any topic of the cluster. What cannot be written stays with the group, and a warning says
-/// why.
+/// The topic must allow it, or a group could write to any topic of the cluster. Records that cannot be written stay with the group, and a warning
+/// gives the reason.
 /// </remarks>
 public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests others)
 {
     public const string TopicSetting = "errors.deadletterqueue.topic.name";
     public const string CopySetting = "errors.deadletterqueue.copy.record.enable";
 
-    /// <summary>Of the topic.</summary>
+    /// <summary>The topic setting that allows share groups to write dead letters.</summary>
     public const string AllowSetting = "errors.deadletterqueue.group.enable";
 
     private const string Prefix = "dlq.";
     private const string HeaderPrefix = "__dlq.errors.";
     private const short AllInSync = -1;
 
-    /// <summary>The most that is read or sent at once. Of a record that is larger itself, the topic decides.</summary>
+    /// <summary>The most bytes that are read or sent at once. For a single larger record, the topic's limit decides.</summary>
     private const int BatchBytes = 512 << 10;
 
     /// <summary>More than the format adds to the bytes of a record's key, value and headers, and to a batch.</summary>
@@ -42,23 +42,25 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Enough for a change of the topic's leader. All answers to the group's acknowledgements in the partition wait meanwhile.</summary>
+    /// <summary>
+    /// How long a write is retried: enough for a change of the topic's leader. The group's acknowledgements in the partition wait meanwhile.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
     private readonly ILogger _logger = broker.Logs.CreateLogger<DeadLetters>();
 
-    /// <summary>The groups whose last letters were not written, and when the log said so.</summary>
+    /// <summary>The groups whose last dead letters were not written, with the time of the last warning.</summary>
     private readonly ConcurrentDictionary<string, long> _warned = new();
 
-    /// <param name="Codec">Of the batch in which the record lies.</param>
+    /// <param name="Codec">The compression of the batch that holds the record.</param>
     private sealed record Letter(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value, List<KeyValuePair<string, byte[]?>> Headers)
     {
         public int MaxBytes =>
             (Key?.Length ?? 0) + (Value?.Length ?? 0) + Headers.Sum(header => header.Key.Length + header.Value!.Length) + FramingBytes;
     }
 
-    /// <param name="letters">In order.</param>
+    /// <param name="letters">The dead letters, in order of offset.</param>
     /// <returns>
     /// The offset below which the letters are written, or need not be: the group has no dead-letter topic any more, or the log no such record.
     /// </returns>
@@ -154,16 +156,16 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         select new Letter(record.Offset, record.Codec, record.Key, record.Value, HeadersOf(id, source.TopicPartition, record.Offset, letter));
 
     /// <summary>
-    /// The records that there are of a range: compaction and retention may have taken some. Those of a damaged batch have neither key nor value.
+    /// Reads the records of a range that still exist after compaction and retention. Records of a damaged batch have neither key nor value.
     /// </summary>
-    /// <exception cref="InvalidDataException">The log cannot tell now.</exception>
+    /// <exception cref="InvalidDataException">The log cannot be read at the moment.</exception>
     private static List<(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value)> Read(Replica source, DeadLetter letter, bool copies)
     {
         var found = new List<(long, CompressionCodec, byte[]?, byte[]?)>();
         for (var next = letter.First; next <= letter.Last;)
         {
             var (log, from) = (source.Log, next);
-            // To the log's end, for a reader that stops within a batch is given nothing of it.
+            // Read up to the log end, because a read that ends inside a batch returns nothing of that batch.
             using var slice = log.Read(from, log.LogEndOffset, BatchBytes, atLeastOneBatch: true, out var info);
             if (info.Error != ErrorCode.None)
             {
@@ -225,7 +227,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         while (true)
         {
             var problem = "the partition has no leader";
-            if (broker.Image.FindTopic(name) is { } topic && sourcePartition % topic.Partitions.Length is var index && topic.Find(index) is { Leader: >= 0 } registration)
+            if (broker.Image.FindTopic(name) is { } topic && sourcePartition % topic.Partitions.Length is var index
+                && topic.Find(index) is { Leader: >= 0 } registration)
             {
                 var request = new ProduceRequest
                 {
@@ -235,7 +238,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
                 };
                 try
                 {
-                    var response = await others.AskAsync<ProduceResponse>(registration.Leader, ApiKey.Produce, request, Timeout, CancellationToken.None);
+                    var response = await others.AskAsync<ProduceResponse>(
+                        registration.Leader, ApiKey.Produce, request, Timeout, CancellationToken.None);
                     var answer = response.Responses[0].PartitionResponses[0];
                     if (answer.ErrorCode == ErrorCode.None)
                     {
@@ -243,7 +247,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
                     }
 
                     problem = answer.ErrorMessage ?? answer.ErrorCode.ToString();
-                    if (answer.ErrorCode is not (ErrorCode.NotLeaderOrFollower or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend or ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId))
+                    if (answer.ErrorCode is not (ErrorCode.NotLeaderOrFollower or ErrorCode.NotEnoughReplicas
+                        or ErrorCode.NotEnoughReplicasAfterAppend or ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId))
                     {
                         return problem;
                     }

@@ -2,18 +2,18 @@ using Milena.Coordinators.Share;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>What became of records of a share partition.</summary>
+/// <summary>The delivery state of records in a share partition.</summary>
 public enum DeliveryState : sbyte
 {
     /// <summary>To be given to the next consumer that asks.</summary>
     Available = DeliveryStates.Available,
 
-    /// <summary>In one consumer's hands. Never written down.</summary>
+    /// <summary>Held by one consumer. Never persisted.</summary>
     Acquired = 1,
 
     Acknowledged = DeliveryStates.Acknowledged,
 
-    /// <summary>Given up, and on their way to the group's dead-letter topic. Written down as available.</summary>
+    /// <summary>Given up, and being written to the group's dead-letter topic. Persisted as available.</summary>
     Archiving = 3,
 
     /// <summary>Given up, or no record for consumers.</summary>
@@ -24,8 +24,8 @@ public enum DeliveryState : sbyte
 /// <param name="Last">Inclusive.</param>
 /// <param name="Deliveries">How often they were given to a consumer.</param>
 /// <param name="Member">The consumer that has them; null while none has.</param>
-/// <param name="UntilMs">When the consumer's time is over; of available ones, when they may be given to another.</param>
-/// <param name="IsUnwritten">The share coordinator does not know of it yet.</param>
+/// <param name="UntilMs">For acquired records, when the lock expires. For available records, when they may be delivered again.</param>
+/// <param name="IsUnwritten">True if this state is not written to the share coordinator yet.</param>
 public readonly record struct InFlight(long First, long Last, DeliveryState State, short Deliveries, string? Member, long UntilMs, bool IsUnwritten)
 {
     public bool IsDone => State is DeliveryState.Acknowledged or DeliveryState.Archived;
@@ -34,9 +34,10 @@ public readonly record struct InFlight(long First, long Last, DeliveryState Stat
 
     public bool IsFree(long nowMs) => State == DeliveryState.Available && UntilMs <= nowMs;
 
-    /// <summary>Whether both are one where the other begins behind this one.</summary>
+    /// <summary>Whether the next range starts right after this one and has the same state, so that both can be merged.</summary>
     public bool Continues(in InFlight next) =>
-        Last + 1 == next.First && State == next.State && Deliveries == next.Deliveries && UntilMs == next.UntilMs && IsUnwritten == next.IsUnwritten && Member == next.Member;
+        Last + 1 == next.First && State == next.State && Deliveries == next.Deliveries && UntilMs == next.UntilMs && IsUnwritten == next.IsUnwritten
+            && Member == next.Member;
 }
 
 /// <summary>The records in flight, in order and without a gap. Neighbours of the same state are one entry: a change costs what it touches.</summary>
@@ -49,7 +50,7 @@ internal sealed class InFlightList
 
     public InFlight this[int index] => _ranges[index];
 
-    /// <summary>Adds what follows the last one.</summary>
+    /// <summary>Appends a range that follows the last entry.</summary>
     public void Add(in InFlight range)
     {
         if (_ranges.Count > 0 && _ranges[^1].Continues(range))
@@ -82,8 +83,8 @@ internal sealed class InFlightList
         return low;
     }
 
-    /// <summary>Has the entries between two offsets, both included, written anew.</summary>
-    /// <param name="change">Is given each of them, cut at the two offsets, and puts whatever is to stand in its place.</param>
+    /// <summary>Rewrites the entries between two offsets, both included.</summary>
+    /// <param name="change">Receives each entry, cut at the two offsets, and passes its replacements to the callback.</param>
     public void Change(long first, long last, Action<InFlight, Action<InFlight>> change)
     {
         var begin = IndexOf(first);
@@ -91,7 +92,7 @@ internal sealed class InFlightList
         _changed.Clear();
         if (begin > 0)
         {
-            // The neighbours may become one with what is put beside them.
+            // Include the neighbours, because they may merge with the new entries.
             _changed.Add(_ranges[--begin]);
         }
 
@@ -131,7 +132,7 @@ internal sealed class InFlightList
 
     public void DropLast() => _ranges.RemoveAt(_ranges.Count - 1);
 
-    /// <summary>Has all entries written anew.</summary>
+    /// <summary>Rewrites all entries.</summary>
     public void ChangeAll(Func<InFlight, InFlight> change)
     {
         _changed.Clear();

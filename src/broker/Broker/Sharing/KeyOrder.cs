@@ -1,14 +1,16 @@
 namespace Milena.Broker.Sharing;
 
-/// <summary>Holds records back while an earlier one of the same key is not done with, so that a key's records are processed one after the other (<c>share.ordering=key</c>).</summary>
-/// <remarks>Keys are compared by a hash of 64 bits: two that have the same wait for each other without need, and nothing else happens.</remarks>
+/// <summary>
+/// Holds a record back while an earlier record of the same key is incomplete, so that each key is processed in order (<c>share.ordering=key</c>).
+/// </summary>
+/// <remarks>Keys are compared by a 64-bit hash. A collision only makes two keys wait for each other needlessly.</remarks>
 internal sealed class KeyOrder
 {
     private readonly Dictionary<long, ulong> _keys = [];
     private readonly HashSet<ulong> _busy = [];
 
     /// <summary>Begins to give out records from an offset on.</summary>
-    /// <param name="flight">The records in flight: those in consumers' hands, and those that wait, hold back others.</param>
+    /// <param name="flight">The records in flight. Acquired and waiting records hold back later records of their keys.</param>
     public void Begin(IEnumerable<InFlight> flight, long startOffset, long from, long nowMs)
     {
         foreach (var done in _keys.Keys.Where(offset => offset < startOffset).ToList())
@@ -29,9 +31,14 @@ internal sealed class KeyOrder
         }
     }
 
-    /// <summary>Tells the key of a record, which must be known before <see cref="MayTake"/> is asked. Records without a key are in no order.</summary>
+    /// <summary>
+    /// Stores the key of a record, which must be known before <see cref="MayTake"/> is called. Records without a key are not ordered.
+    /// </summary>
     public void Learn(long offset, ulong key) => _keys[offset] = key;
 
-    /// <summary>Whether a record may be given out. Asked in the order of the offsets, and once of each: the record holds back those behind it, whatever the answer.</summary>
+    /// <summary>
+    /// Whether a record may be delivered. Call it once per record, in order of offset: the record holds back later records of its key, whatever the
+    /// result.
+    /// </summary>
     public bool MayTake(long offset) => !_keys.TryGetValue(offset, out var key) || _busy.Add(key);
 }

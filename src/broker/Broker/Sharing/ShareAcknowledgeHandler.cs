@@ -6,7 +6,7 @@ using Milena.Security;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>Takes the answers of a share group's consumer for records that it was given, without giving it more.</summary>
+/// <summary>Applies the acknowledgements of a share consumer, without fetching more records.</summary>
 public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSessions sessions) : GuardedApiHandler<ShareAcknowledgeRequest>(
     ApiKey.ShareAcknowledge, new(1, 2), [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
@@ -18,7 +18,8 @@ public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSession
         }
 
         var (group, member) = (request.GroupId!, request.MemberId!);
-        if (sessions.Continue(group, member, request.ShareSessionEpoch, mayBegin: false, context.Connection, [], [], out var session, out var isLast) is var error and not ErrorCode.None)
+        if (sessions.Continue(group, member, request.ShareSessionEpoch, mayBegin: false, context.Connection, [], [], out var session, out var isLast)
+            is var error and not ErrorCode.None)
         {
             return new ShareAcknowledgeResponse { ErrorCode = error };
         }
@@ -27,7 +28,8 @@ public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSession
         var pending = request.Topics.SelectMany(topic => topic.Partitions.Select(partition =>
         {
             var id = new SharePartitionId(group, topic.TopicId, partition.PartitionIndex);
-            var answers = partition.AcknowledgementBatches.ConvertAll(batch => new Acknowledgement(batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes));
+            var answers = partition.AcknowledgementBatches.ConvertAll(
+                batch => new Acknowledgement(batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes));
             return (Id: id, Outcome: requests.AcknowledgeAsync(context, id, member, answers, request.IsRenewAck));
         })).ToList();
         foreach (var (id, taken) in pending)
@@ -62,5 +64,6 @@ public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSession
 
     protected override Resource ResourceOf(ShareAcknowledgeRequest request) => Resource.Group(request.GroupId ?? "");
 
-    protected override IResponseMessage Refuse(ShareAcknowledgeRequest request, short version, ErrorCode error) => new ShareAcknowledgeResponse { ErrorCode = error };
+    protected override IResponseMessage Refuse(ShareAcknowledgeRequest request, short version, ErrorCode error) =>
+        new ShareAcknowledgeResponse { ErrorCode = error };
 }

@@ -5,7 +5,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>The answer to one ShareFetch, partition by partition. One that has nothing new is not named.</summary>
+/// <summary>Builds the response to one ShareFetch. Partitions with nothing to report are left out.</summary>
 internal sealed class ShareFetchAnswer(RequestContext context, ShareRequests requests, int lockMs)
 {
     private readonly Dictionary<SharePartitionId, ShareFetchResponse.PartitionData> _partitions = [];
@@ -16,7 +16,12 @@ internal sealed class ShareFetchAnswer(RequestContext context, ShareRequests req
     {
         var data = PartitionOf(id);
         data.Records = read.Records;
-        data.AcquiredRecords = [.. read.Acquired.Select(range => new ShareFetchResponse.AcquiredRecordsStruct { FirstOffset = range.First, LastOffset = range.Last, DeliveryCount = range.DeliveryCount })];
+        data.AcquiredRecords = [.. read.Acquired.Select(range => new ShareFetchResponse.AcquiredRecordsStruct
+        {
+            FirstOffset = range.First,
+            LastOffset = range.Last,
+            DeliveryCount = range.DeliveryCount
+        })];
     }
 
     public void Failed(SharePartitionId id, ShareRequests.Outcome outcome)

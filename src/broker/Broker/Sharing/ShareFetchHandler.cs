@@ -8,7 +8,7 @@ using Milena.Storage;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>Gives records to a consumer of a share group, after it has taken the consumer's answers for earlier ones. With nothing to give, it waits.</summary>
+/// <summary>Applies a share consumer's acknowledgements, and then acquires records for it. Waits if there are none.</summary>
 public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests requests, ShareSessions sessions) : GuardedApiHandler<ShareFetchRequest>(
     ApiKey.ShareFetch, new(1, 2), [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
@@ -19,30 +19,39 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ShareFetchRequest request)
     {
-        if ((requests.Check(request.GroupId, request.MemberId) is { Error: not ErrorCode.None } wrong ? wrong : Check(request)) is { Error: not ErrorCode.None } refusal)
+        if ((requests.Check(request.GroupId, request.MemberId) is { Error: not ErrorCode.None } wrong ? wrong : Check(request))
+            is { Error: not ErrorCode.None } refusal)
         {
             return new ShareFetchResponse { ErrorCode = refusal.Error, ErrorMessage = refusal.Message };
         }
 
         var (group, member) = (request.GroupId!, request.MemberId!);
-        var named = request.Topics.SelectMany(topic => topic.Partitions.Select(partition => new SharePartitionId(group, topic.TopicId, partition.PartitionIndex))).ToList();
-        var forgotten = request.ForgottenTopicsData.SelectMany(topic => topic.Partitions.Select(partition => new SharePartitionId(group, topic.TopicId, partition)));
-        if (sessions.Continue(group, member, request.ShareSessionEpoch, mayBegin: true, context.Connection, named, forgotten, out var session, out var isLast) is var error and not ErrorCode.None)
+        var named = request.Topics
+            .SelectMany(topic => topic.Partitions.Select(partition => new SharePartitionId(group, topic.TopicId, partition.PartitionIndex)))
+            .ToList();
+        var forgotten = request.ForgottenTopicsData.SelectMany(
+            topic => topic.Partitions.Select(partition => new SharePartitionId(group, topic.TopicId, partition)));
+        if (sessions.Continue(
+            group, member, request.ShareSessionEpoch, mayBegin: true, context.Connection, named, forgotten, out var session, out var isLast)
+            is var error and not ErrorCode.None)
         {
             return new ShareFetchResponse { ErrorCode = error };
         }
 
         var answer = new ShareFetchAnswer(context, requests, requests.LockMsOf(group));
-        var acknowledged = request.Topics.SelectMany(topic => topic.Partitions.Where(partition => partition.AcknowledgementBatches.Count > 0).Select(partition =>
-        {
-            var id = new SharePartitionId(group, topic.TopicId, partition.PartitionIndex);
-            var answers = partition.AcknowledgementBatches.ConvertAll(batch => new Acknowledgement(batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes));
-            return (Id: id, Outcome: requests.AcknowledgeAsync(context, id, member, answers, request.IsRenewAck));
-        })).ToList();
+        var acknowledged = request.Topics.SelectMany(
+            topic => topic.Partitions.Where(partition => partition.AcknowledgementBatches.Count > 0).Select(partition =>
+            {
+                var id = new SharePartitionId(group, topic.TopicId, partition.PartitionIndex);
+                var answers = partition.AcknowledgementBatches.ConvertAll(
+                    batch => new Acknowledgement(batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes));
+                return (Id: id, Outcome: requests.AcknowledgeAsync(context, id, member, answers, request.IsRenewAck));
+            })).ToList();
         if (!isLast && !request.IsRenewAck)
         {
-            // With answers to give, the consumer is not kept waiting.
-            await FetchAsync(context, request, session!, answer, acknowledged.Count > 0 ? Task.WhenAll(acknowledged.Select(one => one.Outcome)) : null);
+            // If the request has acknowledgements, the wait for records ends when their results are ready.
+            await FetchAsync(
+                context, request, session!, answer, acknowledged.Count > 0 ? Task.WhenAll(acknowledged.Select(one => one.Outcome)) : null);
         }
 
         foreach (var (id, taken) in acknowledged)
@@ -60,17 +69,22 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
 
     protected override Resource ResourceOf(ShareFetchRequest request) => Resource.Group(request.GroupId ?? "");
 
-    protected override IResponseMessage Refuse(ShareFetchRequest request, short version, ErrorCode error) => new ShareFetchResponse { ErrorCode = error };
+    protected override IResponseMessage Refuse(ShareFetchRequest request, short version, ErrorCode error) =>
+        new ShareFetchResponse { ErrorCode = error };
 
     private static ShareRequests.Outcome Check(ShareFetchRequest request) =>
-        request.ShareSessionEpoch == 0 && request.Topics.Exists(topic => topic.Partitions.Exists(partition => partition.AcknowledgementBatches.Count > 0))
-            ? new ShareRequests.Outcome(ErrorCode.InvalidRequest, "The first request of a share session acknowledges nothing: what the consumer had before is no longer its own.")
+        request.ShareSessionEpoch == 0
+            && request.Topics.Exists(topic => topic.Partitions.Exists(partition => partition.AcknowledgementBatches.Count > 0))
+            ? new ShareRequests.Outcome(
+                ErrorCode.InvalidRequest,
+                "The first request of a share session acknowledges nothing: what the consumer had before is no longer its own.")
         : request is { IsRenewAck: false, ShareSessionEpoch: >= 0, MaxRecords: <= 0 }
             ? new ShareRequests.Outcome(ErrorCode.InvalidRequest, $"A consumer cannot be given {request.MaxRecords} records.")
         : ErrorCode.None;
 
     /// <param name="acknowledged">Ends the wait for records; null where the request has no acknowledgements.</param>
-    private async Task FetchAsync(RequestContext context, ShareFetchRequest request, ShareSession session, ShareFetchAnswer answer, Task? acknowledged)
+    private async Task FetchAsync(
+        RequestContext context, ShareFetchRequest request, ShareSession session, ShareFetchAnswer answer, Task? acknowledged)
     {
         var started = broker.Time.GetTimestamp();
         var client = context.Connection;
@@ -91,13 +105,14 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
                 news.Rearm();
                 var hasFailed = Watch(context, order, watched, news, answer);
                 var left = TimeSpan.FromMilliseconds(request.MaxWaitMs) - broker.Time.GetElapsedTime(started);
-                if (Take(context, request, session, order, answer) || hasFailed || left <= TimeSpan.Zero || client.Hurries != hurries || client.Closed.IsCancellationRequested || acknowledged is { IsCompleted: true })
+                if (Take(context, request, session, order, answer) || hasFailed || left <= TimeSpan.Zero || client.Hurries != hurries
+                    || client.Closed.IsCancellationRequested || acknowledged is { IsCompleted: true })
                 {
                     return;
                 }
 
                 var woken = acknowledged is null ? news.Woken : Task.WhenAny(news.Woken, acknowledged);
-                // The caller looks once more, whatever ended the wait.
+                // The loop checks once more, whatever ended the wait.
                 await woken.WaitAsync(left, broker.Time, client.Closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -111,9 +126,13 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
         }
     }
 
-    /// <summary>Hears of new records, and of those that others give back. A partition may have another leader's epoch by now.</summary>
-    /// <returns>Whether the consumer has to hear of a partition that is not served.</returns>
-    private bool Watch(RequestContext context, IReadOnlyList<SharePartitionId> order, List<SharedPartition> watched, FetchWait news, ShareFetchAnswer answer)
+    /// <summary>
+    /// Subscribes to new records and to records that other consumers release. Called repeatedly, because a partition is replaced when its leader
+    /// epoch changes.
+    /// </summary>
+    /// <returns>True if a partition is not served, which the consumer must learn.</returns>
+    private bool Watch(
+        RequestContext context, IReadOnlyList<SharePartitionId> order, List<SharedPartition> watched, FetchWait news, ShareFetchAnswer answer)
     {
         var hasFailed = false;
         foreach (var id in order)
@@ -136,7 +155,8 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
     }
 
     /// <returns>Whether the consumer is to be answered now.</returns>
-    private bool Take(RequestContext context, ShareFetchRequest request, ShareSession session, IReadOnlyList<SharePartitionId> order, ShareFetchAnswer answer)
+    private bool Take(
+        RequestContext context, ShareFetchRequest request, ShareSession session, IReadOnlyList<SharePartitionId> order, ShareFetchAnswer answer)
     {
         var records = (long)Math.Min(request.MaxRecords, MostRecords);
         var bytes = Math.Min(request.MaxBytes, broker.Settings.GetInt("fetch.max.bytes"));

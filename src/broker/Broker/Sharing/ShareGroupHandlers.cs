@@ -8,7 +8,9 @@ using Milena.Security;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>Members of share groups join, live and leave by it. What they subscribe to they must be allowed to see.</summary>
+/// <summary>
+/// ShareGroupHeartbeat: members join, stay in and leave share groups. They must be allowed to describe the topics that they subscribe to.
+/// </summary>
 public sealed class ShareGroupHeartbeatHandler(BrokerContext broker, GroupRouting routing) : GuardedApiHandler<ShareGroupHeartbeatRequest>(
     ApiKey.ShareGroupHeartbeat, new(1, 1), [new(Operation.Read, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
 {
@@ -16,7 +18,11 @@ public sealed class ShareGroupHeartbeatHandler(BrokerContext broker, GroupRoutin
     {
         if (!Features.SharesGroups(broker.Image))
         {
-            return new ShareGroupHeartbeatResponse { ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = $"Share groups need level 1 of {Features.ShareVersionName}: kafka-features raises it." };
+            return new ShareGroupHeartbeatResponse
+            {
+                ErrorCode = ErrorCode.UnsupportedVersion,
+                ErrorMessage = $"Share groups need level 1 of {Features.ShareVersionName}: kafka-features raises it."
+            };
         }
 
         if (request.SubscribedTopicNames?.Exists(topic => !context.Allows(Operation.Describe, Resource.Topic(topic))) == true)
@@ -24,14 +30,17 @@ public sealed class ShareGroupHeartbeatHandler(BrokerContext broker, GroupRoutin
             return new ShareGroupHeartbeatResponse { ErrorCode = ErrorCode.TopicAuthorizationFailed };
         }
 
-        // A group without a name has no coordinator, whatever partition the hash of nothing points at.
-        var answer = request.GroupId.Length == 0 ? CoordinatorAnswer.Failed(ErrorCode.InvalidRequest) : await routing.AskAsync(context, request.GroupId, request);
+        // An empty group id has no coordinator, even though its hash points at a partition.
+        var answer = request.GroupId.Length == 0
+            ? CoordinatorAnswer.Failed(ErrorCode.InvalidRequest)
+            : await routing.AskAsync(context, request.GroupId, request);
         return answer.Response ?? new ShareGroupHeartbeatResponse { ErrorCode = answer.Error };
     }
 
     protected override Resource ResourceOf(ShareGroupHeartbeatRequest request) => Resource.Group(request.GroupId);
 
-    protected override IResponseMessage Refuse(ShareGroupHeartbeatRequest request, short version, ErrorCode error) => new ShareGroupHeartbeatResponse { ErrorCode = error };
+    protected override IResponseMessage Refuse(ShareGroupHeartbeatRequest request, short version, ErrorCode error) =>
+        new ShareGroupHeartbeatResponse { ErrorCode = error };
 }
 
 /// <summary>Describes share groups, each by its own coordinator. A group with topics that the client may not see is not described.</summary>
@@ -55,7 +64,8 @@ public sealed class ShareGroupDescribeHandler(GroupRouting routing) : ApiHandler
                 group.AuthorizedOperations = context.AuthorizedOperations(Resource.Group(group.GroupId));
             }
 
-            if (group.Members.Exists(member => member.Assignment.TopicPartitions.Exists(topic => !context.Allows(Operation.Describe, Resource.Topic(topic.TopicName)))))
+            if (group.Members.Exists(
+                member => member.Assignment.TopicPartitions.Exists(topic => !context.Allows(Operation.Describe, Resource.Topic(topic.TopicName)))))
             {
                 group.ErrorCode = ErrorCode.TopicAuthorizationFailed;
                 group.ErrorMessage = "The group has described topic(s) that the client is not authorized to describe.";
@@ -65,7 +75,8 @@ public sealed class ShareGroupDescribeHandler(GroupRouting routing) : ApiHandler
 
         return new ShareGroupDescribeResponse
         {
-            Groups = [.. refused.Select(group => new ShareGroupDescribeResponse.DescribedGroup { GroupId = group, ErrorCode = ErrorCode.GroupAuthorizationFailed }), .. groups],
+            Groups = [.. refused.Select(group =>
+                new ShareGroupDescribeResponse.DescribedGroup { GroupId = group, ErrorCode = ErrorCode.GroupAuthorizationFailed }), .. groups],
         };
     }
 }

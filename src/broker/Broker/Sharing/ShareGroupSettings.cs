@@ -28,9 +28,24 @@ public sealed class ShareGroupSettings(StaticSettings broker)
     {
         var own = OwnOf(image, group);
         return new ShareLimits(
-            Bounded(own, "share.partition.max.record.locks", "group.share.partition.max.record.locks", "group.share.min.partition.max.record.locks", "group.share.max.partition.max.record.locks"),
-            Bounded(own, "share.delivery.count.limit", "group.share.delivery.count.limit", "group.share.min.delivery.count.limit", "group.share.max.delivery.count.limit"),
-            Bounded(own, "share.record.lock.duration.ms", "group.share.record.lock.duration.ms", "group.share.min.record.lock.duration.ms", "group.share.max.record.lock.duration.ms"))
+            Bounded(
+                own,
+                "share.partition.max.record.locks",
+                "group.share.partition.max.record.locks",
+                "group.share.min.partition.max.record.locks",
+                "group.share.max.partition.max.record.locks"),
+            Bounded(
+                own,
+                "share.delivery.count.limit",
+                "group.share.delivery.count.limit",
+                "group.share.min.delivery.count.limit",
+                "group.share.max.delivery.count.limit"),
+            Bounded(
+                own,
+                "share.record.lock.duration.ms",
+                "group.share.record.lock.duration.ms",
+                "group.share.min.record.lock.duration.ms",
+                "group.share.max.record.lock.duration.ms"))
         {
             ReleaseBackoffMs = Number(own, ReleaseBackoff) ?? 0,
             MaxReleaseBackoffMs = Number(own, MaxReleaseBackoff) ?? 60_000,
@@ -39,13 +54,16 @@ public sealed class ShareGroupSettings(StaticSettings broker)
         };
     }
 
-    public static bool SeesOnlyCommitted(MetadataImage image, string group) => OwnOf(image, group).GetValueOrDefault(IsolationLevel) == "read_committed";
+    public static bool SeesOnlyCommitted(MetadataImage image, string group) =>
+        OwnOf(image, group).GetValueOrDefault(IsolationLevel) == "read_committed";
 
     public static string OffsetResetOf(MetadataImage image, string group) => OwnOf(image, group).GetValueOrDefault(OffsetReset) ?? Latest;
 
-    public static bool MayRenew(MetadataImage image, string group) => OwnOf(image, group).GetValueOrDefault("share.renew.acknowledge.enable") != "false";
+    public static bool MayRenew(MetadataImage image, string group) =>
+        OwnOf(image, group).GetValueOrDefault("share.renew.acknowledge.enable") != "false";
 
-    private static ImmutableSortedDictionary<string, string> OwnOf(MetadataImage image, string group) => image.ConfigOf(new ConfigResource(ConfigResourceType.Group, group));
+    private static ImmutableSortedDictionary<string, string> OwnOf(MetadataImage image, string group) =>
+        image.ConfigOf(new ConfigResource(ConfigResourceType.Group, group));
 
     private int Bounded(ImmutableSortedDictionary<string, string> own, string name, string usual, string least, string most) =>
         Number(own, name) is { } wanted ? Math.Max(broker.GetInt(least), Math.Min(broker.GetInt(most), wanted)) : broker.GetInt(usual);

@@ -8,9 +8,13 @@ using Milena.Security;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>Tells how far share groups have come: the groups' coordinators know their partitions, the share coordinators the offsets, the leaders what is left.</summary>
-public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, GroupRouting routing, ShareStates states, BrokerRequests others) : ApiHandler<DescribeShareGroupOffsetsRequest>(
-    ApiKey.DescribeShareGroupOffsets, new(0, 1), [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
+/// <summary>
+/// Reports the progress of share groups. The group coordinators supply the partitions, the share coordinators the offsets, and the leaders the end
+/// offsets for the lag.
+/// </summary>
+public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, GroupRouting routing, ShareStates states, BrokerRequests others)
+    : ApiHandler<DescribeShareGroupOffsetsRequest>(
+        ApiKey.DescribeShareGroupOffsets, new(0, 1), [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
 {
     private const long Unknown = -1;
     private const long Latest = -1;
@@ -20,17 +24,21 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeShareGroupOffsetsRequest request)
     {
         var refused = context.TakeRefused(request.Groups, Operation.Describe, group => Resource.Group(group.GroupId));
-        // Before the coordinator is asked: its answer tells whether a topic exists.
+        // Check the topics before asking the coordinator, because its response reveals whether a topic exists.
         var hidden = request.Groups
-            .SelectMany(group => context.TakeRefused(group.Topics ?? [], Operation.Describe, topic => Resource.Topic(topic.TopicName)).Select(topic => (group.GroupId, Topic: topic)))
+            .SelectMany(group => context.TakeRefused(group.Topics ?? [], Operation.Describe, topic => Resource.Topic(topic.TopicName))
+                .Select(topic => (group.GroupId, Topic: topic)))
             .ToLookup(one => one.GroupId, one => one.Topic);
-        var groups = await routing.ScatterAsync<DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsResponse, DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup>(
-            context,
-            request.Groups,
-            group => group.GroupId,
-            some => new DescribeShareGroupOffsetsRequest { Groups = some },
-            answer => answer.Groups,
-            (group, error) => new() { GroupId = group.GroupId, ErrorCode = error });
+        var groups = await routing.ScatterAsync<
+            DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup,
+            DescribeShareGroupOffsetsResponse,
+            DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup>(
+                context,
+                request.Groups,
+                group => group.GroupId,
+                some => new DescribeShareGroupOffsetsRequest { Groups = some },
+                answer => answer.Groups,
+                (group, error) => new() { GroupId = group.GroupId, ErrorCode = error });
         foreach (var group in groups)
         {
             context.TakeRefused(group.Topics, Operation.Describe, topic => Resource.Topic(topic.TopicName));
@@ -46,27 +54,38 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
         {
             Groups =
             [
-                .. refused.Select(group => new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup { GroupId = group.GroupId, ErrorCode = ErrorCode.GroupAuthorizationFailed }),
+                .. refused.Select(group => new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup
+                {
+                    GroupId = group.GroupId,
+                    ErrorCode = ErrorCode.GroupAuthorizationFailed
+                }),
                 .. groups,
             ],
         };
     }
 
-    private static DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseTopic Refuse(DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestTopic topic) => new()
-    {
-        TopicName = topic.TopicName,
-        Partitions = topic.Partitions.ConvertAll(partition => new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition
+    private static DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseTopic Refuse(
+        DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestTopic topic) => new()
         {
-            PartitionIndex = partition,
-            StartOffset = Unknown,
-            ErrorCode = ErrorCode.TopicAuthorizationFailed,
-        }),
-    };
+            TopicName = topic.TopicName,
+            Partitions = topic.Partitions.ConvertAll(partition => new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition
+            {
+                PartitionIndex = partition,
+                StartOffset = Unknown,
+                ErrorCode = ErrorCode.TopicAuthorizationFailed,
+            }),
+        };
 
-    private async Task<ErrorCode> FillAsync(SharePartitionId id, DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition partition)
+    private async Task<ErrorCode> FillAsync(
+        SharePartitionId id, DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition partition)
     {
-        var request = new ReadShareGroupStateSummaryRequest { GroupId = id.Group, Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition }] }] };
-        var answer = await states.AskAsync<ReadShareGroupStateSummaryResponse>(id, ApiKey.ReadShareGroupStateSummary, request, CancellationToken.None);
+        var request = new ReadShareGroupStateSummaryRequest
+        {
+            GroupId = id.Group,
+            Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition }] }]
+        };
+        var answer = await states.AskAsync<ReadShareGroupStateSummaryResponse>(
+            id, ApiKey.ReadShareGroupStateSummary, request, CancellationToken.None);
         if (answer.Response is not ReadShareGroupStateSummaryResponse response)
         {
             return partition.ErrorCode = answer.Error;
@@ -90,15 +109,21 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
             return replica!.HighWatermark;
         }
 
-        if (broker.Image.FindTopic(id.TopicId) is not { } topic || topic.Find(id.Partition) is not { Leader: >= 0 } registration || registration.Leader == broker.BrokerId)
+        if (broker.Image.FindTopic(id.TopicId) is not { } topic || topic.Find(id.Partition) is not { Leader: >= 0 } registration
+            || registration.Leader == broker.BrokerId)
         {
             return Unknown;
         }
 
         try
         {
-            var request = new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = topic.Name, Partitions = [new() { PartitionIndex = id.Partition, Timestamp = Latest }] }] };
-            var response = await others.AskAsync<ListOffsetsResponse>(registration.Leader, ApiKey.ListOffsets, request, Timeout, CancellationToken.None);
+            var request = new ListOffsetsRequest
+            {
+                ReplicaId = -1,
+                Topics = [new() { Name = topic.Name, Partitions = [new() { PartitionIndex = id.Partition, Timestamp = Latest }] }]
+            };
+            var response = await others.AskAsync<ListOffsetsResponse>(
+                registration.Leader, ApiKey.ListOffsets, request, Timeout, CancellationToken.None);
             return response.Topics[0].Partitions[0] is { ErrorCode: ErrorCode.None } found ? found.Offset : Unknown;
         }
         catch (Exception e) when (BrokerRequests.IsNoAnswer(e))
@@ -108,42 +133,56 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
     }
 }
 
-/// <summary>Sets from which offsets on an empty share group goes on.</summary>
+/// <summary>Sets the start offsets of an empty share group.</summary>
 public sealed class AlterShareGroupOffsetsHandler(GroupRouting routing) : GuardedApiHandler<AlterShareGroupOffsetsRequest>(
     ApiKey.AlterShareGroupOffsets, new(0, 0), [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AlterShareGroupOffsetsRequest request)
     {
         var refused = context.TakeRefused(request.Topics, Operation.Read, topic => Resource.Topic(topic.TopicName));
-        var answer = request.GroupId.Length == 0 ? CoordinatorAnswer.Failed(ErrorCode.InvalidGroupId) : await routing.AskAsync(context, request.GroupId, request);
+        var answer = request.GroupId.Length == 0
+            ? CoordinatorAnswer.Failed(ErrorCode.InvalidGroupId)
+            : await routing.AskAsync(context, request.GroupId, request);
         var response = answer.Response as AlterShareGroupOffsetsResponse ?? new AlterShareGroupOffsetsResponse { ErrorCode = answer.Error };
         response.Responses.AddRange(refused.Select(topic => new AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponseTopic
         {
             TopicName = topic.TopicName,
-            Partitions = topic.Partitions.ConvertAll(one => new AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponsePartition { PartitionIndex = one.PartitionIndex, ErrorCode = ErrorCode.TopicAuthorizationFailed }),
+            Partitions = topic.Partitions.ConvertAll(one => new AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponsePartition
+            {
+                PartitionIndex = one.PartitionIndex,
+                ErrorCode = ErrorCode.TopicAuthorizationFailed
+            }),
         }));
         return response;
     }
 
     protected override Resource ResourceOf(AlterShareGroupOffsetsRequest request) => Resource.Group(request.GroupId);
 
-    protected override IResponseMessage Refuse(AlterShareGroupOffsetsRequest request, short version, ErrorCode error) => new AlterShareGroupOffsetsResponse { ErrorCode = error };
+    protected override IResponseMessage Refuse(AlterShareGroupOffsetsRequest request, short version, ErrorCode error) =>
+        new AlterShareGroupOffsetsResponse { ErrorCode = error };
 }
 
-/// <summary>Has an empty share group forget topics.</summary>
+/// <summary>Deletes the offsets of an empty share group for some topics.</summary>
 public sealed class DeleteShareGroupOffsetsHandler(GroupRouting routing) : GuardedApiHandler<DeleteShareGroupOffsetsRequest>(
     ApiKey.DeleteShareGroupOffsets, new(0, 0), [new(Operation.Delete, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DeleteShareGroupOffsetsRequest request)
     {
         var refused = context.TakeRefused(request.Topics, Operation.Read, topic => Resource.Topic(topic.TopicName));
-        var answer = request.GroupId.Length == 0 ? CoordinatorAnswer.Failed(ErrorCode.InvalidGroupId) : await routing.AskAsync(context, request.GroupId, request);
+        var answer = request.GroupId.Length == 0
+            ? CoordinatorAnswer.Failed(ErrorCode.InvalidGroupId)
+            : await routing.AskAsync(context, request.GroupId, request);
         var response = answer.Response as DeleteShareGroupOffsetsResponse ?? new DeleteShareGroupOffsetsResponse { ErrorCode = answer.Error };
-        response.Responses.AddRange(refused.Select(topic => new DeleteShareGroupOffsetsResponse.DeleteShareGroupOffsetsResponseTopic { TopicName = topic.TopicName, ErrorCode = ErrorCode.TopicAuthorizationFailed }));
+        response.Responses.AddRange(refused.Select(topic => new DeleteShareGroupOffsetsResponse.DeleteShareGroupOffsetsResponseTopic
+        {
+            TopicName = topic.TopicName,
+            ErrorCode = ErrorCode.TopicAuthorizationFailed
+        }));
         return response;
     }
 
     protected override Resource ResourceOf(DeleteShareGroupOffsetsRequest request) => Resource.Group(request.GroupId);
 
-    protected override IResponseMessage Refuse(DeleteShareGroupOffsetsRequest request, short version, ErrorCode error) => new DeleteShareGroupOffsetsResponse { ErrorCode = error };
+    protected override IResponseMessage Refuse(DeleteShareGroupOffsetsRequest request, short version, ErrorCode error) =>
+        new DeleteShareGroupOffsetsResponse { ErrorCode = error };
 }

@@ -9,7 +9,7 @@ namespace Milena.Broker.Sharing;
 /// <param name="LockMs">How long a consumer may keep a record before it must have answered.</param>
 public sealed record ShareLimits(int MaxRecordLocks, int MaxDeliveries, int LockMs)
 {
-    /// <summary>How long a record that comes back for the first time is held back; each further time twice as long. 0 for not at all.</summary>
+    /// <summary>How long a record is held back after its first release. The time doubles with each further release; 0 disables the backoff.</summary>
     public int ReleaseBackoffMs { get; init; }
 
     public int MaxReleaseBackoffMs { get; init; } = 60_000;
@@ -17,22 +17,25 @@ public sealed record ShareLimits(int MaxRecordLocks, int MaxDeliveries, int Lock
     /// <summary>Records that are given up are written to another topic.</summary>
     public bool KeepsDeadLetters { get; init; }
 
-    /// <summary>No two records of one key are in consumers' hands at once.</summary>
+    /// <summary>No two records of one key are acquired at the same time.</summary>
     public bool OrdersByKey { get; init; }
 
-    /// <summary>How long a record is held back that has been delivered so often.</summary>
-    public long BackoffOf(short deliveries) => Math.Min((long)ReleaseBackoffMs << Math.Clamp(deliveries - 1, 0, 30), Math.Max(ReleaseBackoffMs, MaxReleaseBackoffMs));
+    /// <summary>How long a record is held back after this many deliveries.</summary>
+    public long BackoffOf(short deliveries) =>
+        Math.Min((long)ReleaseBackoffMs << Math.Clamp(deliveries - 1, 0, 30), Math.Max(ReleaseBackoffMs, MaxReleaseBackoffMs));
 }
 
 /// <summary>A batch as it lies in the log.</summary>
 /// <param name="Last">Inclusive.</param>
-/// <param name="HasRecords">False for what consumers never see: control records, and those of aborted transactions where only committed ones count.</param>
+/// <param name="HasRecords">
+/// False for what consumers never see: control records, and those of aborted transactions where only committed ones count.
+/// </param>
 public readonly record struct LogBatch(long First, long Last, bool HasRecords);
 
 /// <summary>Records that a consumer has been given.</summary>
 public readonly record struct AcquiredRange(long First, long Last, short DeliveryCount);
 
-/// <summary>How a consumer answers for records, in the protocol's numbers.</summary>
+/// <summary>The types of acknowledgement, with the protocol's numbers.</summary>
 public enum AcknowledgeType : sbyte
 {
     /// <summary>There is no such record: compaction took it, or it is a control record.</summary>
@@ -45,23 +48,26 @@ public enum AcknowledgeType : sbyte
     Renew = 4,
 }
 
-/// <summary>A consumer's answer for a stretch of records.</summary>
+/// <summary>A consumer's acknowledgement of a range of records.</summary>
 /// <param name="Last">Inclusive.</param>
 /// <param name="Types">One for all of them, or one for each.</param>
 public readonly record struct Acknowledgement(long First, long Last, IReadOnlyList<sbyte> Types);
 
-/// <summary>What the share coordinator is to write down.</summary>
-/// <param name="CompleteCount">How many records from the start offset on are done with.</param>
+/// <summary>A change of state for the share coordinator to persist.</summary>
+/// <param name="CompleteCount">The number of complete records from the start offset on.</param>
 public sealed record ShareChange(long StartOffset, int CompleteCount, IReadOnlyList<StateBatch> Batches);
 
-/// <summary>One partition as a share group consumes it, on the partition's leader: which records are in which consumer's hands, and what became of the others.</summary>
+/// <summary>
+/// The state of one partition for a share group, on the partition's leader: which consumer holds which records, and the delivery state of the others.
+/// </summary>
 /// <remarks>
-/// No clock, no I/O, one thread at a time. Consumers are answered for their acknowledgements when <see cref="TakeChanges"/> is written down. If that fails for good, the
-/// instance is dropped and another one begins with what the share coordinator knows: what was not answered may be delivered again, and nothing else.
+/// No clock, no I/O, one thread at a time. Acknowledgements are confirmed when the result of <see cref="TakeChanges"/> is persisted. If that fails
+/// for good, the instance is dropped and a new one starts from the share coordinator's state. Only records whose acknowledgement was not confirmed
+/// may then be delivered again.
 /// </remarks>
 public sealed class SharePartition
 {
-    /// <summary>No window is longer than that, whatever batches there are: its state has to fit into one record.</summary>
+    /// <summary>The most offsets in flight, whatever the size of the batches. The state of the window must fit into one record.</summary>
     private const int MaxWindow = 20_000;
 
     /// <summary>How long records are held back that the dead-letter topic has not taken.</summary>
@@ -78,30 +84,31 @@ public sealed class SharePartition
         StartOffset = startOffset;
         foreach (var batch in batches.Where(batch => batch.Last >= startOffset))
         {
-            // What the coordinator has nothing about was in flight when the former leader ended, and nobody had answered for it.
+            // Offsets that the coordinator does not list were in flight and unacknowledged when the former leader stopped.
             ExtendTo(batch.First - 1);
-            _flight.Add(new(Math.Max(batch.First, startOffset), batch.Last, (DeliveryState)batch.State, batch.DeliveryCount, null, 0, IsUnwritten: false));
+            _flight.Add(
+                new(Math.Max(batch.First, startOffset), batch.Last, (DeliveryState)batch.State, batch.DeliveryCount, null, 0, IsUnwritten: false));
         }
 
         Tidy();
     }
 
-    /// <summary>An administrator may change them at any time.</summary>
+    /// <summary>The group's limits. An administrator may change them at any time.</summary>
     public ShareLimits Limits { get; set; }
 
-    /// <summary>Everything below is done with.</summary>
+    /// <summary>All records below this offset are complete.</summary>
     public long StartOffset { get; private set; }
 
     /// <summary>Nothing from here on was given to a consumer.</summary>
     public long EndOffset => _flight.Count > 0 ? _flight[_flight.Count - 1].Last + 1 : StartOffset;
 
-    /// <summary>The coordinator is to write something down.</summary>
+    /// <summary>True if there are changes for the share coordinator to persist.</summary>
     public bool HasChanges => _hasChanges;
 
-    /// <summary>How many states are told apart; it bounds what an operation costs.</summary>
+    /// <summary>The number of ranges in flight. It bounds the cost of an operation.</summary>
     public int RangeCount => _flight.Count;
 
-    /// <summary>From where the log is to be read for a consumer; null while there is nothing for it but what others have.</summary>
+    /// <summary>The offset from which to read the log for a consumer; null if no record is free and the window is full.</summary>
     public long? NextOffset(long nowMs)
     {
         for (var index = 0; index < _flight.Count; index++)
@@ -117,9 +124,9 @@ public sealed class SharePartition
 
     /// <summary>Gives records to a consumer.</summary>
     /// <param name="from">Where the log was read from, see <see cref="NextOffset"/>.</param>
-    /// <param name="batches">What was read. It is looked at only until the consumer has enough.</param>
+    /// <param name="batches">The batches that were read. They are enumerated only until the consumer has enough.</param>
     /// <param name="maxRecords">A batch that is begun is given as a whole, unless <paramref name="isStrict"/>.</param>
-    /// <returns>The records that are the consumer's now, in order; of each batch in between it has some.</returns>
+    /// <returns>The acquired records, in order. Each batch between the first and the last range contains some of them.</returns>
     public List<AcquiredRange> Acquire(string member, long from, IEnumerable<LogBatch> batches, int maxRecords, bool isStrict, long nowMs)
     {
         var next = Math.Max(from, StartOffset);
@@ -146,13 +153,17 @@ public sealed class SharePartition
             if (batch.First > next)
             {
                 // Compaction has taken what was there.
-                _flight.Change(next, Math.Min(batch.First - 1, last), (range, put) => put(range.IsFree(nowMs) ? Done(range, DeliveryState.Archived) : range));
+                _flight.Change(
+                    next, Math.Min(batch.First - 1, last), (range, put) => put(range.IsFree(nowMs) ? Done(range, DeliveryState.Archived) : range));
                 next = batch.First;
             }
 
             if (next <= last)
             {
-                _flight.Change(next, last, batch.HasRecords ? taking.Take : (range, put) => put(range.IsFree(nowMs) ? Done(range, DeliveryState.Archived) : range));
+                _flight.Change(
+                    next,
+                    last,
+                    batch.HasRecords ? taking.Take : (range, put) => put(range.IsFree(nowMs) ? Done(range, DeliveryState.Archived) : range));
             }
 
             next = last + 1;
@@ -163,10 +174,10 @@ public sealed class SharePartition
         return taking.Taken;
     }
 
-    /// <summary>Tells the hash of a record's key, where records are ordered by key. To be called before the batch is looked at.</summary>
+    /// <summary>Stores the hash of a record's key, if records are ordered by key. Call it before the record's batch is processed.</summary>
     public void LearnKey(long offset, ulong key) => _keys.Learn(offset, key);
 
-    /// <summary>Takes a consumer's answers: all of them, or none.</summary>
+    /// <summary>Applies a consumer's acknowledgements, either all of them or none.</summary>
     /// <param name="acknowledgements">In order, none of an offset twice; see <see cref="AcknowledgementRules"/>.</param>
     /// <returns>INVALID_RECORD_STATE where the consumer does not have one of the records, or no longer.</returns>
     public ErrorCode Acknowledge(string member, IReadOnlyList<Acknowledgement> acknowledgements, long nowMs)
@@ -201,10 +212,10 @@ public sealed class SharePartition
         return ErrorCode.None;
     }
 
-    /// <summary>The consumer is gone: what it has is given to others.</summary>
+    /// <summary>Releases all records of a consumer that is gone.</summary>
     public void Release(string member, long nowMs) => GiveBack(range => range.Member == member, nowMs);
 
-    /// <summary>Takes the records from consumers whose time is over.</summary>
+    /// <summary>Releases the records whose locks have expired.</summary>
     public void Expire(long nowMs) => GiveBack(range => range.UntilMs <= nowMs, nowMs);
 
     /// <summary>When <see cref="Expire"/> has something to do, or a record that was held back may be given out; null where that is never.</summary>
@@ -214,7 +225,8 @@ public sealed class SharePartition
         for (var index = 0; index < _flight.Count; index++)
         {
             var range = _flight[index];
-            if ((range.State == DeliveryState.Acquired || (range.State == DeliveryState.Available && range.UntilMs > nowMs)) && !(due <= range.UntilMs))
+            if ((range.State == DeliveryState.Acquired || (range.State == DeliveryState.Available && range.UntilMs > nowMs))
+                && !(due <= range.UntilMs))
             {
                 due = range.UntilMs;
             }
@@ -235,7 +247,8 @@ public sealed class SharePartition
     }
 
     /// <summary>
-    /// What the group has given up since the last call, in order. The records are not done with before <see cref="SettleDeadLetters"/> says so.
+    /// Takes the records that the group has given up since the last call, in order. They are not complete until <see cref="SettleDeadLetters"/>
+    /// archives them.
     /// </summary>
     public List<DeadLetter> TakeDeadLetters()
     {
@@ -288,7 +301,7 @@ public sealed class SharePartition
             complete += range.IsDone ? range.Count : 0;
             if (range.IsUnwritten)
             {
-                // One that a consumer has by now would be free if this broker failed.
+                // Acquired records are persisted as available, because they would be free if this broker failed.
                 batches.Add(new(range.First, range.Last, range.IsDone ? (sbyte)range.State : DeliveryStates.Available, range.Deliveries));
             }
 
@@ -398,7 +411,7 @@ public sealed class SharePartition
         }
     }
 
-    /// <summary>The window begins at the first record that is not done with, and ends behind the last one that was ever given out.</summary>
+    /// <summary>Trims the window, so that it starts at the first incomplete record and ends after the last record that was ever delivered.</summary>
     private void Tidy()
     {
         var done = 0;

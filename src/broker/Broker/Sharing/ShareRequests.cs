@@ -9,7 +9,7 @@ namespace Milena.Broker.Sharing;
 /// <summary>What ShareFetch and ShareAcknowledge have in common.</summary>
 public sealed class ShareRequests(BrokerContext broker, SharedPartitions partitions)
 {
-    /// <summary>How a broker tells that it does not lead a partition.</summary>
+    /// <summary>An error code with an optional message for the client.</summary>
     internal readonly record struct Outcome(ErrorCode Error, string? Message = null)
     {
         public static implicit operator Outcome(ErrorCode error) => new(error);
@@ -19,7 +19,8 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
 
     /// <summary>What is wrong with the request as a whole.</summary>
     internal Outcome Check(string? group, string? member) =>
-        !Features.SharesGroups(broker.Image) ? new Outcome(ErrorCode.UnsupportedVersion, $"Share groups need level 1 of {Features.ShareVersionName}: kafka-features raises it.")
+        !Features.SharesGroups(broker.Image)
+            ? new Outcome(ErrorCode.UnsupportedVersion, $"Share groups need level 1 of {Features.ShareVersionName}: kafka-features raises it.")
         : string.IsNullOrEmpty(group) ? new Outcome(ErrorCode.InvalidRequest, "The request names no group.")
         : string.IsNullOrEmpty(member) ? new Outcome(ErrorCode.InvalidRequest, "The request names no member.")
         : ErrorCode.None;
@@ -35,9 +36,10 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
             : partitions.Find(id, out partition);
     }
 
-    /// <summary>Takes the answers that a consumer gives for records of one partition.</summary>
+    /// <summary>Applies a consumer's acknowledgements for one partition.</summary>
     /// <param name="mayRenew">The request says that it renews locks.</param>
-    internal async Task<Outcome> AcknowledgeAsync(RequestContext context, SharePartitionId id, string member, IReadOnlyList<Acknowledgement> acknowledgements, bool mayRenew)
+    internal async Task<Outcome> AcknowledgeAsync(
+        RequestContext context, SharePartitionId id, string member, IReadOnlyList<Acknowledgement> acknowledgements, bool mayRenew)
     {
         if (AcknowledgementRules.Refusal(acknowledgements, mayRenew && ShareGroupSettings.MayRenew(broker.Image, id.Group)) is { } reason)
         {
@@ -51,7 +53,8 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
     /// <summary>The leader that a client is to ask instead of this broker.</summary>
     internal (int Leader, int Epoch, BrokerAddress? Address) LeaderOf(RequestContext context, SharePartitionId id, ErrorCode error)
     {
-        if (error is not (ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch) || broker.Image.FindTopic(id.TopicId)?.Find(id.Partition) is not { } registration)
+        if (error is not (ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch)
+            || broker.Image.FindTopic(id.TopicId)?.Find(id.Partition) is not { } registration)
         {
             return (-1, -1, null);
         }

@@ -22,7 +22,7 @@ internal sealed class ShareSession(string group, string member, ClientConnection
 
     public IReadOnlyCollection<SharePartitionId> Partitions => _partitions;
 
-    /// <summary>The wrap goes to 1: 0 asks for a new session.</summary>
+    /// <summary>Advances the epoch. It wraps to 1, because 0 asks for a new session.</summary>
     public void Advance() => NextEpoch = NextEpoch == int.MaxValue ? 1 : NextEpoch + 1;
 
     public void Update(IEnumerable<SharePartitionId> named, IEnumerable<SharePartitionId> forgotten)
@@ -39,7 +39,9 @@ internal sealed class ShareSession(string group, string member, ClientConnection
     }
 }
 
-/// <summary>The share sessions of this broker (KIP-932). What a consumer has in hand returns to its group when its session ends, or its connection.</summary>
+/// <summary>
+/// The share sessions of this broker (KIP-932). A consumer's acquired records are released when its session or its connection ends.
+/// </summary>
 public sealed class ShareSessions(SharedPartitions partitions, int maxSessions)
 {
     private const int FirstEpoch = 0;
@@ -111,7 +113,7 @@ public sealed class ShareSessions(SharedPartitions partitions, int maxSessions)
         return ErrorCode.None;
     }
 
-    /// <summary>The consumer fetches no more here. Other members get what it has not answered for.</summary>
+    /// <summary>Ends a session, and releases the consumer's unacknowledged records to other members.</summary>
     internal void End(ShareSession session)
     {
         lock (_gate)

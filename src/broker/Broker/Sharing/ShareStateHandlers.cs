@@ -10,7 +10,7 @@ namespace Milena.Broker.Sharing;
 /// <summary>A request of another broker about the states of share partitions. Each coordinator that runs here gets its part.</summary>
 /// <param name="idsOf">The share partitions that the request names.</param>
 /// <param name="partOf">The request for some of them.</param>
-/// <param name="merge">One answer of those to the parts, and of the share partitions that have none, each with the reason.</param>
+/// <param name="merge">Builds one response from the responses to the parts, and from the failed share partitions with their errors.</param>
 public sealed class ShareStateHandler<TRequest, TResponse>(
     ApiKey key,
     VersionRange versions,
@@ -19,7 +19,8 @@ public sealed class ShareStateHandler<TRequest, TResponse>(
     CoordinatorDirectory coordinators,
     Func<TRequest, IEnumerable<SharePartitionId>> idsOf,
     Func<TRequest, IReadOnlySet<SharePartitionId>, IRequestMessage> partOf,
-    Func<IEnumerable<TResponse>, IReadOnlyList<(SharePartitionId Id, ErrorCode Error)>, TResponse> merge) : GuardedApiHandler<TRequest>(key, versions, [new(Operation.ClusterAction, ResourceType.Cluster)])
+    Func<IEnumerable<TResponse>, IReadOnlyList<(SharePartitionId Id, ErrorCode Error)>, TResponse> merge)
+        : GuardedApiHandler<TRequest>(key, versions, [new(Operation.ClusterAction, ResourceType.Cluster)])
     where TRequest : class, IRequestMessage
     where TResponse : class, IResponseMessage
 {
@@ -27,7 +28,9 @@ public sealed class ShareStateHandler<TRequest, TResponse>(
     {
         var failed = new List<(SharePartitionId, ErrorCode)>();
         var asked = new List<(IReadOnlySet<SharePartitionId> Ids, Task<CoordinatorAnswer> Answer)>();
-        foreach (var part in idsOf(request).Distinct().GroupBy(id => broker.Image.FindTopic(id.TopicId)?.Find(id.Partition) is null ? null : states.PartitionOf(id)))
+        foreach (var part in idsOf(request)
+            .Distinct()
+            .GroupBy(id => broker.Image.FindTopic(id.TopicId)?.Find(id.Partition) is null ? null : states.PartitionOf(id)))
         {
             if (part.Key is { } partition)
             {
@@ -36,7 +39,9 @@ public sealed class ShareStateHandler<TRequest, TResponse>(
             }
             else
             {
-                failed.AddRange(part.Select(id => (id, broker.Image.FindTopic(id.TopicId)?.Find(id.Partition) is null ? ErrorCode.UnknownTopicOrPartition : ErrorCode.NotCoordinator)));
+                failed.AddRange(part.Select(id => (id, broker.Image.FindTopic(id.TopicId)?.Find(id.Partition) is null
+                    ? ErrorCode.UnknownTopicOrPartition
+                    : ErrorCode.NotCoordinator)));
             }
         }
 
@@ -57,7 +62,8 @@ public sealed class ShareStateHandler<TRequest, TResponse>(
         return merge(answers, failed);
     }
 
-    protected override IResponseMessage Refuse(TRequest request, short version, ErrorCode error) => merge([], [.. idsOf(request).Distinct().Select(id => (id, error))]);
+    protected override IResponseMessage Refuse(TRequest request, short version, ErrorCode error) =>
+        merge([], [.. idsOf(request).Distinct().Select(id => (id, error))]);
 }
 
 /// <summary>The handlers of keys 83 to 87, which differ only in their messages.</summary>
@@ -67,7 +73,8 @@ public static class ShareStateHandlers
     [
         new ShareStateHandler<InitializeShareGroupStateRequest, InitializeShareGroupStateResponse>(
             ApiKey.InitializeShareGroupState, new(0, 0), broker, states, coordinators,
-            request => request.Topics.SelectMany(topic => topic.Partitions.Select(one => new SharePartitionId(request.GroupId, topic.TopicId, one.Partition))),
+            request => request.Topics.SelectMany(
+                topic => topic.Partitions.Select(one => new SharePartitionId(request.GroupId, topic.TopicId, one.Partition))),
             (request, ids) => new InitializeShareGroupStateRequest
             {
                 GroupId = request.GroupId,
@@ -81,12 +88,17 @@ public static class ShareStateHandlers
             {
                 Results = Merge(
                     answers.SelectMany(answer => answer.Results.SelectMany(topic => topic.Partitions.Select(one => (topic.TopicId, one)))),
-                    failed.Select(one => (one.Id.TopicId, new InitializeShareGroupStateResponse.PartitionResult { Partition = one.Id.Partition, ErrorCode = one.Error })),
+                    failed.Select(one => (one.Id.TopicId, new InitializeShareGroupStateResponse.PartitionResult
+                    {
+                        Partition = one.Id.Partition,
+                        ErrorCode = one.Error
+                    })),
                     (topic, partitions) => new InitializeShareGroupStateResponse.InitializeStateResult { TopicId = topic, Partitions = partitions }),
             }),
         new ShareStateHandler<ReadShareGroupStateRequest, ReadShareGroupStateResponse>(
             ApiKey.ReadShareGroupState, new(0, 0), broker, states, coordinators,
-            request => request.Topics.SelectMany(topic => topic.Partitions.Select(one => new SharePartitionId(request.GroupId, topic.TopicId, one.Partition))),
+            request => request.Topics.SelectMany(
+                topic => topic.Partitions.Select(one => new SharePartitionId(request.GroupId, topic.TopicId, one.Partition))),
             (request, ids) => new ReadShareGroupStateRequest
             {
                 GroupId = request.GroupId,
@@ -100,12 +112,14 @@ public static class ShareStateHandlers
             {
                 Results = Merge(
                     answers.SelectMany(answer => answer.Results.SelectMany(topic => topic.Partitions.Select(one => (topic.TopicId, one)))),
-                    failed.Select(one => (one.Id.TopicId, new ReadShareGroupStateResponse.PartitionResult { Partition = one.Id.Partition, ErrorCode = one.Error })),
+                    failed.Select(one =>
+                        (one.Id.TopicId, new ReadShareGroupStateResponse.PartitionResult { Partition = one.Id.Partition, ErrorCode = one.Error })),
                     (topic, partitions) => new ReadShareGroupStateResponse.ReadStateResult { TopicId = topic, Partitions = partitions }),
             }),
         new ShareStateHandler<WriteShareGroupStateRequest, WriteShareGroupStateResponse>(
             ApiKey.WriteShareGroupState, new(0, 1), broker, states, coordinators,
-            request => request.Topics.SelectMany(topic => topic.Partitions.Select(one => new SharePartitionId(request.GroupId, topic.TopicId, one.Partition))),
+            request => request.Topics.SelectMany(
+                topic => topic.Partitions.Select(one => new SharePartitionId(request.GroupId, topic.TopicId, one.Partition))),
             (request, ids) => new WriteShareGroupStateRequest
             {
                 GroupId = request.GroupId,
@@ -119,12 +133,14 @@ public static class ShareStateHandlers
             {
                 Results = Merge(
                     answers.SelectMany(answer => answer.Results.SelectMany(topic => topic.Partitions.Select(one => (topic.TopicId, one)))),
-                    failed.Select(one => (one.Id.TopicId, new WriteShareGroupStateResponse.PartitionResult { Partition = one.Id.Partition, ErrorCode = one.Error })),
+                    failed.Select(one =>
+                        (one.Id.TopicId, new WriteShareGroupStateResponse.PartitionResult { Partition = one.Id.Partition, ErrorCode = one.Error })),
                     (topic, partitions) => new WriteShareGroupStateResponse.WriteStateResult { TopicId = topic, Partitions = partitions }),
             }),
         new ShareStateHandler<DeleteShareGroupStateRequest, DeleteShareGroupStateResponse>(
             ApiKey.DeleteShareGroupState, new(0, 0), broker, states, coordinators,
-            request => request.Topics.SelectMany(topic => topic.Partitions.Select(one => new SharePartitionId(request.GroupId, topic.TopicId, one.Partition))),
+            request => request.Topics.SelectMany(
+                topic => topic.Partitions.Select(one => new SharePartitionId(request.GroupId, topic.TopicId, one.Partition))),
             (request, ids) => new DeleteShareGroupStateRequest
             {
                 GroupId = request.GroupId,
@@ -138,12 +154,14 @@ public static class ShareStateHandlers
             {
                 Results = Merge(
                     answers.SelectMany(answer => answer.Results.SelectMany(topic => topic.Partitions.Select(one => (topic.TopicId, one)))),
-                    failed.Select(one => (one.Id.TopicId, new DeleteShareGroupStateResponse.PartitionResult { Partition = one.Id.Partition, ErrorCode = one.Error })),
+                    failed.Select(one =>
+                        (one.Id.TopicId, new DeleteShareGroupStateResponse.PartitionResult { Partition = one.Id.Partition, ErrorCode = one.Error })),
                     (topic, partitions) => new DeleteShareGroupStateResponse.DeleteStateResult { TopicId = topic, Partitions = partitions }),
             }),
         new ShareStateHandler<ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse>(
             ApiKey.ReadShareGroupStateSummary, new(0, 1), broker, states, coordinators,
-            request => request.Topics.SelectMany(topic => topic.Partitions.Select(one => new SharePartitionId(request.GroupId, topic.TopicId, one.Partition))),
+            request => request.Topics.SelectMany(
+                topic => topic.Partitions.Select(one => new SharePartitionId(request.GroupId, topic.TopicId, one.Partition))),
             (request, ids) => new ReadShareGroupStateSummaryRequest
             {
                 GroupId = request.GroupId,
@@ -157,13 +175,20 @@ public static class ShareStateHandlers
             {
                 Results = Merge(
                     answers.SelectMany(answer => answer.Results.SelectMany(topic => topic.Partitions.Select(one => (topic.TopicId, one)))),
-                    failed.Select(one => (one.Id.TopicId, new ReadShareGroupStateSummaryResponse.PartitionResult { Partition = one.Id.Partition, ErrorCode = one.Error })),
-                    (topic, partitions) => new ReadShareGroupStateSummaryResponse.ReadStateSummaryResult { TopicId = topic, Partitions = partitions }),
+                    failed.Select(one => (one.Id.TopicId, new ReadShareGroupStateSummaryResponse.PartitionResult
+                    {
+                        Partition = one.Id.Partition,
+                        ErrorCode = one.Error
+                    })),
+                    (topic, partitions) =>
+                        new ReadShareGroupStateSummaryResponse.ReadStateSummaryResult { TopicId = topic, Partitions = partitions }),
             }),
     ];
 
     /// <summary>One result a topic, with what was answered for its partitions and what could not be.</summary>
     private static List<TTopic> Merge<TPartition, TTopic>(
-        IEnumerable<(Guid Topic, TPartition Partition)> answered, IEnumerable<(Guid Topic, TPartition Partition)> failed, Func<Guid, List<TPartition>, TTopic> topicOf) =>
+        IEnumerable<(Guid Topic, TPartition Partition)> answered,
+        IEnumerable<(Guid Topic, TPartition Partition)> failed,
+        Func<Guid, List<TPartition>, TTopic> topicOf) =>
         [.. answered.Concat(failed).GroupBy(one => one.Topic, one => one.Partition).Select(topic => topicOf(topic.Key, [.. topic]))];
 }

@@ -5,7 +5,10 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>Keeps the state of one share partition at its share coordinator. One write is under way at a time: what changes meanwhile goes out together in the next one.</summary>
+/// <summary>
+/// Persists the state of one share partition at its share coordinator. One write runs at a time; changes made meanwhile go together into the next
+/// write.
+/// </summary>
 /// <remarks><see cref="Write"/> and <see cref="WhenIdle"/> are called with the owner's lock held.</remarks>
 /// <param name="take">What is to be written; null for nothing.</param>
 internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states, TimeProvider time, Func<Task<ShareChange?>> take)
@@ -13,7 +16,7 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A coordinator takes a moment to move; clients wait no longer than that for an answer.</summary>
+    /// <summary>How long temporary errors are retried. It covers a move of the coordinator, and clients wait no longer for a response.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
     private readonly Lock _gate = new();
@@ -21,10 +24,10 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
     private TaskCompletionSource<ErrorCode>? _next;
     private bool _isWriting;
 
-    /// <summary>Of a write that has failed. What it held is lost here, so that nothing is written or confirmed behind it.</summary>
+    /// <summary>The error of a failed write. Its changes are lost, so nothing after it may be written or confirmed.</summary>
     private ErrorCode _failure;
 
-    /// <summary>Has the changes written that there are by now.</summary>
+    /// <summary>Writes all changes made so far.</summary>
     public Task<ErrorCode> Write()
     {
         lock (_gate)
@@ -57,14 +60,18 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
             Topics = [new() { TopicId = owner.Id.TopicId, Partitions = [new() { Partition = owner.Id.Partition, LeaderEpoch = owner.LeaderEpoch }] }],
         };
         ReadShareGroupStateResponse.PartitionResult? read = null;
-        var error = await AskAsync<ReadShareGroupStateResponse>(ApiKey.ReadShareGroupState, request, response => (read = response.Results[0].Partitions[0]).ErrorCode);
+        var error = await AskAsync<ReadShareGroupStateResponse>(
+            ApiKey.ReadShareGroupState, request, response => (read = response.Results[0].Partitions[0]).ErrorCode);
         if (error != ErrorCode.None)
         {
             return (error, 0, []);
         }
 
         _stateEpoch = read!.StateEpoch;
-        return (error, read.StartOffset, read.StateBatches.ConvertAll(batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount)));
+        return (
+            error,
+            read.StartOffset,
+            read.StateBatches.ConvertAll(batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount)));
     }
 
     public Task<ErrorCode> WriteAsync(ShareChange change) => AskAsync<WriteShareGroupStateResponse>(
@@ -88,7 +95,13 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
                             DeliveryCompleteCount = change.CompleteCount,
                             StateBatches =
                             [
-                                .. change.Batches.Select(batch => new WriteShareGroupStateRequest.StateBatch { FirstOffset = batch.First, LastOffset = batch.Last, DeliveryState = batch.State, DeliveryCount = batch.DeliveryCount }),
+                                .. change.Batches.Select(batch => new WriteShareGroupStateRequest.StateBatch
+                                {
+                                    FirstOffset = batch.First,
+                                    LastOffset = batch.Last,
+                                    DeliveryState = batch.State,
+                                    DeliveryCount = batch.DeliveryCount
+                                }),
                             ],
                         },
                     ],
@@ -104,7 +117,7 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
             TaskCompletionSource<ErrorCode>? written;
             lock (_gate)
             {
-                // Before the changes are taken: what comes behind them belongs to the next write.
+                // Swap before the changes are taken: later changes belong to the next write.
                 (written, _next) = (_next, null);
                 if (written is null)
                 {
@@ -130,7 +143,7 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
         }
         catch (Exception e)
         {
-            // Consumers wait for the outcome.
+            // Return an error instead of throwing, because consumers wait for the result.
             return owner.Report(e);
         }
     }
@@ -146,8 +159,10 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
             var error = answer.Response is TResponse response ? errorOf(response) : answer.Error;
             if (!ShareStates.IsPassing(error))
             {
-                // Another leader has read the state, an administrator has set it anew, or the group is gone: the client is to look again.
-                return error is ErrorCode.FencedLeaderEpoch or ErrorCode.FencedStateEpoch or ErrorCode.InvalidRequest ? ErrorCode.NotLeaderOrFollower : error;
+                // Another leader has read the state, an administrator has reset it, or the group is gone. Make the client refresh its metadata.
+                return error is ErrorCode.FencedLeaderEpoch or ErrorCode.FencedStateEpoch or ErrorCode.InvalidRequest
+                    ? ErrorCode.NotLeaderOrFollower
+                    : error;
             }
 
             if (!owner.IsLeading)

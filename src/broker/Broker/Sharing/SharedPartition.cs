@@ -12,10 +12,10 @@ namespace Milena.Broker.Sharing;
 /// <param name="Records">Whole batches, which may hold records that are not the consumer's.</param>
 internal readonly record struct ShareRead(Records Records, IReadOnlyList<AcquiredRange> Acquired, long Count);
 
-/// <summary>A <see cref="SharePartition"/> at work: on this broker's log, by its clock, with its state at the share coordinator.</summary>
+/// <summary>Runs a <see cref="SharePartition"/> with this broker's log and clock, and persists its state at the share coordinator.</summary>
 /// <remarks>
-/// Safe for several threads. It serves one epoch of leadership. When its state cannot be written down it is over, waiting consumers are told, and
-/// the next fetch makes another one, which begins with what is written.
+/// Thread-safe. An instance serves one leader epoch. If its state cannot be persisted, it ends and notifies the waiting consumers. The next fetch
+/// creates a new instance, which starts from the persisted state.
 /// </remarks>
 internal sealed partial class SharedPartition : IDisposable
 {
@@ -29,7 +29,14 @@ internal sealed partial class SharedPartition : IDisposable
     private object? _limitsOf;
     private long _timerDueMs = long.MaxValue;
 
-    public SharedPartition(SharePartitionId id, Replica replica, int leaderEpoch, BrokerContext broker, ShareGroupSettings settings, ShareStates states, DeadLetters deadLetters)
+    public SharedPartition(
+        SharePartitionId id,
+        Replica replica,
+        int leaderEpoch,
+        BrokerContext broker,
+        ShareGroupSettings settings,
+        ShareStates states,
+        DeadLetters deadLetters)
     {
         (Id, Replica, LeaderEpoch, _broker, _settings, _deadLetters) = (id, replica, leaderEpoch, broker, settings, deadLetters);
         _timer = broker.Time.CreateTimer(_ => Expire(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -43,7 +50,7 @@ internal sealed partial class SharedPartition : IDisposable
 
     public int LeaderEpoch { get; }
 
-    /// <summary>Why it serves no more; none as long as it does.</summary>
+    /// <summary>The error that ended this instance; None while it serves.</summary>
     public ErrorCode Error { get; private set; }
 
     public bool IsLeading => Replica.Leadership is { IsLeader: true } leadership && leadership.Epoch == LeaderEpoch;
@@ -53,7 +60,7 @@ internal sealed partial class SharedPartition : IDisposable
 
     private long NowMs => (long)_broker.Time.GetElapsedTime(0).TotalMilliseconds;
 
-    /// <summary>Gives a consumer the next records that nobody has.</summary>
+    /// <summary>Acquires the next free records for a consumer.</summary>
     /// <returns>Null where there are none now.</returns>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public ShareRead? Acquire(string member, int maxRecords, int maxBytes, bool isStrict)
@@ -67,7 +74,7 @@ internal sealed partial class SharedPartition : IDisposable
 
             if (Replica.Log.Settings.RemoteStorageEnable)
             {
-                // Records that only the tiered storage has would pass for deleted.
+                // Tiered topics are not supported: records that exist only in the tiered storage would look deleted.
                 Error = ErrorCode.InvalidRequest;
                 return null;
             }
@@ -84,7 +91,7 @@ internal sealed partial class SharedPartition : IDisposable
         }
     }
 
-    /// <returns>None when the answers are written down.</returns>
+    /// <returns>None when the acknowledgements are persisted.</returns>
     public Task<ErrorCode> AcknowledgeAsync(string member, IReadOnlyList<Acknowledgement> acknowledgements)
     {
         Task<ErrorCode> written;
@@ -107,7 +114,7 @@ internal sealed partial class SharedPartition : IDisposable
         return written;
     }
 
-    /// <summary>The consumer is gone.</summary>
+    /// <summary>Releases all records of a consumer that is gone.</summary>
     public void Release(string member)
     {
         lock (_gate)
@@ -140,7 +147,7 @@ internal sealed partial class SharedPartition : IDisposable
     }
 
     /// <summary>Logs an exception that no step expects.</summary>
-    /// <returns>What consumers are told.</returns>
+    /// <returns>The error code for consumers.</returns>
     public ErrorCode Report(Exception exception)
     {
         Failed(_broker.Logs.CreateLogger<SharedPartition>(), exception, Id.Group, Replica.TopicPartition);
@@ -169,15 +176,22 @@ internal sealed partial class SharedPartition : IDisposable
                 var walk = new BatchWalk(slice, committed ? log.AbortedTransactions(from, end) : []);
                 if (committed && log.FirstSegmentOffset > info.Start.SegmentBaseOffset)
                 {
-                    // The segment was deleted meanwhile, and with it what it knew of aborted transactions. The next look begins behind it.
+                    // The segment was deleted meanwhile, together with its list of aborted transactions. The next read starts after it.
                     return null;
                 }
 
-                var acquired = partition.Acquire(member, from, walk.Batches(partition.Limits.OrdersByKey ? (header, position) => LearnKeys(partition, slice, header, position) : null), maxRecords, isStrict, NowMs);
+                var acquired = partition.Acquire(
+                    member,
+                    from,
+                    walk.Batches(partition.Limits.OrdersByKey ? (header, position) => LearnKeys(partition, slice, header, position) : null),
+                    maxRecords,
+                    isStrict,
+                    NowMs);
                 if (acquired.Count > 0)
                 {
                     isHeld = true;
-                    return new ShareRead(walk.RecordsOf(acquired[0].First, acquired[^1].Last), acquired, acquired.Sum(range => range.Last - range.First + 1));
+                    return new ShareRead(
+                        walk.RecordsOf(acquired[0].First, acquired[^1].Last), acquired, acquired.Sum(range => range.Last - range.First + 1));
                 }
             }
             finally
@@ -197,7 +211,7 @@ internal sealed partial class SharedPartition : IDisposable
         return null;
     }
 
-    /// <summary>A batch that cannot be read is given out as it is: its consumer finds out.</summary>
+    /// <summary>Hashes the keys of a batch. An unreadable batch is delivered as it is, and its consumer detects the damage.</summary>
     private static void LearnKeys(SharePartition partition, LogSlice slice, RecordBatchHeader header, int position) =>
         BatchRecords.TryVisit(slice, position, header, (in RecordBatchHeader _, in RecordView record, long offset) =>
         {
@@ -207,10 +221,10 @@ internal sealed partial class SharedPartition : IDisposable
             }
         });
 
-    /// <summary>After each change: has it written down, and sets the timer where it would come too late.</summary>
+    /// <summary>Called after each change: persists the change, and sets the timer earlier if it would fire too late.</summary>
     private Task<ErrorCode> Follow()
     {
-        // A timer that comes too early sets itself again: only one that would be late is worth a look at all records in flight.
+        // A timer that fires too early sets itself again. Scan the records in flight only if the timer could be late.
         if (_partition is { RangeCount: > 0 } partition && (_timerDueMs == long.MaxValue || partition.Limits.ReleaseBackoffMs > 0))
         {
             SetTimer(partition, NowMs);
@@ -286,14 +300,14 @@ internal sealed partial class SharedPartition : IDisposable
             var (error, start, batches) = await _writer.ReadAsync();
             if (error == ErrorCode.None && start < 0)
             {
-                // The group's first fetch decides, and no later leader decides again.
+                // The group's first fetch decides the start offset. Persist it, so that no later leader decides again.
                 start = FirstOffset();
                 error = await _writer.WriteAsync(new ShareChange(start, 0, []));
             }
 
             if (error != ErrorCode.None)
             {
-                // A group without a state has none in a moment either: the consumer is to hear of it, and not this broker to ask again at once.
+                // A missing state does not appear on a retry. Report it to the consumer, instead of asking the coordinator again at once.
                 End(error == ErrorCode.NotLeaderOrFollower && IsLeading ? ErrorCode.UnknownServerError : error);
                 return;
             }
@@ -332,8 +346,9 @@ internal sealed partial class SharedPartition : IDisposable
         const string ByDuration = "by_duration:";
         if (reset.StartsWith(ByDuration, StringComparison.Ordinal))
         {
-            var sinceMs = _broker.Replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds() - (long)System.Xml.XmlConvert.ToTimeSpan(reset[ByDuration.Length..]).TotalMilliseconds;
-            // A duration may be longer than time itself.
+            var sinceMs = _broker.Replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds()
+                - (long)System.Xml.XmlConvert.ToTimeSpan(reset[ByDuration.Length..]).TotalMilliseconds;
+            // The duration may reach back before 1970.
             var found = log.FindByTimestamp(Math.Max(0, sinceMs), Replica.HighWatermark);
             return found.IsFound ? found.Offset : Replica.HighWatermark;
         }

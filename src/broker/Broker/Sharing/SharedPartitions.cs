@@ -17,7 +17,8 @@ public sealed class SharedPartitions
     public SharedPartitions(BrokerContext broker, ShareStates states, DeadLetters deadLetters)
     {
         (_broker, _states, _deadLetters, _settings) = (broker, states, deadLetters, new ShareGroupSettings(broker.Settings));
-        broker.Replicas.Directory.LeadershipChanged += replica => ForgetWhere(one => one.Replica.TopicPartition == replica.TopicPartition && !one.IsLeading);
+        broker.Replicas.Directory.LeadershipChanged += replica =>
+            ForgetWhere(one => one.Replica.TopicPartition == replica.TopicPartition && !one.IsLeading);
     }
 
     internal ShareGroupSettings Settings => _settings;
@@ -42,7 +43,7 @@ public sealed class SharedPartitions
                     return ErrorCode.None;
                 }
 
-                // What ended it is told once; the next fetch begins with what is written down.
+                // The error that ended the partition is reported once. The next fetch starts from the persisted state.
                 Remove(partition, ErrorCode.NotLeaderOrFollower);
                 if (partition.Error != ErrorCode.NotLeaderOrFollower)
                 {
@@ -63,8 +64,11 @@ public sealed class SharedPartitions
     /// <summary>The partition if the group has fetched from it here.</summary>
     internal SharedPartition? FindExisting(SharePartitionId id) => _partitions.GetValueOrDefault(id);
 
-    /// <summary>No consumer of the group fetches here any more. An administrator may now set its offsets, of which only the share coordinator hears.</summary>
-    /// <param name="isIdle">Asked once more when all is written down.</param>
+    /// <summary>
+    /// Drops the partitions of a group that has no sessions here. An administrator may now change its offsets, which only the share coordinator
+    /// learns.
+    /// </summary>
+    /// <param name="isIdle">Checked again after all changes are persisted.</param>
     internal async Task ForgetAsync(string group, Func<bool> isIdle)
     {
         foreach (var partition in _partitions.Values.Where(one => one.Id.Group == group).ToList())

@@ -2,12 +2,13 @@ namespace Milena.Broker.Sharing;
 
 /// <summary>Gives free records to one consumer, until it has enough.</summary>
 /// <remarks>
-/// A record that makes its consumers fail takes those down that were delivered with it. So records that came back again and again are given out in smaller numbers,
-/// and before their last delivery each alone: in the end only the bad one is given up.
+/// A record that crashes its consumers also fails the records that were delivered with it. So records that return repeatedly are delivered in smaller
+/// numbers, and one by one for their last delivery. In the end only the bad record is given up.
 /// </remarks>
 /// <param name="order">Says which records have to wait for others; null where none has to.</param>
 /// <param name="giveUp">What becomes of a record that was delivered too often.</param>
-internal sealed class Taking(string member, int maxRecords, bool isStrict, long nowMs, ShareLimits limits, KeyOrder? order, Func<InFlight, bool, InFlight> giveUp)
+internal sealed class Taking(
+    string member, int maxRecords, bool isStrict, long nowMs, ShareLimits limits, KeyOrder? order, Func<InFlight, bool, InFlight> giveUp)
 {
     private readonly int _suspicious = Math.Max(2, (limits.MaxDeliveries + 1) / 2);
     private bool _isAlone;
@@ -61,7 +62,14 @@ internal sealed class Taking(string member, int maxRecords, bool isStrict, long 
         var count = Math.Min(RoomFor(range.Deliveries), range.Count);
         if (count > 0)
         {
-            var taken = range with { Last = range.First + count - 1, State = DeliveryState.Acquired, Deliveries = (short)(range.Deliveries + 1), Member = member, UntilMs = nowMs + limits.LockMs };
+            var taken = range with
+            {
+                Last = range.First + count - 1,
+                State = DeliveryState.Acquired,
+                Deliveries = (short)(range.Deliveries + 1),
+                Member = member,
+                UntilMs = nowMs + limits.LockMs
+            };
             Count += count;
             Add(new(taken.First, taken.Last, taken.Deliveries));
             put(taken);

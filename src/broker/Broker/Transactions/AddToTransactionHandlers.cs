@@ -7,9 +7,15 @@ using Milena.Security;
 
 namespace Milena.Broker.Transactions;
 
-/// <summary>Takes partitions into transactions: for clients before version 4, and since then for brokers, which ask about several transactions at once.</summary>
+/// <summary>Adds partitions to transactions. Clients send versions 0 to 3; brokers send later versions, with several transactions at once.</summary>
 public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionRouting routing) : ApiHandler<AddPartitionsToTxnRequest>(
-    ApiKey.AddPartitionsToTxn, new(0, 5), [new(Operation.Write, ResourceType.TransactionalId), new(Operation.Write, ResourceType.Topic), new(Operation.ClusterAction, ResourceType.Cluster)])
+    ApiKey.AddPartitionsToTxn,
+    new(0, 5),
+    [
+        new(Operation.Write, ResourceType.TransactionalId),
+        new(Operation.Write, ResourceType.Topic),
+        new(Operation.ClusterAction, ResourceType.Cluster)
+    ])
 {
     private const short BrokersAsk = 4;
     private const short KnowsFencing = 2;
@@ -23,7 +29,10 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
                 return new AddPartitionsToTxnResponse { ErrorCode = refusal };
             }
 
-            return new AddPartitionsToTxnResponse { ResultsByTransaction = [.. await Task.WhenAll(request.Transactions.Select(one => AddKnownAsync(one, context.ApiVersion)))] };
+            return new AddPartitionsToTxnResponse
+            {
+                ResultsByTransaction = [.. await Task.WhenAll(request.Transactions.Select(one => AddKnownAsync(one, context.ApiVersion)))]
+            };
         }
 
         var asked = new AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction
@@ -42,8 +51,9 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
         return new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = answer.TopicResults };
     }
 
-    /// <returns>Null where all partitions may be added. As in Kafka, one that may not keeps all others out.</returns>
-    private AddPartitionsToTxnResponse.AddPartitionsToTxnResult? Refuse(RequestContext context, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked)
+    /// <returns>Null if all partitions may be added. As in Kafka, one refused partition fails all the others.</returns>
+    private AddPartitionsToTxnResponse.AddPartitionsToTxnResult? Refuse(
+        RequestContext context, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked)
     {
         if (context.Check(Operation.Write, Resource.TransactionalId(asked.TransactionalId)) is var refusal and not ErrorCode.None)
         {
@@ -57,32 +67,40 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
             : ErrorCode.UnknownTopicOrPartition;
 
         return asked.Topics.Exists(topic => topic.Partitions.Exists(partition => ErrorOf(new(topic.Name, partition)) != ErrorCode.None))
-            ? TransactionAnswers.Of(asked, partition => ErrorOf(partition) is var error and not ErrorCode.None ? error : ErrorCode.OperationNotAttempted)
+            ? TransactionAnswers.Of(
+                asked, partition => ErrorOf(partition) is var error and not ErrorCode.None ? error : ErrorCode.OperationNotAttempted)
             : null;
     }
 
-    /// <remarks>The broker that asks may have heard of a new topic before this one. When the transaction ends, it would be taken for a deleted one here, and never hear of the end.</remarks>
-    private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> AddKnownAsync(AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, short version) =>
+    /// <remarks>
+    /// Refuses unknown partitions. The asking broker may have seen a new topic before this broker. When the transaction ends, this broker would take
+    /// the topic for a deleted one, and write no marker to it.
+    /// </remarks>
+    private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> AddKnownAsync(
+        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, short version) =>
         asked.VerifyOnly || asked.Topics.TrueForAll(topic => topic.Partitions.TrueForAll(partition => IsKnown(new(topic.Name, partition))))
             ? await AskAsync(asked, version)
             : TransactionAnswers.Of(asked, partition => IsKnown(partition) ? ErrorCode.OperationNotAttempted : ErrorCode.UnknownTopicOrPartition);
 
     private bool IsKnown(TopicPartition partition) => broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition) is not null;
 
-    private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> AskAsync(AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, short version)
+    private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> AskAsync(
+        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, short version)
     {
         var answer = await routing.AskAsync(asked.TransactionalId, new AddPartitionsToTxnRequest { Transactions = [asked] }, version);
-        return answer.Response is AddPartitionsToTxnResponse response ? response.ResultsByTransaction[0] : TransactionAnswers.Of(asked, _ => answer.Error);
+        return answer.Response is AddPartitionsToTxnResponse response
+            ? response.ResultsByTransaction[0]
+            : TransactionAnswers.Of(asked, _ => answer.Error);
     }
 }
 
-/// <summary>Takes the partition of the offsets topic that has a group into a transaction.</summary>
+/// <summary>Adds a group's partition of the offsets topic to a transaction.</summary>
 public sealed class AddOffsetsToTxnHandler(BrokerContext broker, TransactionRouting routing) : ApiHandler<AddOffsetsToTxnRequest>(
     ApiKey.AddOffsetsToTxn, new(0, 4), [new(Operation.Write, ResourceType.TransactionalId), new(Operation.Read, ResourceType.Group)])
 {
     private const short KnowsFencing = 2;
 
-    /// <summary>The form in which a coordinator takes partitions from clients that do not let brokers add them.</summary>
+    /// <summary>The AddPartitionsToTxn version that stands for a client that adds its partitions itself.</summary>
     private const short ClientsAdd = 3;
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AddOffsetsToTxnRequest request)
@@ -104,6 +122,8 @@ public sealed class AddOffsetsToTxnHandler(BrokerContext broker, TransactionRout
             Topics = [new() { Name = TopicNames.ConsumerOffsets, Partitions = [GroupCoordinator.PartitionFor(request.GroupId, partitionCount)] }],
         };
         var answer = await routing.AskAsync(request.TransactionalId, new AddPartitionsToTxnRequest { Transactions = [asked] }, ClientsAdd);
-        return answer.Response is AddPartitionsToTxnResponse response ? response.ResultsByTransaction[0].TopicResults[0].ResultsByPartition[0].PartitionErrorCode : answer.Error;
+        return answer.Response is AddPartitionsToTxnResponse response
+            ? response.ResultsByTransaction[0].TopicResults[0].ResultsByPartition[0].PartitionErrorCode
+            : answer.Error;
     }
 }

@@ -5,7 +5,7 @@ using Milena.Security;
 
 namespace Milena.Broker.Transactions;
 
-/// <summary>Commits or aborts a transaction. The answer leaves when that is certain, and before the partitions hear of it.</summary>
+/// <summary>Commits or aborts a transaction. The response is sent when the decision is committed, before the markers are written.</summary>
 public sealed class EndTxnHandler(TransactionRouting routing, ProducerIds ids) : ApiHandler<EndTxnRequest>(
     ApiKey.EndTxn, new(0, 5), [new(Operation.Write, ResourceType.TransactionalId)])
 {

@@ -5,10 +5,18 @@ using Milena.Security;
 
 namespace Milena.Broker.Transactions;
 
-/// <summary>Gives idempotent producers their ids (KIP-98), and transactional ones the epoch by which earlier ones of the same transactional id are fenced.</summary>
+/// <summary>
+/// Gives idempotent producers their ids (KIP-98), and transactional ones the epoch by which earlier ones of the same transactional id are fenced.
+/// </summary>
 /// <remarks>Version 6 is not served: Kafka does not advertise it either while two-phase commit (KIP-939) is not stable.</remarks>
 public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouting routing, ProducerIds ids) : ApiHandler<InitProducerIdRequest>(
-    ApiKey.InitProducerId, new(0, 5), [new(Operation.Write, ResourceType.TransactionalId), new(Operation.IdempotentWrite, ResourceType.Cluster), new(Operation.Write, ResourceType.Topic)])
+    ApiKey.InitProducerId,
+    new(0, 5),
+    [
+        new(Operation.Write, ResourceType.TransactionalId),
+        new(Operation.IdempotentWrite, ResourceType.Cluster),
+        new(Operation.Write, ResourceType.Topic)
+    ])
 {
     private const short KnowsFencing = 4;
 
@@ -27,7 +35,8 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
         }
 
         // A client that may write to some topic may do so without duplicates (KIP-679).
-        if (!context.AllowsOnAny(Operation.Write, ResourceType.Topic) && context.Check(Operation.IdempotentWrite, Resource.Cluster) is var refusal and not ErrorCode.None)
+        if (!context.AllowsOnAny(Operation.Write, ResourceType.Topic)
+            && context.Check(Operation.IdempotentWrite, Resource.Cluster) is var refusal and not ErrorCode.None)
         {
             return Refuse(refusal);
         }
@@ -38,12 +47,13 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
 
     private async Task<InitProducerIdResponse> InitiateAsync(RequestContext context, string transactionalId, InitProducerIdRequest request)
     {
-        if (routing.PartitionOf(transactionalId) is not { } partition || broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition)?.Leader != broker.BrokerId)
+        if (routing.PartitionOf(transactionalId) is not { } partition
+            || broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition)?.Leader != broker.BrokerId)
         {
             return Refuse(ErrorCode.NotCoordinator);
         }
 
-        // The coordinator needs it only for a new transactional id, or when all epochs are used up. Without one it answers the others.
+        // The coordinator needs a spare id only for a new transactional id, or when all epochs are used up. It answers other requests without one.
         var (error, spare) = await ids.TakeAsync(context.Connection.Closed);
         var answer = await routing.AskAsync(transactionalId, request, context.ApiVersion, error == ErrorCode.None ? spare : null);
         var response = (InitProducerIdResponse?)answer.Response ?? Refuse(answer.Error);

@@ -46,7 +46,7 @@ public sealed class ProducerIds(BrokerContext broker) : IDisposable
         }
         catch (Exception e) when (ControllerClient.IsNoAnswer(e))
         {
-            // A producer without a transactional id has no coordinator that it could look for.
+            // Use an error that is retried at this broker: a producer without a transactional id has no coordinator to look for.
             return ErrorCode.CoordinatorLoadInProgress;
         }
     }

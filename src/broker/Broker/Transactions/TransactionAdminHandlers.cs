@@ -32,12 +32,13 @@ public sealed class ListTransactionsHandler(TransactionRouting routing) : ApiHan
             }
             else if (answer.Error != ErrorCode.NotCoordinator)
             {
-                // A list with holes would be taken for the whole truth.
+                // Fail the whole request: the client would take a partial list for a complete one.
                 return new ListTransactionsResponse { ErrorCode = answer.Error };
             }
         }
 
-        response.TransactionStates.RemoveAll(transaction => !context.WouldAllow(Operation.Describe, Resource.TransactionalId(transaction.TransactionalId)));
+        response.TransactionStates.RemoveAll(
+            transaction => !context.WouldAllow(Operation.Describe, Resource.TransactionalId(transaction.TransactionalId)));
         return response;
     }
 }
@@ -47,7 +48,10 @@ public sealed class DescribeTransactionsHandler(TransactionRouting routing) : Ap
     ApiKey.DescribeTransactions, new(0, 0), [new(Operation.Describe, ResourceType.TransactionalId), new(Operation.Describe, ResourceType.Topic)])
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeTransactionsRequest request) =>
-        new DescribeTransactionsResponse { TransactionStates = [.. await Task.WhenAll(request.TransactionalIds.Select(id => DescribeAsync(context, id)))] };
+        new DescribeTransactionsResponse
+        {
+            TransactionStates = [.. await Task.WhenAll(request.TransactionalIds.Select(id => DescribeAsync(context, id)))]
+        };
 
     private async Task<DescribeTransactionsResponse.TransactionStateStruct> DescribeAsync(RequestContext context, string id)
     {
@@ -68,18 +72,19 @@ public sealed class DescribeTransactionsHandler(TransactionRouting routing) : Ap
     }
 }
 
-/// <summary>Tells which producers a partition remembers, and which of them have a transaction open there.</summary>
+/// <summary>Lists the producers that a partition remembers, and which of them have an open transaction there.</summary>
 public sealed class DescribeProducersHandler(BrokerContext broker) : ApiHandler<DescribeProducersRequest>(
     ApiKey.DescribeProducers, new(0, 0), [new(Operation.Read, ResourceType.Topic)])
 {
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeProducersRequest request) => Answer(new DescribeProducersResponse
-    {
-        Topics = request.Topics.ConvertAll(topic => new DescribeProducersResponse.TopicResponse
+    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeProducersRequest request) =>
+        Answer(new DescribeProducersResponse
         {
-            Name = topic.Name,
-            Partitions = topic.PartitionIndexes.ConvertAll(partition => Describe(context, new TopicPartition(topic.Name, partition))),
-        }),
-    });
+            Topics = request.Topics.ConvertAll(topic => new DescribeProducersResponse.TopicResponse
+            {
+                Name = topic.Name,
+                Partitions = topic.PartitionIndexes.ConvertAll(partition => Describe(context, new TopicPartition(topic.Name, partition))),
+            }),
+        });
 
     private DescribeProducersResponse.PartitionResponse Describe(RequestContext context, TopicPartition partition)
     {

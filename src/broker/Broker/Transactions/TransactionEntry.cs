@@ -6,10 +6,10 @@ using Milena.Replication;
 
 namespace Milena.Broker.Transactions;
 
-/// <summary>Sees to it that a partition takes records of a transaction only when the transaction's coordinator knows of it (KIP-890).</summary>
+/// <summary>Ensures that a partition accepts a transaction's records only if the transaction coordinator knows of the partition (KIP-890).</summary>
 /// <remarks>
-/// Otherwise no marker would ever come, and consumers of committed records would wait for ever. Clients of the second version of the protocol
-/// leave it to the broker to add the partition; for others the broker looks whether they did.
+/// Otherwise no marker would ever come, and read_committed consumers would wait forever. For clients of transaction protocol version 2 the broker
+/// adds the partition; for other clients it verifies that they added it.
 /// </remarks>
 public sealed class TransactionEntry(BrokerContext broker, TransactionRouting routing, BrokerRequests requests)
 {
@@ -21,7 +21,7 @@ public sealed class TransactionEntry(BrokerContext broker, TransactionRouting ro
     /// <summary>The version of Produce from which on brokers add partitions to transactions.</summary>
     private const short AddingVersion = 12;
 
-    /// <summary>What is forgotten only costs another question.</summary>
+    /// <summary>Bounds the cache. A forgotten entry only costs another request to the coordinator.</summary>
     private const int MostRemembered = 10_000;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -29,11 +29,13 @@ public sealed class TransactionEntry(BrokerContext broker, TransactionRouting ro
     /// <summary>Producers whose first batch of a transaction may not be in the log yet.</summary>
     private readonly ConcurrentDictionary<(Replica Replica, long ProducerId), (short Epoch, long Entry)> _entered = new();
 
-    /// <summary>Whether partitions are looked up that clients should have added (<c>transaction.partition.verification.enable</c>).</summary>
+    /// <summary>
+    /// Whether the broker verifies the partitions that clients should have added (<c>transaction.partition.verification.enable</c>).
+    /// </summary>
     private bool Verifies => broker.Settings.GetBool("transaction.partition.verification.enable");
 
-    /// <summary>With what the log is to take a batch of a transaction; null where the coordinator has to be asked first.</summary>
-    /// <param name="produceVersion">Of the request that brings it.</param>
+    /// <summary>The entry value with which the log may append a transactional batch; null if the coordinator must be asked first.</summary>
+    /// <param name="produceVersion">The version of the Produce request.</param>
     public long? Find(Replica replica, in RecordBatchHeader header, short produceVersion)
     {
         if (!header.IsTransactional || !header.HasProducerId || (produceVersion < AddingVersion && !Verifies))
@@ -46,14 +48,16 @@ public sealed class TransactionEntry(BrokerContext broker, TransactionRouting ro
     }
 
     /// <summary>Asks the coordinator about a batch for which <see cref="Find"/> knows nothing.</summary>
-    /// <returns>None when the partition is in the transaction: <see cref="Find"/> says so from now on. Else what the client is to hear.</returns>
+    /// <returns>
+    /// None if the partition is in the transaction, which <see cref="Find"/> reports from then on. Otherwise the error for the client.
+    /// </returns>
     public async Task<(ErrorCode Error, string? Message)> EnterAsync(
         string transactionalId, Replica replica, TransactionalProducer producer, short produceVersion, CancellationToken cancellation)
     {
         while (true)
         {
-            // The marker of the last transaction may come while the coordinator is asked, and that of this one after it has answered: only an
-            // answer around which there was none is about the transaction that the log would begin.
+            // The previous transaction's marker may arrive while the coordinator is asked, and this transaction's marker after it has answered. The
+            // response applies to the log's next transaction only if no marker arrived in between; otherwise ask again.
             var (_, entry) = replica.Log.TransactionOf(producer.Id, producer.Epoch);
             var error = await EnterAsync(transactionalId, replica.TopicPartition, producer, produceVersion >= AddingVersion, cancellation);
             if (error != ErrorCode.None)
@@ -69,9 +73,10 @@ public sealed class TransactionEntry(BrokerContext broker, TransactionRouting ro
         }
     }
 
-    /// <summary>Adds a partition to a transaction, or looks whether it is there.</summary>
+    /// <summary>Adds a partition to a transaction, or verifies that it is in it.</summary>
     /// <returns>The coordinator's answer, or <see cref="ErrorCode.CoordinatorNotAvailable"/>.</returns>
-    public async Task<ErrorCode> EnterAsync(string transactionalId, TopicPartition partition, TransactionalProducer producer, bool adds, CancellationToken cancellation)
+    public async Task<ErrorCode> EnterAsync(
+        string transactionalId, TopicPartition partition, TransactionalProducer producer, bool adds, CancellationToken cancellation)
     {
         if (!adds && !Verifies)
         {
@@ -92,7 +97,8 @@ public sealed class TransactionEntry(BrokerContext broker, TransactionRouting ro
                 },
             ],
         };
-        if (routing.PartitionOf(transactionalId) is not { } home || broker.Image.FindTopic(home.Topic)?.Find(home.Partition) is not { Leader: >= 0 and var leader })
+        if (routing.PartitionOf(transactionalId) is not { } home
+            || broker.Image.FindTopic(home.Topic)?.Find(home.Partition) is not { Leader: >= 0 and var leader })
         {
             return ErrorCode.CoordinatorNotAvailable;
         }
@@ -114,7 +120,8 @@ public sealed class TransactionEntry(BrokerContext broker, TransactionRouting ro
     }
 
     /// <summary>Whether the client may try the same again.</summary>
-    public static bool MayPass(ErrorCode error) => error is ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator;
+    public static bool MayPass(ErrorCode error) => error is ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress
+        or ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator;
 
     private static ErrorCode ForProducer(ErrorCode error, short produceVersion) => MayPass(error) ? ErrorCode.NotEnoughReplicas
         : error == ErrorCode.ProducerFenced ? ErrorCode.InvalidProducerEpoch

@@ -6,7 +6,9 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Transactions;
 
-/// <summary>Which partition of the transactions topic a transactional id belongs to, and the way to the coordinator that runs there.</summary>
+/// <summary>
+/// Maps a transactional id to its partition of the transaction state topic, and sends requests to the coordinator of that partition.
+/// </summary>
 public sealed class TransactionRouting(BrokerContext broker, CoordinatorDirectory coordinators)
 {
     /// <summary>Null while the transactions topic does not exist. The rule is the one that groups have.</summary>
@@ -18,16 +20,17 @@ public sealed class TransactionRouting(BrokerContext broker, CoordinatorDirector
     public IReadOnlyList<TopicPartition> Local => [.. coordinators.All.Where(partition => partition.Topic == TopicNames.TransactionState)];
 
     /// <summary>Asks the coordinator of an id, if it runs on this broker.</summary>
-    /// <param name="version">Of the request in the form that the coordinator takes.</param>
-    /// <param name="spareProducerId">For answers that may have to give one out.</param>
-    public Task<CoordinatorAnswer> AskAsync(string transactionalId, IRequestMessage request, short version, long? spareProducerId = null) => PartitionOf(transactionalId) is { } partition
-        ? coordinators.AskAsync(partition, new CoordinatorRequest(request, version, "", "", ReplyTo: null!) { SpareProducerId = spareProducerId })
-        : Task.FromResult(CoordinatorAnswer.Failed(ErrorCode.NotCoordinator));
+    /// <param name="version">The request version that the coordinator should assume.</param>
+    /// <param name="spareProducerId">An unused producer id, for requests that may need a new one.</param>
+    public Task<CoordinatorAnswer> AskAsync(string transactionalId, IRequestMessage request, short version, long? spareProducerId = null) =>
+        PartitionOf(transactionalId) is { } partition
+            ? coordinators.AskAsync(partition, new CoordinatorRequest(request, version, "", "", ReplyTo: null!) { SpareProducerId = spareProducerId })
+            : Task.FromResult(CoordinatorAnswer.Failed(ErrorCode.NotCoordinator));
 
     public Task<CoordinatorAnswer> AskAsync(RequestContext context, TopicPartition partition, IRequestMessage request) =>
         coordinators.AskAsync(partition, request, context.ApiVersion, "", "");
 
-    /// <summary>Clients learned late of the code that tells a fenced producer.</summary>
+    /// <summary>Replaces PRODUCER_FENCED with INVALID_PRODUCER_EPOCH for versions that do not know that code.</summary>
     /// <param name="since">The first version of the API that knows it.</param>
     public static ErrorCode ForVersion(ErrorCode error, short version, short since) =>
         error == ErrorCode.ProducerFenced && version < since ? ErrorCode.InvalidProducerEpoch : error;

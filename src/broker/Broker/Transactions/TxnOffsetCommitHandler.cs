@@ -8,8 +8,11 @@ using Milena.Security;
 namespace Milena.Broker.Transactions;
 
 /// <summary>Commits a group's offsets as a part of a transaction: they count when it is committed.</summary>
-public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting groups, TransactionEntry transactions) : ApiHandler<TxnOffsetCommitRequest>(
-    ApiKey.TxnOffsetCommit, new(0, 5), [new(Operation.Write, ResourceType.TransactionalId), new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
+public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting groups, TransactionEntry transactions)
+    : ApiHandler<TxnOffsetCommitRequest>(
+        ApiKey.TxnOffsetCommit,
+        new(0, 5),
+        [new(Operation.Write, ResourceType.TransactionalId), new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
     /// <summary>From this version on clients know that a transaction may have to be aborted.</summary>
     private const short AbortableVersion = 4;
@@ -26,7 +29,7 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
             return Answer(request, (_, _) => refusal);
         }
 
-        // As for OffsetCommit: a name may belong to a new topic by now.
+        // Catch up first, as for OffsetCommit: a name may belong to a new topic by now.
         if (request.GenerationId < 0 && !await broker.TryCatchUpAsync())
         {
             return Answer(request, (_, _) => ErrorCode.CoordinatorLoadInProgress);
@@ -43,7 +46,8 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
     }
 
     /// <summary>Takes out what the client may not read, and what does not exist.</summary>
-    private List<OffsetCommitRequest.OffsetCommitRequestTopic> Sort(RequestContext context, TxnOffsetCommitRequest request, Dictionary<TopicPartition, ErrorCode> errors)
+    private List<OffsetCommitRequest.OffsetCommitRequestTopic> Sort(
+        RequestContext context, TxnOffsetCommitRequest request, Dictionary<TopicPartition, ErrorCode> errors)
     {
         var known = new List<OffsetCommitRequest.OffsetCommitRequestTopic>();
         foreach (var topic in request.Topics)
@@ -76,7 +80,10 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
     }
 
     private async Task CommitAsync(
-        RequestContext context, TxnOffsetCommitRequest request, List<OffsetCommitRequest.OffsetCommitRequestTopic> topics, Dictionary<TopicPartition, ErrorCode> errors)
+        RequestContext context,
+        TxnOffsetCommitRequest request,
+        List<OffsetCommitRequest.OffsetCommitRequestTopic> topics,
+        Dictionary<TopicPartition, ErrorCode> errors)
     {
         var commit = new OffsetCommitRequest
         {
@@ -88,7 +95,9 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
         };
         var producer = new TransactionalProducer(request.ProducerId, request.ProducerEpoch);
         var (entered, entry) = await EnterAsync(context, request, producer);
-        var answer = entered == ErrorCode.None ? await groups.AskAsync(context, request.GroupId, commit, producer, entry) : CoordinatorAnswer.Failed(entered);
+        var answer = entered == ErrorCode.None
+            ? await groups.AskAsync(context, request.GroupId, commit, producer, entry)
+            : CoordinatorAnswer.Failed(entered);
         foreach (var topic in topics)
         {
             foreach (var partition in topic.Partitions)
@@ -106,15 +115,17 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
         }
     }
 
-    /// <returns>None, and for the group's coordinator <see cref="CoordinatorRequest.Entry"/>. Else what the client is to hear.</returns>
-    private async Task<(ErrorCode Error, long? Entry)> EnterAsync(RequestContext context, TxnOffsetCommitRequest request, TransactionalProducer producer)
+    /// <returns>None and the <see cref="CoordinatorRequest.Entry"/> for the group coordinator, or the error for the client.</returns>
+    private async Task<(ErrorCode Error, long? Entry)> EnterAsync(
+        RequestContext context, TxnOffsetCommitRequest request, TransactionalProducer producer)
     {
         if (groups.PartitionOf(request.GroupId) is not { } partition || broker.Replicas.Find(partition) is not { } replica)
         {
             return (ErrorCode.NotCoordinator, null);
         }
 
-        // Before the question: the transaction may end while it is answered. Since the brokers add partitions, each transaction has an epoch of its own, which tells as much.
+        // Read the entry before asking the coordinator, because the transaction may end meanwhile. Versions in which the broker adds partitions need
+        // no entry: each transaction has its own epoch.
         var adds = context.ApiVersion >= AddingVersion;
         long? entry = adds ? null : replica.Log.TransactionOf(producer.Id, producer.Epoch).Entry;
         var error = await transactions.EnterAsync(request.TransactionalId, partition, producer, adds, context.Connection.Closed);

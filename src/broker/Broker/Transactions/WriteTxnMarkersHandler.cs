@@ -7,7 +7,9 @@ using Milena.Security;
 
 namespace Milena.Broker.Transactions;
 
-/// <summary>Ends transactions in the partitions that this broker leads, at the wish of their coordinators, or of an administrator for those that hang.</summary>
+/// <summary>
+/// Writes transaction markers to the partitions that this broker leads, for a coordinator or for an administrator who ends a hanging transaction.
+/// </summary>
 public sealed class WriteTxnMarkersHandler(MarkerWriter writer) : GuardedApiHandler<WriteTxnMarkersRequest>(
     ApiKey.WriteTxnMarkers, new(1, 2), [new(Operation.ClusterAction, ResourceType.Cluster)])
 {
@@ -21,22 +23,25 @@ public sealed class WriteTxnMarkersHandler(MarkerWriter writer) : GuardedApiHand
     {
         var producer = new TransactionalProducer(asked.ProducerId, asked.ProducerEpoch);
         var marker = new EndTransactionMarker(asked.TransactionResult ? ControlRecordType.Commit : ControlRecordType.Abort, asked.CoordinatorEpoch);
-        var partitions = asked.Topics.SelectMany(topic => topic.PartitionIndexes.Select(partition => new TopicPartition(topic.Name, partition))).Distinct().ToList();
+        var partitions = asked.Topics.SelectMany(topic => topic.PartitionIndexes.Select(partition => new TopicPartition(topic.Name, partition)))
+            .Distinct()
+            .ToList();
         var errors = await Task.WhenAll(partitions.Select(partition => writer.WriteAsync(partition, producer, marker, asked.TransactionVersion)));
         return Answer(asked, partition => errors[partitions.IndexOf(partition)]);
     }
 
-    private static WriteTxnMarkersResponse.WritableTxnMarkerResult Answer(WriteTxnMarkersRequest.WritableTxnMarker asked, Func<TopicPartition, ErrorCode> errorOf) => new()
-    {
-        ProducerId = asked.ProducerId,
-        Topics = asked.Topics.ConvertAll(topic => new WriteTxnMarkersResponse.WritableTxnMarkerTopicResult
+    private static WriteTxnMarkersResponse.WritableTxnMarkerResult Answer(
+        WriteTxnMarkersRequest.WritableTxnMarker asked, Func<TopicPartition, ErrorCode> errorOf) => new()
         {
-            Name = topic.Name,
-            Partitions = topic.PartitionIndexes.ConvertAll(partition => new WriteTxnMarkersResponse.WritableTxnMarkerPartitionResult
+            ProducerId = asked.ProducerId,
+            Topics = asked.Topics.ConvertAll(topic => new WriteTxnMarkersResponse.WritableTxnMarkerTopicResult
             {
-                PartitionIndex = partition,
-                ErrorCode = errorOf(new TopicPartition(topic.Name, partition)),
+                Name = topic.Name,
+                Partitions = topic.PartitionIndexes.ConvertAll(partition => new WriteTxnMarkersResponse.WritableTxnMarkerPartitionResult
+                {
+                    PartitionIndex = partition,
+                    ErrorCode = errorOf(new TopicPartition(topic.Name, partition)),
+                }),
             }),
-        }),
-    };
+        };
 }
