@@ -5,24 +5,26 @@ using Milena.Node.Configuration;
 
 namespace Milena.Node;
 
-/// <summary>Looks whether the address under which other brokers are told to fetch from this one leads anywhere.</summary>
+/// <summary>Checks that the address from which other brokers fetch is reachable.</summary>
 /// <remarks>
-/// Only what is seen from here: a name that has no address here has none for others either, as far as anybody can tell; an address that does not
-/// answer here may still do so for others, behind a load balancer that does not turn back.
+/// The check sees only this machine's view. A name that does not resolve here is assumed not to resolve elsewhere. An address that does not answer
+/// here only causes a warning: it may be a load balancer that does not route back to its own backends.
 /// </remarks>
 internal static class AdvertisedAddress
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     /// <param name="bound">All listeners of this node and their ports.</param>
-    /// <param name="listenerName">Of the one that brokers use.</param>
+    /// <param name="listenerName">The name of the inter-broker listener.</param>
     /// <exception cref="StartupException">There is no such listener, or its advertised host name has no address.</exception>
     public static async Task CheckAsync(IReadOnlyList<(Listener Listener, int Port)> bound, string listenerName, ILogger logger, TimeProvider time)
     {
         var (listener, port) = bound.FirstOrDefault(one => one.Listener.Name == listenerName);
         if (listener is null)
         {
-            throw new StartupException($"Other brokers fetch from the listener {listenerName}, and listeners has none of that name. Name one of it in inter.broker.listener.name.");
+            throw new StartupException(
+                $"Other brokers fetch from the listener {listenerName}, and listeners has none of that name. "
+                    + "Name one of it in inter.broker.listener.name.");
         }
 
         var address = listener.AdvertisedWith(port);
@@ -41,7 +43,8 @@ internal static class AdvertisedAddress
         catch (SocketException e)
         {
             throw new StartupException(
-                $"Other brokers cannot reach this one: its advertised host name '{address.Host}' has no address ({e.Message}). Set advertised.listeners to one that they can resolve.");
+                $"Other brokers cannot reach this one: its advertised host name '{address.Host}' has no address ({e.Message}). "
+                    + "Set advertised.listeners to one that they can resolve.");
         }
     }
 

@@ -8,7 +8,7 @@ using Level = Microsoft.Extensions.Logging.LogLevel;
 
 namespace Milena.Node;
 
-/// <summary>Hands the node's logs to the actor system that <see cref="AkkaLogger"/> is made by.</summary>
+/// <summary>Passes the node's logger factory to the actor system that creates <see cref="AkkaLogger"/>.</summary>
 public sealed class NodeLogsSetup(ILoggerFactory logs) : Setup
 {
     public ILoggerFactory Logs { get; } = logs;
@@ -16,9 +16,9 @@ public sealed class NodeLogsSetup(ILoggerFactory logs) : Setup
 
 /// <summary>Writes what actors log to the node's own log, on standard error with everything else.</summary>
 /// <remarks>
-/// What Akka's remoting says of a node that is away it says several times a second, for as long as it is away; the node says itself that
-/// a broker is away, so that much is for who looks closely.
-/// It has an ordinary mailbox: Akka's mailbox for loggers prints what it still holds at the end on standard output, which is for the greeting.
+/// Akka's remoting reports an absent node several times a second. The node logs an absent broker itself, so those messages go to the debug level.
+/// This actor has an ordinary mailbox, because Akka's logger mailbox prints its remaining messages at shutdown on standard output, which is reserved
+/// for the greeting.
 /// </remarks>
 public sealed class AkkaLogger : ReceiveActor
 {
@@ -38,11 +38,12 @@ public sealed class AkkaLogger : ReceiveActor
     private void Write(LogEvent entry)
     {
         var isOurs = entry.LogClass.FullName?.StartsWith("Milena.", StringComparison.Ordinal) == true;
-        var isRemoting = IsRemoting(entry.LogClass) || entry.LogSource.StartsWith("remoting", StringComparison.OrdinalIgnoreCase) || (entry.Cause is { } cause && IsRemoting(cause.GetType()));
+        var isRemoting = IsRemoting(entry.LogClass) || entry.LogSource.StartsWith("remoting", StringComparison.OrdinalIgnoreCase)
+            || (entry.Cause is { } cause && IsRemoting(cause.GetType()));
         var logger = _logs.CreateLogger(isOurs ? entry.LogClass.Namespace! : "Akka");
         var level = entry.LogLevel() switch
         {
-            // The failure of a disk is told once for its whole directory.
+            // A disk failure is logged elsewhere, once for its whole directory.
             AkkaLevel.ErrorLevel => isRemoting || entry.Cause is LogIOException ? Level.Debug : Level.Error,
             AkkaLevel.WarningLevel => isOurs ? Level.Warning : Level.Debug,
             AkkaLevel.InfoLevel => isOurs ? Level.Information : Level.Debug,

@@ -5,7 +5,7 @@ using Milena.Remoting;
 
 namespace Milena.Node;
 
-/// <summary>What a node asks of Akka: its own <c>reference.conf</c>, this node's address, and over both what the user says.</summary>
+/// <summary>The node's Akka configuration. The user's settings override this node's address and the built-in <c>reference.conf</c>.</summary>
 internal static class AkkaSettings
 {
     public static Config Of(NodeConfiguration configuration)

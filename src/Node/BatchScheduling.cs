@@ -5,8 +5,8 @@ namespace Milena.Node;
 
 /// <summary>Linux's scheduling policy for work that does not interrupt other work (<c>SCHED_BATCH</c>, sched(7)).</summary>
 /// <remarks>
-/// A node hands each request from thread to thread, and under the usual policy nearly every thread that wakes takes the processor from one that would
-/// soon have been done. See this room's page for what that costs.
+/// A node passes each request from thread to thread. Under the default policy, nearly every thread that wakes preempts a thread that would soon have
+/// finished. This project's README gives the cost.
 /// </remarks>
 internal static partial class BatchScheduling
 {
@@ -14,8 +14,10 @@ internal static partial class BatchScheduling
     private const int Batch = 3;
     private const string OwnThreads = "/proc/self/task";
 
-    /// <summary>Takes the policy for all threads there are; new ones have that of the thread that makes them. One that the node was started with stays.</summary>
-    /// <remarks>A system that refuses runs the node as it runs any other program: nothing depends on it.</remarks>
+    /// <summary>
+    /// Sets the policy for all existing threads; new threads inherit it. A non-default policy that the node was started with is kept.
+    /// </summary>
+    /// <remarks>Errors are ignored: the node also works under the default policy.</remarks>
     public static void Begin()
     {
         if (!OperatingSystem.IsLinux() || GetPolicy(0) != Usual)

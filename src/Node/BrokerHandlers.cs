@@ -20,11 +20,12 @@ namespace Milena.Node;
 /// <summary>All APIs that a node serves to clients: what has no handler here is not advertised.</summary>
 internal static class BrokerHandlers
 {
-    /// <param name="requests">By which handlers ask other brokers; the caller's to dispose of.</param>
+    /// <param name="requests">Sends the handlers' requests to other brokers. The caller disposes it.</param>
     /// <param name="schemas">Null for a broker without a schema registry.</param>
     /// <param name="audit">Null where nothing is audited.</param>
     public static RequestDispatcher All(
-        BrokerContext context, CoordinatorDirectory coordinators, ReplicatedMetadataLog quorum, NodeConfiguration configuration, IAuthorizer authorizer, BrokerRequests requests, IRecordSchemas? schemas = null, AuditTrail? audit = null)
+        BrokerContext context, CoordinatorDirectory coordinators, ReplicatedMetadataLog quorum, NodeConfiguration configuration,
+        IAuthorizer authorizer, BrokerRequests requests, IRecordSchemas? schemas = null, AuditTrail? audit = null)
     {
         var autoCreation = new TopicAutoCreation(context);
         var groups = new GroupRouting(context, coordinators);
@@ -32,7 +33,8 @@ internal static class BrokerHandlers
         var producerIds = new ProducerIds(context);
         var entry = new TransactionEntry(context, transactions, requests);
         var shareStates = new ShareStates(
-            context.BrokerId, context.Metadata, coordinators, requests, async () => (await autoCreation.CreateAsync([TopicNames.ShareGroupState]))[TopicNames.ShareGroupState]);
+            context.BrokerId, context.Metadata, coordinators, requests,
+            async () => (await autoCreation.CreateAsync([TopicNames.ShareGroupState]))[TopicNames.ShareGroupState]);
         var shared = new SharedPartitions(context, shareStates, new DeadLetters(context, requests));
         var shareRequests = new ShareRequests(context, shared);
         var shareSessions = new ShareSessions(shared, context.Settings.GetInt("group.share.max.share.sessions"));

@@ -10,19 +10,19 @@ using Milena.Storage;
 namespace Milena.Node;
 
 /// <summary>
-/// This node as a broker of its cluster: registers it, has it let in once it has caught up, again whenever it was shut out, tells which of its log
-/// directories have failed and which take no new replica, and leaves in order.
+/// This node's life as a broker: registers it, asks to be unfenced when it has caught up and whenever it is fenced again, reports failed and cordoned
+/// log directories, and runs the controlled shutdown.
 /// </summary>
-/// <remarks>A broker that is shut out (fenced) while it lives was cut off from the others, or too slow for them; it asks until it is in again.</remarks>
+/// <remarks>A running broker is fenced when it was cut off from the others or too slow for them. It keeps asking until it is unfenced.</remarks>
 public sealed partial class BrokerLifecycle : IAsyncDisposable
 {
-    /// <summary>How long a node that is to stop, or to be drained, waits until other brokers lead what it led.</summary>
+    /// <summary>How long a stopping or draining node waits for other brokers to take over its leaderships.</summary>
     public static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A sole node elects itself within milliseconds, and should not wait longer for that.</summary>
+    /// <summary>The first pause is short, because a sole node elects itself within milliseconds.</summary>
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(5);
     private static readonly Task Never = new TaskCompletionSource().Task;
 
@@ -36,18 +36,21 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     private readonly TimeSpan _tellWithin;
     private readonly Action<string> _failed;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly TaskCompletionSource _unfenced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _running = Task.CompletedTask;
     private long _epoch = -1;
 
-    /// <summary>The failed directories of which the controller does not know, and since when.</summary>
+    /// <summary>The failed directories that the controller does not know of yet, with the time at which each was noticed.</summary>
     private readonly Dictionary<LogDirectory, long> _untold = [];
 
     /// <param name="offlineDirectories">The log directories that have failed.</param>
-    /// <param name="cordonedDirectories">The ids of those that take no new replica, as an image says.</param>
+    /// <param name="cordonedDirectories">Returns the ids of the directories that take no new replicas, according to an image.</param>
     /// <param name="tellWithin"><c>log.dir.failure.timeout.ms</c>: how long a failed directory may stay unknown to the controller.</param>
-    /// <param name="failed">Told, in a sentence, when another process has taken this broker's id, or the controller could not be told of a failed directory.</param>
+    /// <param name="failed">
+    /// Called with a reason when another process has taken this broker's id, or a failed directory could not be reported in time.
+    /// </param>
     public BrokerLifecycle(
         int brokerId,
         ControllerClient controller,
@@ -68,7 +71,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     public long Epoch => Interlocked.Read(ref _epoch);
 
     /// <summary>Registers, however long it takes until there is a controller.</summary>
-    /// <exception cref="StartupException">The controller refuses this broker for a reason that waiting does not mend.</exception>
+    /// <exception cref="StartupException">The controller refuses this broker for a permanent reason.</exception>
     public async Task RegisterAsync(BrokerRegistrationRequest request, CancellationToken cancel)
     {
         for (var pause = FirstPause; ; pause = pause * 2 < Pause ? pause * 2 : Pause)
@@ -93,17 +96,22 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         }
     }
 
-    /// <summary>Completes when this broker has been let in for the first time.</summary>
+    /// <summary>Completes when this broker is unfenced for the first time.</summary>
     public Task WhenUnfencedAsync(CancellationToken cancel) => _unfenced.Task.WaitAsync(cancel);
 
-    /// <summary>Another log directory has failed: the controller is told, however long that takes.</summary>
+    /// <summary>Notes that another log directory has failed, so that it is reported to the controller.</summary>
     public void DirectoryFailed() => _changes.Writer.TryWrite(true);
 
-    /// <summary>Has the others lead what this broker leads, so that nobody has to wait until its absence is noticed. Gives up after a while.</summary>
-    /// <returns>Whether the controller has said that it is so.</returns>
+    /// <summary>
+    /// Asks the controller to move this broker's leaderships, so that clients need not wait until its absence is noticed. Gives up after the timeout.
+    /// </summary>
+    /// <returns>True if the controller has confirmed it.</returns>
     public Task<bool> LeaveAsync(TimeSpan timeout) => AskUntilAsync(wantShutDown: true, response => response.ShouldShutDown, timeout, Never);
 
-    /// <summary>As <see cref="LeaveAsync"/>, and gives up also when no other broker is left that could lead: of nodes that all stop at once the last would ask a quorum that is gone.</summary>
+    /// <summary>
+    /// Like <see cref="LeaveAsync"/>, but also gives up when no other broker could lead. When all nodes stop at once, the last one would otherwise
+    /// wait for a quorum that is gone.
+    /// </summary>
     public Task<bool> LeaveToOthersAsync(TimeSpan timeout)
     {
         var alone = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -123,15 +131,22 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     /// <summary>Takes part again after <see cref="LeaveAsync"/>, without a restart.</summary>
     public Task<bool> ReturnAsync(TimeSpan timeout) => AskUntilAsync(wantShutDown: false, response => !response.IsFenced, timeout, Never);
 
-    /// <param name="inVain">Completes when there is nothing to be asked for any more.</param>
+    /// <param name="inVain">Completes when further requests are pointless.</param>
     private async Task<bool> AskUntilAsync(bool wantShutDown, Func<BrokerHeartbeatResponse, bool> isDone, TimeSpan timeout, Task inVain)
     {
         var began = _time.GetTimestamp();
         while (Epoch >= 0 && !inVain.IsCompleted && timeout - _time.GetElapsedTime(began) is var left && left > TimeSpan.Zero)
         {
-            var beat = new BrokerHeartbeatRequest { BrokerId = _brokerId, BrokerEpoch = Epoch, CurrentMetadataOffset = _metadata.Current.Offset, WantShutDown = wantShutDown };
+            var beat = new BrokerHeartbeatRequest
+            {
+                BrokerId = _brokerId,
+                BrokerEpoch = Epoch,
+                CurrentMetadataOffset = _metadata.Current.Offset,
+                WantShutDown = wantShutDown
+            };
             var answer = TryAskAsync<BrokerHeartbeatResponse>(beat, left < RequestTimeout ? left : RequestTimeout);
-            if (await Task.WhenAny(answer, inVain) == answer && await answer is { } response && (response.ErrorCode != ErrorCode.None || isDone(response)))
+            if (await Task.WhenAny(answer, inVain) == answer && await answer is { } response
+                && (response.ErrorCode != ErrorCode.None || isDone(response)))
             {
                 return response.ErrorCode == ErrorCode.None;
             }
@@ -157,7 +172,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         }
     }
 
-    /// <summary>The change that the failed look has taken may have been the last one.</summary>
+    /// <summary>Schedules another check after a failure, because the failed check may have consumed the last change notification.</summary>
     private void LookAgain(Exception error, TimeSpan pause)
     {
         _changes.Writer.TryWrite(true);
@@ -180,7 +195,8 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         }
 
         var (offline, cordoned) = (_offlineDirectories(), _cordonedDirectories(image));
-        if (TimeToTell([.. offline.Where(directory => self.LogDirectories.Contains(directory.Identity.DirectoryId))]) is var left && left <= TimeSpan.Zero)
+        if (TimeToTell([.. offline.Where(directory => self.LogDirectories.Contains(directory.Identity.DirectoryId))]) is var left
+            && left <= TimeSpan.Zero)
         {
             return;
         }
@@ -210,10 +226,10 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     }
 
     /// <summary>
-    /// How long the controller may still be asked. Nobody else leads what lies in a failed directory until it knows; when it cannot be told
-    /// for too long, this broker ends, which the others see without being told.
+    /// How long the next request to the controller may take. Partitions in a failed directory get no new leader until the controller knows of the
+    /// failure. If it cannot be reported in time, this broker ends, which the other nodes notice by themselves.
     /// </summary>
-    /// <param name="untold">The failed directories that the controller takes for well.</param>
+    /// <param name="untold">The failed directories that the controller still lists as online.</param>
     private TimeSpan TimeToTell(IReadOnlyList<LogDirectory> untold)
     {
         foreach (var told in _untold.Keys.Except(untold).ToList())
@@ -237,14 +253,15 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         if (left <= TimeSpan.Zero)
         {
             _failed(
-                $"The disk under {first.FullPath} failed, and the controller could not be told so within {_tellWithin.TotalMilliseconds:0} ms (log.dir.failure.timeout.ms): until it knows, "
+                $"The disk under {first.FullPath} failed, and the controller could not be told so within {_tellWithin.TotalMilliseconds:0} ms "
+                    + "(log.dir.failure.timeout.ms): until it knows, "
                 + "no other node leads what lies there. Mend the disk, or the way to the controller, and start the node again.");
         }
 
         return left < RequestTimeout ? left : RequestTimeout;
     }
 
-    /// <returns>Null where there was no answer, for whatever may be over soon.</returns>
+    /// <returns>Null if there was no response, for a reason that may be temporary.</returns>
     private async Task<TResponse?> TryAskAsync<TResponse>(IRequestMessage request, TimeSpan? timeout = null)
         where TResponse : class, IResponseMessage
     {
@@ -261,12 +278,16 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
 
     private static string Explain(BrokerRegistrationRequest request, ErrorCode error) => error switch
     {
-        ErrorCode.DuplicateBrokerRegistration => $"Node {request.BrokerId} is in this cluster already, and lives. Give every node an id of its own with --node-id.",
-        ErrorCode.InconsistentClusterId => $"This node's data belongs to the cluster '{request.ClusterId}', and the controller to another one. Check --join and --data.",
+        ErrorCode.DuplicateBrokerRegistration =>
+            $"Node {request.BrokerId} is in this cluster already, and lives. Give every node an id of its own with --node-id.",
+        ErrorCode.InconsistentClusterId =>
+            $"This node's data belongs to the cluster '{request.ClusterId}', and the controller to another one. Check --join and --data.",
         ErrorCode.InvalidRegistration =>
-            $"The log directories of node {request.BrokerId} are new, and what it held was the only complete copy of some partitions. Start it with its old ones; "
+            $"The log directories of node {request.BrokerId} are new, and what it held was the only complete copy of some partitions. "
+                + "Start it with its old ones; "
             + "or, if they are lost, elect other replicas uncleanly (leader election) and start it again.",
-        ErrorCode.UnsupportedVersion => "The cluster works at a feature level that this version of Milena does not know. Start it with the version that the others run.",
+        ErrorCode.UnsupportedVersion =>
+            "The cluster works at a feature level that this version of Milena does not know. Start it with the version that the others run.",
         _ => $"The controller refused this broker: {error}.",
     };
 

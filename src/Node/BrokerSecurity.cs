@@ -4,15 +4,15 @@ using Milena.Wire;
 
 namespace Milena.Node;
 
-/// <summary>The user and password that brokers show to each other.</summary>
-/// <param name="Listener">Where they do.</param>
+/// <summary>The user and password with which brokers log in to each other.</summary>
+/// <param name="Listener">The listener at which they log in.</param>
 internal sealed record BrokerLogin(string Listener, string User, string Password)
 {
     /// <summary>Without secrets.</summary>
     public override string ToString() => $"{User} at {Listener}";
 }
 
-/// <summary>How this node makes itself known to other brokers, on the listener that they share (<c>inter.broker.listener.name</c>).</summary>
+/// <summary>How this node authenticates to other brokers, on their shared listener (<c>inter.broker.listener.name</c>).</summary>
 internal static class BrokerSecurity
 {
     /// <returns>Null where that listener has neither TLS nor SASL.</returns>
@@ -37,12 +37,14 @@ internal static class BrokerSecurity
         }
         catch (FormatException) when (configuration.Join.Count == 0)
         {
-            // There are no others that it would have to log in to.
+            // A sole node has no other brokers to log in to.
             return null;
         }
         catch (FormatException e)
         {
-            throw new StartupException($"This node cannot log in to other brokers at their listener {listener.Name} (sasl.mechanism.inter.broker.protocol={mechanism}): {e.Message}");
+            throw new StartupException(
+                $"This node cannot log in to other brokers at their listener {listener.Name} "
+                    + $"(sasl.mechanism.inter.broker.protocol={mechanism}): {e.Message}");
         }
     }
 
@@ -67,7 +69,9 @@ internal static class BrokerSecurity
     /// <summary>The listener of this node that other brokers use; null where it has none of that name.</summary>
     public static Listener? ListenerOf(NodeConfiguration configuration)
     {
-        var name = configuration.Kafka.Find("inter.broker.listener.name") is { Length: > 0 } given ? given : configuration.Kafka.GetString("security.inter.broker.protocol");
+        var name = configuration.Kafka.Find("inter.broker.listener.name") is { Length: > 0 } given
+            ? given
+            : configuration.Kafka.GetString("security.inter.broker.protocol");
         return configuration.Listeners.FirstOrDefault(listener => listener.Name == name);
     }
 }

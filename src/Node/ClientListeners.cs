@@ -27,10 +27,11 @@ internal sealed class ClientListeners : IAsyncDisposable
     /// <summary>What the gateway for clients over Akka remoting shares with the listeners. Null until they are bound.</summary>
     public GatewayServices? Gateway { get; private set; }
 
-    /// <summary>Binds all of them; who connects waits until they are opened.</summary>
+    /// <summary>Binds all listeners. Clients that connect wait until the listeners are opened.</summary>
     /// <exception cref="StartupException">An address is taken.</exception>
     public static async Task<ClientListeners> BindAsync(
-        NodeConfiguration configuration, IRequestDispatcher dispatcher, ConfigResolver configs, MetadataStore metadata, ClientQuotas quotas, LoginMechanisms logins, AuditTrail? audit, TimeProvider time, ILoggerFactory logs)
+        NodeConfiguration configuration, IRequestDispatcher dispatcher, ConfigResolver configs, MetadataStore metadata, ClientQuotas quotas,
+        LoginMechanisms logins, AuditTrail? audit, TimeProvider time, ILoggerFactory logs)
     {
         var listeners = new ClientListeners(configs);
         try
@@ -46,7 +47,8 @@ internal sealed class ClientListeners : IAsyncDisposable
     }
 
     /// <summary>How many connections each listener has.</summary>
-    public IEnumerable<(string Listener, int Count)> Connections => Bound.Zip(_listeners, (bound, listener) => (bound.Listener.Name, listener.Connections));
+    public IEnumerable<(string Listener, int Count)> Connections =>
+        Bound.Zip(_listeners, (bound, listener) => (bound.Listener.Name, listener.Connections));
 
     /// <inheritdoc cref="ListenerSecurity.CertificateEnds"/>
     public IReadOnlyList<(string Listener, DateTimeOffset End)> CertificateEnds => _security?.CertificateEnds ?? [];
@@ -64,7 +66,7 @@ internal sealed class ClientListeners : IAsyncDisposable
         IsOpen = true;
     }
 
-    /// <summary>Ends all at the same time: each may wait for its last requests. May be called again, and does nothing then.</summary>
+    /// <summary>Closes all listeners in parallel, because each may wait for its last requests. A second call does nothing.</summary>
     public async ValueTask DisposeAsync()
     {
         InProcess?.Dispose();
@@ -81,7 +83,8 @@ internal sealed class ClientListeners : IAsyncDisposable
     }
 
     private async Task BindAllAsync(
-        NodeConfiguration configuration, IRequestDispatcher dispatcher, MetadataStore metadata, ClientQuotas quotas, LoginMechanisms logins, AuditTrail? audit, TimeProvider time, ILoggerFactory logs)
+        NodeConfiguration configuration, IRequestDispatcher dispatcher, MetadataStore metadata, ClientQuotas quotas, LoginMechanisms logins,
+        AuditTrail? audit, TimeProvider time, ILoggerFactory logs)
     {
         var settings = new NetworkSettings
         {
@@ -89,13 +92,14 @@ internal sealed class ClientListeners : IAsyncDisposable
             MaxInFlightRequests = configuration.MaxInFlightRequests,
             MaxInFlightBytes = configuration.MaxInFlightBytes,
             MaxInFlightBytesPerConnection = configuration.MaxInFlightBytesPerConnection,
-            // It sets no timer, so a month is a month here.
-            MaxIdle = TimeSpan.FromMilliseconds(Math.Clamp(configuration.Kafka.GetLong("connections.max.idle.ms"), -1, (long)TimeSpan.MaxValue.TotalMilliseconds)),
+            // The value is not used for a timer, so long times such as a month work too.
+            MaxIdle = TimeSpan.FromMilliseconds(
+                Math.Clamp(configuration.Kafka.GetLong("connections.max.idle.ms"), -1, (long)TimeSpan.MaxValue.TotalMilliseconds)),
             Audit = audit,
         };
         if (configuration.Kafka.FindSet("socket.listen.backlog.size") is not null)
         {
-            // Kafka's own default, 50, overflows when many clients come at once.
+            // Use the setting only if it is given: Kafka's default of 50 overflows when many clients connect at once.
             settings = settings with { Backlog = configuration.Kafka.GetInt("socket.listen.backlog.size") };
         }
 
@@ -108,9 +112,12 @@ internal sealed class ClientListeners : IAsyncDisposable
         metadata.Observe(change => Change(change.Image));
         var budget = new ByteBudget(settings.MaxInFlightBytes);
         var disk = new DiskThreads("milena.fetches", most: 8);
-        Gateway = new GatewayServices(dispatcher, BrokerEndPoint.ClusterListener, settings, budget, disk.RunAsync, time, logs.CreateLogger("Milena.Remoting.Server"))
+        Gateway = new GatewayServices(
+            dispatcher, BrokerEndPoint.ClusterListener, settings, budget, disk.RunAsync, time, logs.CreateLogger("Milena.Remoting.Server"))
         {
-            Closed = configuration.Listeners.Any(listener => listener.SecurityProtocol == 0) ? null : "clients of this node show who they are, which they cannot over Akka remoting: connect to one of its listeners",
+            Closed = configuration.Listeners.Any(listener => listener.SecurityProtocol == 0)
+                ? null
+                : "clients of this node show who they are, which they cannot over Akka remoting: connect to one of its listeners",
         };
         var bound = new List<(Listener, int)>();
         foreach (var listener in configuration.Listeners)
@@ -118,24 +125,30 @@ internal sealed class ClientListeners : IAsyncDisposable
             try
             {
                 // As in Kafka, where brokers and clients share a listener, brokers are held to the limits of clients.
-                var own = settings with { IsForBrokers = configuration.Listeners.Count > 1 && listener.Name == ReplicationSettings.From(_configs).ListenerName };
-                var running = await KafkaListener.BindAsync(listener.Name, listener.Bind.ToEndPoint(), dispatcher, security.Secure(own, listener), quota, budget, disk.RunAsync, time, logs);
+                var own = settings with
+                {
+                    IsForBrokers = configuration.Listeners.Count > 1 && listener.Name == ReplicationSettings.From(_configs).ListenerName
+                };
+                var running = await KafkaListener.BindAsync(
+                    listener.Name, listener.Bind.ToEndPoint(), dispatcher, security.Secure(own, listener), quota, budget, disk.RunAsync, time, logs);
                 _listeners.Add(running);
                 bound.Add((listener, running.EndPoint.Port));
             }
             catch (System.Net.Sockets.SocketException e)
             {
-                throw new StartupException($"Cannot listen on {listener.Bind}: {e.Message.TrimEnd('.')}. Stop what listens there, or choose another address with --listen.");
+                throw new StartupException(
+                    $"Cannot listen on {listener.Bind}: {e.Message.TrimEnd('.')}. Stop what listens there, or choose another address with --listen.");
             }
         }
 
         metadata.Observe(change => security.Change(change.Image));
         security.Change(metadata.Current);
         Bound = bound;
-        // By the listener for brokers, where there is one: a client of this process reaches the other nodes there, with this node's own login.
+        // In-process clients use the inter-broker listener, if there is one: they reach the other nodes there, with this node's own login.
         var shared = BrokerSecurity.ListenerOf(configuration);
         var (stood, port) = bound[Math.Max(0, bound.FindIndex(one => one.Item1 == shared))];
-        InProcess = new InProcessListener(stood.Name, stood.Advertised.Host, stood.AdvertisedWith(port).Port, dispatcher, disk.RunAsync, logs.CreateLogger("Milena.Network"));
+        InProcess = new InProcessListener(
+            stood.Name, stood.Advertised.Host, stood.AdvertisedWith(port).Port, dispatcher, disk.RunAsync, logs.CreateLogger("Milena.Network"));
 
         void Change(MetadataImage image)
         {
@@ -147,6 +160,7 @@ internal sealed class ClientListeners : IAsyncDisposable
     private ConnectionLimits LimitsOf(MetadataImage image)
     {
         int Number(string name) => int.Parse(_configs.BrokerValue(image, name)!, CultureInfo.InvariantCulture);
-        return new ConnectionLimits(Number("max.connections"), Number("max.connections.per.ip"), Number("max.connection.creation.rate")).Within(FileDescriptors.Limit);
+        return new ConnectionLimits(Number("max.connections"), Number("max.connections.per.ip"), Number("max.connection.creation.rate"))
+            .Within(FileDescriptors.Limit);
     }
 }

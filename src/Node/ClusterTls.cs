@@ -9,7 +9,9 @@ using Milena.Wire;
 
 namespace Milena.Node;
 
-/// <summary>TLS between the nodes of a cluster, for the metadata quorum and for Akka. Each side shows a certificate, and takes only one that it trusts.</summary>
+/// <summary>
+/// TLS between the nodes of a cluster, for the metadata quorum and for Akka. Each side shows a certificate, and takes only one that it trusts.
+/// </summary>
 internal sealed class ClusterTls
 {
     private readonly CertificateStores _stores;
@@ -26,15 +28,18 @@ internal sealed class ClusterTls
             return null;
         }
 
-        // As on the listener for brokers: what all listeners trust may cover the certificates of clients.
+        // Use the settings of the inter-broker listener first: the trust store for all listeners may also cover client certificates.
         var listener = BrokerSecurity.ListenerOf(configuration)?.Name;
-        string? Find(string name) => (listener is null ? null : configuration.Kafka.FindSet(ListenerSettings.NameOf(listener, name))) ?? configuration.Kafka.FindSet(name);
+        string? Find(string name) => (listener is null ? null : configuration.Kafka.FindSet(ListenerSettings.NameOf(listener, name)))
+            ?? configuration.Kafka.FindSet(name);
         try
         {
             var stores = new CertificateStores(TlsOptions.From(Find), time, change => NodeLog.ClusterTls(log, change));
             return stores.Current is { Identity: not null, Trusted: not null }
                 ? new ClusterTls(stores, log)
-                : throw new FormatException("ssl.keystore.location must name this node's key and certificate, and ssl.truststore.location the certificates that the others' come from.");
+                : throw new FormatException(
+                    "ssl.keystore.location must name this node's key and certificate, "
+                        + "and ssl.truststore.location the certificates that the others' come from.");
         }
         catch (FormatException e)
         {
@@ -52,10 +57,15 @@ internal sealed class ClusterTls
         requireMutualAuthentication: true,
         (certificate, sent, peer, _, _) =>
         {
-            // Akka's own rules know only what the system trusts.
+            // Validate the chain here, because Akka's own validation uses only the system's trust store.
             using var chain = new X509Chain { ChainPolicy = PeerCertificate.PolicyFor(_stores.Current.Trusted) };
             chain.ChainPolicy.ExtraStore.AddRange(sent?.ChainPolicy.ExtraStore ?? []);
-            var refusal = PeerCertificate.WhyRefused(certificate, chain, certificate is not null && chain.Build(certificate) ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateChainErrors, _stores.Current.Trusted, host: null);
+            var refusal = PeerCertificate.WhyRefused(
+                certificate,
+                chain,
+                certificate is not null && chain.Build(certificate) ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateChainErrors,
+                _stores.Current.Trusted,
+                host: null);
             if (refusal is not null)
             {
                 NodeLog.ClusterTls(_log, $"the node at {peer} is refused: {refusal}");
@@ -95,7 +105,8 @@ internal sealed class ClusterTls
                     AllowRenegotiation = false,
                     CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted),
                     RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                        (refusal = PeerCertificate.WhyRefused(certificate as X509Certificate2, chain, errors, certificates.Trusted, host: null)) is null,
+                        (refusal = PeerCertificate.WhyRefused(
+                            certificate as X509Certificate2, chain, errors, certificates.Trusted, host: null)) is null,
                 },
                 cancellation);
             return tls;

@@ -23,7 +23,7 @@ public sealed class DataDirectories : IDisposable
 
     public LogEnvironment Environment { get; }
 
-    /// <summary>The epoch of the broker that closed every log of every directory, -1 where there is none that did.</summary>
+    /// <summary>The broker epoch at which all directories were closed cleanly; -1 if one was not, or if their epochs differ.</summary>
     public long PreviousBrokerEpoch => Logs.All.Select(directory => directory.PreviousBrokerEpoch).Distinct().ToList() is [{ } epoch] ? epoch : -1;
 
     /// <inheritdoc cref="LogDirectory.Registered"/>
@@ -37,15 +37,16 @@ public sealed class DataDirectories : IDisposable
             }
             catch (LogIOException)
             {
-                // It is offline by now, and the others go on.
+                // This directory is offline now. Continue with the others.
             }
         }
     }
 
     /// <summary>Where the metadata log of a node with this configuration lies.</summary>
-    public static string MetadataPathOf(NodeConfiguration configuration) => FullPathOf(configuration.Kafka.Find("metadata.log.dir") ?? PathsOf(configuration)[0]);
+    public static string MetadataPathOf(NodeConfiguration configuration) =>
+        FullPathOf(configuration.Kafka.Find("metadata.log.dir") ?? PathsOf(configuration)[0]);
 
-    /// <summary>The node can do nothing without the directory of its metadata log.</summary>
+    /// <summary>The error for an unusable metadata directory, without which the node cannot run.</summary>
     public static StartupException Unusable(NodeConfiguration configuration, Exception error)
     {
         var setting = configuration.Kafka.Find("metadata.log.dir") is null ? "--data" : "metadata.log.dir";
@@ -56,7 +57,8 @@ public sealed class DataDirectories : IDisposable
 
     /// <summary>The cluster that the directories belong to already; null where all of them are new.</summary>
     /// <exception cref="StartupException">
-    /// Their files cannot be used; or a node that meets no others would begin a metadata log anew beside the one that it has, and take all its topics for strays.
+    /// The directories' files cannot be used; or a sole node would start a new metadata log beside its existing one, and treat all its topics as
+    /// strays.
     /// </exception>
     public static string? CheckClusterId(NodeConfiguration configuration, IDisk disk)
     {
@@ -110,7 +112,7 @@ public sealed class DataDirectories : IDisposable
         }
     }
 
-    /// <summary>Lets all of them go without another write, as a crash would.</summary>
+    /// <summary>Releases all directories without another write, as a crash would.</summary>
     public void Dispose()
     {
         Logs.Dispose();
@@ -138,9 +140,11 @@ public sealed class DataDirectories : IDisposable
     private static StartupException Refusal(string problem) => new($"{problem} Give this node a directory of its own with --data.");
 
     private static List<string> PathsOf(NodeConfiguration configuration) =>
-        [.. configuration.DataDirectory.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(FullPathOf).Distinct()];
+        [.. configuration.DataDirectory.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .Select(FullPathOf)
+            .Distinct()];
 
-    /// <summary>Without a slash at its end: a log's folder tells its directory by the path.</summary>
+    /// <summary>The full path without a trailing slash, because a log's directory is found by comparing paths.</summary>
     private static string FullPathOf(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
 
     private static void CheckMetadataIsThere(List<string> paths, string metadataPath, IDisk disk)
@@ -153,20 +157,22 @@ public sealed class DataDirectories : IDisposable
         if (paths.Find(path => disk.FolderExists(Path.Combine(path, MetadataFolder))) is { } elsewhere)
         {
             throw new StartupException(
-                $"The metadata log lies in '{elsewhere}', and is to be in '{metadataPath}': set metadata.log.dir to where it lies, or move its folder {MetadataFolder}.");
+                $"The metadata log lies in '{elsewhere}', and is to be in '{metadataPath}': set metadata.log.dir to where it lies, "
+                    + $"or move its folder {MetadataFolder}.");
         }
 
         if (paths.Find(path => HoldsPartitions(path, disk)) is { } holding)
         {
             throw new StartupException(
-                $"'{holding}' holds partitions, and the metadata log that knows them is not in '{metadataPath}': set metadata.log.dir to where its folder {MetadataFolder} lies.");
+                $"'{holding}' holds partitions, and the metadata log that knows them is not in '{metadataPath}': "
+                    + $"set metadata.log.dir to where its folder {MetadataFolder} lies.");
         }
     }
 
     private static bool HoldsPartitions(string path, IDisk disk) =>
         disk.FolderExists(path) && disk.Folders(path).Any(folder => TopicPartition.TryParse(Path.GetFileName(folder), out _));
 
-    /// <summary>A disk that fails says nothing; whether the node can do without it is decided when it is opened.</summary>
+    /// <summary>Returns null if the disk fails. Whether the node can run without the directory is decided when it is opened.</summary>
     private static MetaProperties? TryRead(IDisk disk, string path, out string problem)
     {
         try

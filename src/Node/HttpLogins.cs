@@ -15,8 +15,9 @@ namespace Milena.Node;
 /// <summary>Logins at the node's HTTP services: users as at its Kafka listeners, and the services of this node themselves.</summary>
 /// <param name="passwords">Null where clients may not log in by Basic.</param>
 /// <param name="tokens">Null where clients may not log in by Bearer.</param>
-/// <param name="failureDelay">How long a client waits to hear that its login has failed (<c>connection.failed.authentication.delay.ms</c>).</param>
-internal sealed class HttpLogins(IPasswords? passwords, ITokens? tokens, IAuthorizer authorizer, TimeSpan failureDelay, TimeProvider time, ILogger log) : IHttpLogins
+/// <param name="failureDelay">The delay before a failed login is answered (<c>connection.failed.authentication.delay.ms</c>).</param>
+internal sealed class HttpLogins(
+    IPasswords? passwords, ITokens? tokens, IAuthorizer authorizer, TimeSpan failureDelay, TimeProvider time, ILogger log) : IHttpLogins
 {
     private const string Basic = "Basic";
     private const string Bearer = "Bearer";
@@ -24,7 +25,7 @@ internal sealed class HttpLogins(IPasswords? passwords, ITokens? tokens, IAuthor
     /// <summary>How an audit names a login by a certificate.</summary>
     public const string ByCertificate = "SSL";
 
-    /// <summary>Of clients within this process. Nothing else knows their tokens.</summary>
+    /// <summary>The authentication scheme of in-process clients. Their tokens are known only inside this process.</summary>
     private const string OwnScheme = "Milena";
 
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
@@ -38,13 +39,16 @@ internal sealed class HttpLogins(IPasswords? passwords, ITokens? tokens, IAuthor
     /// <summary>Gives the user that a certificate stands for, or null. Null where clients may not log in by one.</summary>
     public Func<X509Certificate2, Principal?>? Certificates { get; init; }
 
-    /// <summary>Hears of logins that fail; null where nothing is audited.</summary>
+    /// <summary>Records failed logins; null if nothing is audited.</summary>
     public AuditTrail? Audit { get; init; }
 
     public IReadOnlyList<string> Challenges { get; } =
-        [.. passwords is null ? [] : new[] { $"{Basic} realm=\"Milena\", charset=\"UTF-8\"" }, .. tokens is null ? [] : new[] { $"{Bearer} realm=\"Milena\"" }];
+        [
+            .. passwords is null ? [] : new[] { $"{Basic} realm=\"Milena\", charset=\"UTF-8\"" },
+            .. tokens is null ? [] : new[] { $"{Bearer} realm=\"Milena\"" }
+        ];
 
-    /// <summary>Lets a client in this process ask its services for a user or service, until it is forgotten.</summary>
+    /// <summary>Issues a token with which an in-process client acts as a user or a service. It is valid until it is forgotten.</summary>
     /// <returns>The value of its header <c>Authorization</c>.</returns>
     public string Issue(Requester requester)
     {
@@ -61,7 +65,7 @@ internal sealed class HttpLogins(IPasswords? passwords, ITokens? tokens, IAuthor
         var (scheme, value) = authorization?.Split(' ', 2, StringSplitOptions.TrimEntries) is [var first, var rest] ? (first, rest) : ("", "");
         if (scheme == OwnScheme && _own.TryGetValue(value, out var own))
         {
-            // A service asks only what its own clients may ask it for.
+            // Services are not authorized again: they send only requests that their own clients are allowed to make.
             return new HttpCaller(own.Principal, own.Host, own.Principal.Type == Principal.ServiceType ? AllowEverything.Instance : authorizer);
         }
 
@@ -73,7 +77,7 @@ internal sealed class HttpLogins(IPasswords? passwords, ITokens? tokens, IAuthor
 
         if (authorization is null && (certificate is null || Certificates is null))
         {
-            // It hears how to log in, as browsers do first.
+            // No credentials: the client gets a challenge. Browsers send their first request this way.
             return null;
         }
 
@@ -86,12 +90,17 @@ internal sealed class HttpLogins(IPasswords? passwords, ITokens? tokens, IAuthor
             return new HttpCaller(principal, host, authorizer);
         }
 
-        Refuse(host, authorization is null ? ByCertificate : Array.Find([Basic, Bearer], known => known.Equals(scheme, StringComparison.OrdinalIgnoreCase)) ?? "unknown", wrong!);
+        Refuse(
+            host,
+            authorization is null
+                ? ByCertificate
+                : Array.Find([Basic, Bearer], known => known.Equals(scheme, StringComparison.OrdinalIgnoreCase)) ?? "unknown",
+            wrong!);
         await Task.Delay(failureDelay, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return null;
     }
 
-    /// <summary>A login has failed before there was a request, or with one.</summary>
+    /// <summary>Audits and logs a failed login, from a request or from the TLS handshake.</summary>
     public void Refuse(string host, string mechanism, string reason)
     {
         Audit?.Add(new AuditEvent.FailedLogin(Audit.Now, "http.Authentication", host, mechanism, reason));
@@ -103,13 +112,16 @@ internal sealed class HttpLogins(IPasswords? passwords, ITokens? tokens, IAuthor
         : (null, $"no rule in ssl.principal.mapping.rules makes a user's name of its certificate ({certificate.Subject})");
 
     private static (Principal? Principal, string? Wrong) Judge(IPasswords passwords, string value) =>
-        !TryRead(value, out var user, out var password) ? (null, "its login by Basic cannot be read: it is a name, a colon and a password in UTF-8 and Base64")
+        !TryRead(value, out var user, out var password)
+            ? (null, "its login by Basic cannot be read: it is a name, a colon and a password in UTF-8 and Base64")
         : passwords.IsRight(user, password) ? (Principal.User(user), null)
         : (null, "wrong password or unknown user");
 
     private static async ValueTask<(Principal? Principal, string? Wrong)> JudgeAsync(ITokens tokens, string value, CancellationToken cancellation)
     {
-        var verdict = value.Length > LoginLimits.MessageBytes ? TokenVerdict.Refuse("the token is too long") : await tokens.JudgeAsync(value, cancellation);
+        var verdict = value.Length > LoginLimits.MessageBytes
+            ? TokenVerdict.Refuse("the token is too long")
+            : await tokens.JudgeAsync(value, cancellation);
         return (verdict.Principal, verdict.Wrong);
     }
 
@@ -125,7 +137,9 @@ internal sealed class HttpLogins(IPasswords? passwords, ITokens? tokens, IAuthor
         try
         {
             // A password may have colons.
-            (user, password) = Strict.GetString(bytes, 0, length).Split(':', 2) is [{ Length: > 0 } name, { Length: > 0 } secret] ? (name, secret) : (null, null);
+            (user, password) = Strict.GetString(bytes, 0, length).Split(':', 2) is [{ Length: > 0 } name, { Length: > 0 } secret]
+                ? (name, secret)
+                : (null, null);
             return user is not null && password is not null;
         }
         catch (DecoderFallbackException)
@@ -134,7 +148,7 @@ internal sealed class HttpLogins(IPasswords? passwords, ITokens? tokens, IAuthor
         }
     }
 
-    /// <summary>Once a minute at most, however many logins fail.</summary>
+    /// <summary>Logs failed logins, at most once a minute.</summary>
     private void Tell(string host, string reason)
     {
         lock (_gate)

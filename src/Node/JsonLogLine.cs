@@ -9,12 +9,14 @@ using Microsoft.Extensions.Logging;
 namespace Milena.Node;
 
 /// <summary>What happened, as one JSON object on one line, for programs that collect logs.</summary>
-/// <remarks>The values of the message's template stand under <c>fields</c>, so that none of their names can take the place of another member.</remarks>
+/// <remarks>
+/// The values of the message's template stand under <c>fields</c>, so that none of their names can take the place of another member.
+/// </remarks>
 internal static class JsonLogLine
 {
     private const string Template = "{OriginalFormat}";
 
-    // Text of all languages stays readable. Quotes, line breaks and control characters are escaped, so that nobody's text ends a line or a value.
+    // Text in any language stays readable. Quotes, line breaks and control characters are escaped, so logged text cannot end a line or a value.
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <param name="exception">Null for none.</param>
@@ -52,7 +54,7 @@ internal static class JsonLogLine
 
     private static void WriteFields(Utf8JsonWriter json, IReadOnlyList<KeyValuePair<string, object?>> values)
     {
-        // A template that is one placeholder, as that of actors' messages, has said all in the message.
+        // Skip the field of a template that is a single placeholder, such as that of actor messages: it repeats the message.
         var fields = values.Where(one => one.Key != Template && !values.Contains(new(Template, $"{{{one.Key}}}"))).ToList();
         if (fields.Count == 0)
         {

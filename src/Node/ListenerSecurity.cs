@@ -13,7 +13,9 @@ namespace Milena.Node;
 /// <remarks>A setting for one listener wins over that for all (<see cref="ListenerSettings"/>).</remarks>
 internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms mechanisms, OpenAddresses open, TimeProvider time, ILogger log)
 {
-    private static readonly string[] TlsSettings = [.. SettingTable.Broker.All.Select(one => one.Name).Where(name => name.StartsWith("ssl.", StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
+    private static readonly string[] TlsSettings = [.. SettingTable.Broker.All.Select(one => one.Name)
+        .Where(name => name.StartsWith("ssl.", StringComparison.Ordinal))
+        .Order(StringComparer.Ordinal)];
 
     private readonly Lock _gate = new();
     private readonly List<(Listener Listener, ServerTls Tls)> _withTls = [];
@@ -32,7 +34,9 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
     }
 
     /// <returns>The settings, with what the listener's protocol asks for.</returns>
-    /// <exception cref="StartupException">A certificate or a setting cannot be used, or the listener is open to everybody and must not be.</exception>
+    /// <exception cref="StartupException">
+    /// A certificate or a setting cannot be used, or the listener is open to everybody and must not be.
+    /// </exception>
     public NetworkSettings Secure(NetworkSettings settings, Listener listener)
     {
         try
@@ -53,7 +57,7 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         }
     }
 
-    /// <summary>Takes over what the cluster says now. Certificates that cannot be used are named in the log, and change nothing.</summary>
+    /// <summary>Applies the cluster's current settings. Unusable certificates are logged, and the previous ones stay in use.</summary>
     public void Change(MetadataImage image)
     {
         lock (_gate)
@@ -79,7 +83,7 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         }
         catch (FormatException e)
         {
-            // The certificates from before are good enough to keep out who has none.
+            // Still apply ssl.client.auth: the previous certificates are enough to keep out clients that have none.
             tls.Change(ClientCertificatesOf(image, listener));
             NodeLog.ListenerChanged(log, listener.Name, $"its new settings for TLS cannot be used, and the ones from before stay. {e.Message}");
         }
@@ -87,7 +91,12 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
 
     private ServerTls TlsOf(Listener listener, Func<string, string?> find)
     {
-        var tls = new ServerTls(TlsOptions.From(find), ClientCertificatesOf(MetadataImage.Empty, listener), MappingOf(find), time, change => NodeLog.ListenerChanged(log, listener.Name, change));
+        var tls = new ServerTls(
+            TlsOptions.From(find),
+            ClientCertificatesOf(MetadataImage.Empty, listener),
+            MappingOf(find),
+            time,
+            change => NodeLog.ListenerChanged(log, listener.Name, change));
         _withTls.Add((listener, tls));
         _inForce[listener.Name] = Fingerprint(find);
         if (tls.Certificates.Identity!.TargetCertificate is var own && own.NotAfter < time.GetUtcNow().LocalDateTime)
@@ -98,11 +107,12 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         return tls;
     }
 
-    private LoginSettings LoginOf(Listener listener, Func<string, string?> find) => new(mechanisms.Of(listener, ChosenMechanisms(listener), (setting, mechanism) => FindFor(MetadataImage.Empty, listener, setting, mechanism)))
-    {
-        FailureDelay = TimeSpan.FromMilliseconds(Number(find("connection.failed.authentication.delay.ms"))),
-        MaxRequestBytes = (int)Number(find("sasl.server.max.receive.size")),
-    };
+    private LoginSettings LoginOf(Listener listener, Func<string, string?> find) =>
+        new(mechanisms.Of(listener, ChosenMechanisms(listener), (setting, mechanism) => FindFor(MetadataImage.Empty, listener, setting, mechanism)))
+        {
+            FailureDelay = TimeSpan.FromMilliseconds(Number(find("connection.failed.authentication.delay.ms"))),
+            MaxRequestBytes = (int)Number(find("sasl.server.max.receive.size")),
+        };
 
     /// <returns>Null where only Kafka's default is left.</returns>
     private string? ChosenMechanisms(Listener listener)
@@ -121,18 +131,22 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         ?? ValueOf(image, name);
 
     /// <returns>Null also where a setting cannot be for one listener alone.</returns>
-    private string? ValueOf(MetadataImage image, string name) => DynamicBrokerSettings.Find(name) is { } definition ? configs.Broker(image, definition).Value : null;
+    private string? ValueOf(MetadataImage image, string name) =>
+        DynamicBrokerSettings.Find(name) is { } definition ? configs.Broker(image, definition).Value : null;
 
     /// <summary>As in Kafka, clients that log in with SASL show a certificate only where the setting is for their listener alone.</summary>
     private ClientCertificates ClientCertificatesOf(MetadataImage image, Listener listener) =>
-        (listener.HasSasl ? ValueOf(image, ListenerSettings.NameOf(listener.Name, "ssl.client.auth")) : FindFor(image, listener, "ssl.client.auth", null)) switch
+        (listener.HasSasl
+            ? ValueOf(image, ListenerSettings.NameOf(listener.Name, "ssl.client.auth"))
+            : FindFor(image, listener, "ssl.client.auth", null)) switch
         {
             "required" => ClientCertificates.Required,
             "requested" => ClientCertificates.Requested,
             _ => ClientCertificates.None,
         };
 
-    private static PrincipalMapping MappingOf(Func<string, string?> find) => find("ssl.principal.mapping.rules") is { Length: > 0 } rules ? new PrincipalMapping(rules) : PrincipalMapping.Default;
+    private static PrincipalMapping MappingOf(Func<string, string?> find) =>
+        find("ssl.principal.mapping.rules") is { Length: > 0 } rules ? new PrincipalMapping(rules) : PrincipalMapping.Default;
 
     private static string Fingerprint(Func<string, string?> find) => string.Join('\n', TlsSettings.Select(find));
 

@@ -5,13 +5,17 @@ using Milena.Storage;
 
 namespace Milena.Node;
 
-/// <summary>Loads a node's logs, and tells the operator of directories that the last run did not close: their logs are checked, which may take minutes.</summary>
+/// <summary>
+/// Loads a node's logs, and tells the operator of directories that the last run did not close: their logs are checked, which may take minutes.
+/// </summary>
 internal static partial class LogLoading
 {
     /// <param name="threads">For each directory.</param>
     public static void Load(ReplicaHost replicas, DataDirectories directories, int threads, ILogger logger)
     {
-        var unclosed = directories.Logs.All.Where(directory => !directory.WasCleanShutdown && HoldsLogs(directories.Environment.Disk, directory.FullPath)).ToList();
+        var unclosed = directories.Logs.All
+            .Where(directory => !directory.WasCleanShutdown && HoldsLogs(directories.Environment.Disk, directory.FullPath))
+            .ToList();
         foreach (var directory in unclosed)
         {
             NotClosed(logger, directory.FullPath);
@@ -29,7 +33,8 @@ internal static partial class LogLoading
     {
         try
         {
-            return disk.Folders(path).Any(folder => TopicPartition.TryParse(Path.GetFileName(folder), out var partition) && partition.Topic != TopicNames.ClusterMetadata);
+            return disk.Folders(path)
+                .Any(folder => TopicPartition.TryParse(Path.GetFileName(folder), out var partition) && partition.Topic != TopicNames.ClusterMetadata);
         }
         catch (Exception e) when (e.IsDiskError())
         {
@@ -37,7 +42,9 @@ internal static partial class LogLoading
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Path} was not closed by the last run, as after a kill or a power cut: its partitions are checked before clients are served")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "{Path} was not closed by the last run, as after a kill or a power cut: its partitions are checked before clients are served")]
     private static partial void NotClosed(ILogger log, string path);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "{Path}: {Partitions} partitions are checked, of which {Repaired} had to be repaired")]

@@ -14,19 +14,26 @@ namespace Milena.Node;
 
 /// <summary>The ways in which clients of the node's listeners can log in.</summary>
 /// <param name="metadata">Has the users of the cluster, which <c>kafka-configs --entity-type users</c> manages.</param>
-/// <param name="isBroker">Whether brokers log in as this user: without rules, nobody else may act as another. Null for nobody.</param>
-internal sealed class LoginMechanisms(MetadataStore metadata, IAuthorizer authorizer, TimeProvider time, ILogger log, Func<string, bool>? isBroker = null)
+/// <param name="isBroker">
+/// Whether brokers log in as this user. Without an authorizer, only such users may act for others; null allows no user.
+/// </param>
+internal sealed class LoginMechanisms(
+    MetadataStore metadata, IAuthorizer authorizer, TimeProvider time, ILogger log, Func<string, bool>? isBroker = null)
 {
     private readonly ScramUsers[] _users = [.. ScramHashes.All.Select(hash => new ScramUsers(hash, new ClusterCredentials(metadata, hash)))];
     private readonly ServiceLogins _services = new(
-        (user, origin) => authorizer == AllowEverything.Instance ? isBroker?.Invoke(user.Name) == true : authorizer.IsAllowed(user, origin.Host, Operation.ClusterAction, Resource.Cluster),
-        // With Alter it could set any user's password, and so be that user anyway.
-        (user, origin) => authorizer == AllowEverything.Instance ? isBroker?.Invoke(user.Name) == true : authorizer.IsAllowed(user, origin.Host, Operation.Alter, Resource.Cluster));
+        (user, origin) => authorizer == AllowEverything.Instance
+            ? isBroker?.Invoke(user.Name) == true
+            : authorizer.IsAllowed(user, origin.Host, Operation.ClusterAction, Resource.Cluster),
+        // Acting for a user requires Alter, which already allows setting any user's password.
+        (user, origin) => authorizer == AllowEverything.Instance
+            ? isBroker?.Invoke(user.Name) == true
+            : authorizer.IsAllowed(user, origin.Host, Operation.Alter, Resource.Cluster));
 
     private const string Plain = "PLAIN";
     private const string Bearer = "OAUTHBEARER";
 
-    /// <summary>Of the options of a login module that name a user, whose password is the value.</summary>
+    /// <summary>The prefix of login module options that define a user. The option's value is the password.</summary>
     private const string UserPrefix = "user_";
 
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(10), MaxResponseContentBufferSize = 1 << 20 };
@@ -34,7 +41,10 @@ internal sealed class LoginMechanisms(MetadataStore metadata, IAuthorizer author
     /// <summary>How brokers log in to each other by PLAIN; null where they do so otherwise.</summary>
     public BrokerLogin? Brokers { get; init; }
 
-    /// <param name="chosen">Names of mechanisms (<c>sasl.enabled.mechanisms</c>); null where the configuration has none. Kafka's default, GSSAPI, is missing here, and SCRAM needs no further settings.</param>
+    /// <param name="chosen">
+    /// The names in <c>sasl.enabled.mechanisms</c>; null if it is not set. SCRAM is then used: it needs no further settings, and Kafka's default,
+    /// GSSAPI, is not implemented.
+    /// </param>
     /// <param name="findFor">A setting of the listener for one mechanism.</param>
     /// <exception cref="FormatException">A mechanism does not exist here, or lacks a setting.</exception>
     public IReadOnlyList<OfferedMechanism> Of(Listener listener, string? chosen, Func<string, string, string?> findFor)
@@ -55,11 +65,15 @@ internal sealed class LoginMechanisms(MetadataStore metadata, IAuthorizer author
         Plain => new PlainMechanism(PasswordsOf(find("sasl.jaas.config"), Brokers?.Listener == listener.Name ? Brokers : null), _services),
         Bearer => new OAuthBearerMechanism(TokensOf(IPAddress.IsLoopback(listener.Bind.ToEndPoint().Address), find)),
         _ when _users.FirstOrDefault(one => one.Hash.MechanismName() == name) is { } known => new ScramMechanism(known, _services),
-        _ => throw new FormatException($"sasl.enabled.mechanisms has {name}, which does not exist here: {string.Join(", ", SaslClient.Mechanisms)} do."),
+        _ => throw new FormatException(
+            $"sasl.enabled.mechanisms has {name}, which does not exist here: {string.Join(", ", SaslClient.Mechanisms)} do."),
     };
 
     /// <summary>Users in the configuration, as Kafka has them for PLAIN; without any, the users of the cluster.</summary>
-    /// <param name="brokers">Is taken beside the users of the cluster, which can then log in as brokers do, and need no user for brokers.</param>
+    /// <param name="brokers">
+    /// The brokers' login, accepted besides the users of the cluster. These users can then use the same mechanism, and the cluster needs no user for
+    /// brokers.
+    /// </param>
     private IPasswords PasswordsOf(string? login, BrokerLogin? brokers = null)
     {
         var configured = SaslOptions.OptionsOf(login ?? "")
@@ -88,13 +102,16 @@ internal sealed class LoginMechanisms(MetadataStore metadata, IAuthorizer author
         {
             return isLocal
                 ? new UnsecuredTokens(rules, time)
-                : throw new FormatException($"{Bearer} needs sasl.oauthbearer.jwks.endpoint.url. Without it every client could make its own token, which only a listener on 127.0.0.1 takes.");
+                : throw new FormatException(
+                    $"{Bearer} needs sasl.oauthbearer.jwks.endpoint.url. Without it every client could make its own token, "
+                        + "which only a listener on 127.0.0.1 takes.");
         }
 
         TimeSpan Ms(string name) => TimeSpan.FromMilliseconds(long.Parse(find(name)!, CultureInfo.InvariantCulture));
         var source = Uri.TryCreate(address, UriKind.Absolute, out var parsed) && parsed.Scheme is "http" or "https" or "file"
             ? parsed
-            : throw new FormatException($"'{address}' is no value for sasl.oauthbearer.jwks.endpoint.url: it takes an address that begins with https:// or file://.");
+            : throw new FormatException(
+                $"'{address}' is no value for sasl.oauthbearer.jwks.endpoint.url: it takes an address that begins with https:// or file://.");
         var keys = new JsonWebKeys(
             cancellation => source.IsFile ? File.ReadAllTextAsync(source.LocalPath, cancellation) : Http.GetStringAsync(source, cancellation),
             failure => NodeLog.NoTokenKeys(log, address, failure.Message),

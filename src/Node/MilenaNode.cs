@@ -73,22 +73,32 @@ public sealed class MilenaNode : IAsyncDisposable
             time,
             _logger,
             _ending.Fail);
-        _tierStore = configuration.Tier is { } tier ? new TierStoreService(directories.Environment.Disk, directories.Metadata.FullPath, tier.Place, _metadata.Store, _logger) : null;
-        var broker = new BrokerContext(configuration.NodeId, ClusterId, configuration.Kafka, configs, _metadata.Store, _metadata.Controller, _replicas, recordTime, logs)
+        _tierStore = configuration.Tier is { } tier
+            ? new TierStoreService(directories.Environment.Disk, directories.Metadata.FullPath, tier.Place, _metadata.Store, _logger)
+            : null;
+        var broker = new BrokerContext(
+            configuration.NodeId, ClusterId, configuration.Kafka, configs, _metadata.Store, _metadata.Controller, _replicas, recordTime, logs)
         {
             LeftTierStore = () => _tierStore?.Left,
             TryCatchUpAsync = new MetadataCatchUp(_metadata.Controller, time).TryAsync,
         };
 
         var logDirectories = new LogDirectoriesService(directories, _replicas, _lifecycle, _ending);
-        var schemas = new SchemasService(() => CreateServiceClient(new ClientOptions { ClientId = "schema-registry", AllowTopicCreation = false, Logs = logs }), logs);
+        var schemas = new SchemasService(
+            () => CreateServiceClient(new ClientOptions { ClientId = "schema-registry", AllowTopicCreation = false, Logs = logs }), logs);
         var requests = new BrokerRequests(_replicas, leaders);
         var topics = new TopicAutoCreation(broker);
-        var shares = new ShareStates(configuration.NodeId, _metadata.Store, coordinators, requests, async () => (await topics.CreateAsync([Model.TopicNames.ShareGroupState]))[Model.TopicNames.ShareGroupState]);
+        var shares = new ShareStates(
+            configuration.NodeId,
+            _metadata.Store,
+            coordinators,
+            requests,
+            async () => (await topics.CreateAsync([Model.TopicNames.ShareGroupState]))[Model.TopicNames.ShareGroupState]);
         var audit = configuration.AuditTopic is { } auditTopic ? new AuditTrail(auditTopic, configuration.AuditEvents, recordTime) : null;
         var authorizer = NodeAuthorizer.Of(configuration.Kafka, _metadata.Store, configuration.AuditTopic);
         _hasRules = authorizer != AllowEverything.Instance;
-        _ports = new KafkaPortsService(configuration, broker, _metadata, coordinators, new RecordSchemas(schemas.Open), authorizer, audit, requests, time, _logger);
+        _ports = new KafkaPortsService(
+            configuration, broker, _metadata, coordinators, new RecordSchemas(schemas.Open), authorizer, audit, requests, time, _logger);
         var http = new NodeHttp(configuration, new LoginMechanisms(_metadata.Store, authorizer, time, _logger), authorizer, audit, time, _logger);
         var membership = new MembershipService(bootstrap, _metadata, _replicas.Contact, time, _ending);
         var registryPort = new HttpPort(configuration.RegistryListen, "schema registry", "--registry-listen", _logger);
@@ -104,7 +114,9 @@ public sealed class MilenaNode : IAsyncDisposable
             schemas,
             http,
             logs);
-        _connect = new ConnectService(connectPort, configuration.Connect, configuration.PluginPath, () => CreateServiceClient(new ClientOptions { ClientId = "connect", Logs = logs }), schemas, http, system, time, logs);
+        _connect = new ConnectService(
+            connectPort, configuration.Connect, configuration.PluginPath,
+            () => CreateServiceClient(new ClientOptions { ClientId = "connect", Logs = logs }), schemas, http, system, time, logs);
         _sql = new SqlService(
             sqlPort,
             configuration.NodeId,
@@ -167,8 +179,17 @@ public sealed class MilenaNode : IAsyncDisposable
             new ReplicasService(bootstrap, _replicas, _metadata.Store),
             new KafkaListenersService(_ports, broker, _lifecycle, _ending),
             .. _tierStore is null ? [] : new[] { _tierStore },
-            // Before what clients come through: services stop in reverse, and the audit writes their last events.
-            .. audit is null ? [] : new[] { new AuditService(audit, ClusterId, () => CreateServiceClient(new ClientOptions { ClientId = AuditTrail.Writer.Name, AllowTopicCreation = false, Logs = logs }), _ports.HangUpAsync, time, _logger) },
+            // The audit comes before the services that accept clients: services stop in reverse, so it can still write their last events.
+            .. audit is null ? [] : new[]
+            {
+                new AuditService(
+                    audit,
+                    ClusterId,
+                    () => CreateServiceClient(new ClientOptions { ClientId = AuditTrail.Writer.Name, AllowTopicCreation = false, Logs = logs }),
+                    _ports.HangUpAsync,
+                    time,
+                    _logger)
+            },
             new GatewayService(system, _ports),
             schemas,
             _registry,
@@ -201,7 +222,7 @@ public sealed class MilenaNode : IAsyncDisposable
     /// <summary>Where the console is served; null where it is not.</summary>
     public Uri? ConsoleAddress => _console.Server?.Address;
 
-    /// <summary>What each service over HTTP serves; for tests that hold all of it to something.</summary>
+    /// <summary>The routes of each HTTP service, for tests that check all of them.</summary>
     internal IEnumerable<(string Service, string Route)> Routes =>
     [
         .. (_registry.Server?.Routes ?? []).Select(route => ("registry", route)),
@@ -239,9 +260,10 @@ public sealed class MilenaNode : IAsyncDisposable
     /// <summary>The metrics of this node; null where they are not served.</summary>
     internal MetricsPage? Metrics => _metrics?.Page;
 
-    /// <summary>The way to this node for clients in its own process.</summary>
+    /// <summary>The listener for clients in this process.</summary>
     /// <exception cref="InvalidOperationException">The node has ended before it took clients.</exception>
-    internal InProcessListener InProcess => _ports.Listeners?.InProcess ?? throw new InvalidOperationException("The node has ended before it took clients.");
+    internal InProcessListener InProcess =>
+        _ports.Listeners?.InProcess ?? throw new InvalidOperationException("The node has ended before it took clients.");
 
     /// <summary>The cluster's metadata as this node knows it.</summary>
     internal MetadataStore Metadata => _metadata.Store;
@@ -249,7 +271,7 @@ public sealed class MilenaNode : IAsyncDisposable
     /// <summary>The node's actor system; for tests that do to it what other nodes do.</summary>
     internal ActorSystem System => _bootstrap.System;
 
-    /// <summary>The node's replicas; for tests that look what they hold.</summary>
+    /// <summary>The node's replicas, for tests that inspect their contents.</summary>
     internal ReplicaHost Replicas => _replicas;
 
     /// <param name="stopping">Ends the wait for other nodes.</param>
@@ -260,10 +282,10 @@ public sealed class MilenaNode : IAsyncDisposable
         StartAsync(configuration, logs, time, time, NodeLinks.Direct, stopping);
 
     /// <inheritdoc cref="StartAsync(NodeConfiguration, ILoggerFactory, TimeProvider, CancellationToken)"/>
-    /// <param name="time">What goes on between nodes, and between a node and its clients' sockets.</param>
+    /// <param name="time">The clock for traffic between nodes, and for client sockets.</param>
     /// <param name="recordTime">
-    /// By which records and groups grow old: timestamps, retention, sessions, the expiry of offsets and producers, and the waits of requests. Only a test has it differ from
-    /// <paramref name="time"/>.
+    /// The clock by which records and groups age: timestamps, retention, sessions, the expiry of offsets and producers, and request waits. It differs
+    /// from <paramref name="time"/> only in tests.
     /// </param>
     internal static async Task<MilenaNode> StartAsync(
         NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, NodeLinks links, CancellationToken stopping)
@@ -299,11 +321,12 @@ public sealed class MilenaNode : IAsyncDisposable
 
     /// <summary>A client with the rights of a service, or of a user that has logged in over HTTP.</summary>
     private MilenaClient CreateClientOf(Requester requester, ClientOptions options) => MilenaClient.Connect(
-        // A service asks from this node, and other brokers know its address.
-        new InProcessCarrier(InProcess, _brokerSecurity?.As(requester.Principal.Type == Principal.ServiceType ? requester.Principal.ToString() : requester.ToString()))
+        // A service needs no host in its login: it connects from this node, whose address other brokers see.
+        new InProcessCarrier(
+            InProcess, _brokerSecurity?.As(requester.Principal.Type == Principal.ServiceType ? requester.Principal.ToString() : requester.ToString()))
         {
             Client = requester,
-            // They would take the client for this node.
+            // The client must stay on this node if other brokers would give it this node's rights.
             StaysBecause = _hasRules && requester.Principal.Type != Principal.ServiceType && _brokerSecurity is not { SpeaksForOthers: true }
                 ? "this node cannot act for its users at other brokers, since these do not let it log in by SCRAM or PLAIN"
                 : null,
@@ -313,7 +336,7 @@ public sealed class MilenaNode : IAsyncDisposable
     /// <summary>Ends the node as a kill of its process would: nothing is handed over, told to others, or marked as closed.</summary>
     internal async Task KillAsync()
     {
-        // Clients lose their connections first. A request may wait for what ends with the other services, so that the last one is waited for at the end.
+        // Close the client connections first, but await that last: a request may be waiting for something that ends only with the other services.
         var closing = _ports.StopAsync();
         await _services.KillAsync();
         await closing;
@@ -335,10 +358,12 @@ public sealed class MilenaNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether a service failed to start because the node had to end, and not the other way round.</summary>
-    private bool HasEndedBefore(Exception failure) => Ended is { IsCompletedSuccessfully: true, Result: var end } && (end.StartAgain || failure is not StartupException);
+    /// <summary>Whether a service failed to start because the node had to end, rather than causing that end.</summary>
+    private bool HasEndedBefore(Exception failure) =>
+        Ended is { IsCompletedSuccessfully: true, Result: var end } && (end.StartAgain || failure is not StartupException);
 
-    private static async Task<MilenaNode> ComposeAsync(NodeBootstrap bootstrap, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, NodeLinks links)
+    private static async Task<MilenaNode> ComposeAsync(
+        NodeBootstrap bootstrap, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, NodeLinks links)
     {
         try
         {

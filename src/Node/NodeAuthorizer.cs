@@ -10,19 +10,23 @@ namespace Milena.Node;
 /// <summary>The authorizer that a node's settings ask for, by Kafka's names.</summary>
 internal static class NodeAuthorizer
 {
-    /// <summary>Kafka's own, of today and of clusters with ZooKeeper: they decide alike, and so does the one that is built in.</summary>
+    /// <summary>Kafka's authorizer classes for KRaft and ZooKeeper. They all decide like the built-in authorizer.</summary>
     private static readonly string[] Known =
-        ["org.apache.kafka.metadata.authorizer.StandardAuthorizer", "kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"];
+        [
+            "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "kafka.security.authorizer.AclAuthorizer",
+            "kafka.security.auth.SimpleAclAuthorizer"
+        ];
 
     private static readonly Principal Registry = ServiceOf("schema-registry");
     private static readonly Principal Metrics = ServiceOf("metrics");
 
-    /// <summary>Of settings with several principals: their names may have commas.</summary>
+    /// <summary>Separates principals in a setting, because their names may contain commas.</summary>
     private const char Separator = ';';
 
     /// <summary>
-    /// What a service on the node is to its broker. No user can log in as one. Services that hand on what their own clients ask, such as the REST proxy, may do what rules say,
-    /// since these clients do not log in.
+    /// The principal of a service on this node. No user can log in as a service. Services that forward the requests of clients without a login, such
+    /// as the REST proxy, get only what the ACLs allow.
     /// </summary>
     public static Principal ServiceOf(string name) => Principal.Service(name);
 
@@ -44,27 +48,39 @@ internal static class NodeAuthorizer
         var superUsers = settings.GetString("super.users").Split(Separator, StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         return superUsers.FirstOrDefault(user => !user.Contains(':')) is { } vague
             ? throw new StartupException($"'{vague}' in super.users has no type: write User:{vague}, with ; between several.")
-            : new WithServices(new RuleAuthorizer(() => metadata.Current.Access.Rules, superUsers, settings.GetBool("allow.everyone.if.no.acl.found")), auditTopic);
+            : new WithServices(
+                new RuleAuthorizer(() => metadata.Current.Access.Rules, superUsers, settings.GetBool("allow.everyone.if.no.acl.found")), auditTopic);
     }
 
-    /// <summary>The rules, and beside them what three services need: the registry and the audit their topics, and the metrics to look at everything.</summary>
-    /// <remarks>No more than that: whoever has ClusterAction, as brokers do, can log in as a service.</remarks>
+    /// <summary>
+    /// The ACLs, plus fixed rights for three services: the registry and the audit may use their topics, and the metrics may describe everything and
+    /// read topics.
+    /// </summary>
+    /// <remarks>Services get no more than that, because any principal with ClusterAction, such as a broker, can log in as a service.</remarks>
     private sealed class WithServices(IAuthorizer rules, string? auditTopic) : IAuthorizer
     {
         private const string SchemasTopic = "_schemas";
 
         public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource) =>
             (principal.Type == Registry.Type && IsNeeded(principal, operation, resource))
-            // A rule for all topics is not meant for the audit's: only brokers write there.
+            // A rule for all topics does not cover the audit topic: writing there also needs ClusterAction.
             || (rules.IsAllowed(principal, host, operation, resource)
-                && (auditTopic is null || operation != Operation.Write || resource != Resource.Topic(auditTopic) || rules.IsAllowed(principal, host, Operation.ClusterAction, Resource.Cluster)));
+                && (auditTopic is null || operation != Operation.Write || resource != Resource.Topic(auditTopic)
+                    || rules.IsAllowed(principal, host, Operation.ClusterAction, Resource.Cluster)));
 
         public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
-            (principal.Type == Registry.Type && IsNeeded(principal, operation, new Resource(type, SchemasTopic))) || rules.IsAllowedOnAny(principal, host, operation, type);
+            (principal.Type == Registry.Type && IsNeeded(principal, operation, new Resource(type, SchemasTopic)))
+                || rules.IsAllowedOnAny(principal, host, operation, type);
 
         private bool IsNeeded(Principal principal, Operation operation, Resource resource) =>
-            principal == Registry ? resource == Resource.Topic(SchemasTopic) || (operation == Operation.Describe && resource.Type == ResourceType.Cluster)
-            : principal == AuditTrail.Writer ? (operation is Operation.Create or Operation.Write or Operation.Describe or Operation.DescribeConfigs && resource == Resource.Topic(auditTopic ?? "")) || (operation == Operation.Describe && resource.Type == ResourceType.Cluster)
-            : principal == Metrics && (operation is Operation.Describe or Operation.DescribeConfigs || (operation == Operation.Read && resource.Type == ResourceType.Topic));
+            principal == Registry
+                ? resource == Resource.Topic(SchemasTopic) || (operation == Operation.Describe && resource.Type == ResourceType.Cluster)
+            : principal == AuditTrail.Writer
+                ? (operation is Operation.Create or Operation.Write or Operation.Describe or Operation.DescribeConfigs
+                        && resource == Resource.Topic(auditTopic ?? ""))
+                    || (operation == Operation.Describe && resource.Type == ResourceType.Cluster)
+            : principal == Metrics
+                && (operation is Operation.Describe or Operation.DescribeConfigs
+                    || (operation == Operation.Read && resource.Type == ResourceType.Topic));
     }
 }

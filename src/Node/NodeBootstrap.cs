@@ -9,22 +9,28 @@ using Milena.Storage;
 
 namespace Milena.Node;
 
-/// <summary>What a node needs before it can have services: its ports to other nodes, the cluster that it finds through them, and its directories.</summary>
+/// <summary>
+/// What a node needs before it can have services: its ports to other nodes, the cluster that it finds through them, and its directories.
+/// </summary>
 /// <remarks>The node's services end what is in here. <see cref="DisposeAsync"/> is for a node that fails before it has services.</remarks>
 /// <param name="WasEmpty">Its directories held no data.</param>
 internal sealed record NodeBootstrap(
-    NodeConfiguration Configuration, ActorSystem System, TcpQuorumTransport Transport, NodeSelf Self, ClusterIdentity Identity, DataDirectories Directories, bool WasEmpty) : IAsyncDisposable
+    NodeConfiguration Configuration, ActorSystem System, TcpQuorumTransport Transport, NodeSelf Self, ClusterIdentity Identity,
+    DataDirectories Directories, bool WasEmpty) : IAsyncDisposable
 {
     /// <summary>Null where nodes talk to each other in clear text.</summary>
     public ClusterTls? Tls { get; init; }
 
-    /// <summary>How long the actor system may take to end: Akka waits for nodes that do not answer.</summary>
+    /// <summary>How long the actor system may take to end. Akka waits for nodes that do not answer.</summary>
     public static readonly TimeSpan SystemTimeout = TimeSpan.FromSeconds(8);
 
-    /// <param name="recordTime">As in <see cref="MilenaNode.StartAsync(NodeConfiguration, ILoggerFactory, TimeProvider, TimeProvider, NodeLinks, CancellationToken)"/>.</param>
+    /// <param name="recordTime">
+    /// As in <see cref="MilenaNode.StartAsync(NodeConfiguration, ILoggerFactory, TimeProvider, TimeProvider, NodeLinks, CancellationToken)"/>.
+    /// </param>
     /// <param name="stopping">Ends the wait for other nodes.</param>
     /// <exception cref="StartupException">A port is taken, or a directory cannot be used: one line that says what to do.</exception>
-    public static async Task<NodeBootstrap> RunAsync(NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, CancellationToken stopping)
+    public static async Task<NodeBootstrap> RunAsync(
+        NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, CancellationToken stopping)
     {
         var knownClusterId = DataDirectories.CheckClusterId(configuration, PhysicalDisk.Instance);
         var logger = logs.CreateLogger("Milena.Node");
@@ -35,7 +41,9 @@ internal sealed record NodeBootstrap(
         var system = await CreateSystemAsync(configuration, tls, transport, logs);
         try
         {
-            var self = new NodeSelf(configuration.NodeId, new QuorumEndpoint(VoterList.EndpointName, (configuration.QuorumListen ?? configuration.ClusterListen).Host, (ushort)transport.Port));
+            var self = new NodeSelf(
+                configuration.NodeId,
+                new QuorumEndpoint(VoterList.EndpointName, (configuration.QuorumListen ?? configuration.ClusterListen).Host, (ushort)transport.Port));
             system.ActorOf(Greeter.Props(self), Greeter.Name);
             var founding = new Founding(
                 system, configuration, self, DataDirectories.MetadataPathOf(configuration), knownClusterId, PhysicalDisk.Instance, time, logger);
@@ -68,7 +76,8 @@ internal sealed record NodeBootstrap(
     }
 
     /// <param name="transport">Disposed where the system cannot be made.</param>
-    private static async Task<ActorSystem> CreateSystemAsync(NodeConfiguration configuration, ClusterTls? tls, TcpQuorumTransport transport, ILoggerFactory logs)
+    private static async Task<ActorSystem> CreateSystemAsync(
+        NodeConfiguration configuration, ClusterTls? tls, TcpQuorumTransport transport, ILoggerFactory logs)
     {
         try
         {
@@ -81,13 +90,15 @@ internal sealed record NodeBootstrap(
             if (SocketErrorIn(e) is { } socket)
             {
                 throw new StartupException(
-                    $"Cannot listen for other nodes on {configuration.ClusterListen}: {socket.Message.TrimEnd('.')}. Stop what listens there, or choose another address with --cluster-listen.");
+                    $"Cannot listen for other nodes on {configuration.ClusterListen}: {socket.Message.TrimEnd('.')}. Stop what listens there, "
+                        + "or choose another address with --cluster-listen.");
             }
 
             throw;
         }
     }
 
-    /// <summary>Akka wraps it several times, in exceptions of different types.</summary>
-    private static SocketException? SocketErrorIn(Exception? error) => error as SocketException ?? (error is null ? null : SocketErrorIn(error.InnerException));
+    /// <summary>Finds a socket error, which Akka wraps several times in exceptions of different types.</summary>
+    private static SocketException? SocketErrorIn(Exception? error) =>
+        error as SocketException ?? (error is null ? null : SocketErrorIn(error.InnerException));
 }

@@ -1,11 +1,11 @@
 namespace Milena.Node;
 
 /// <summary>Why a node ended by itself.</summary>
-/// <param name="StartAgain">Its process is well, and is to start it anew: the cluster has gone on without it.</param>
+/// <param name="StartAgain">True if the process is healthy and should restart the node, because the cluster has continued without it.</param>
 /// <param name="IsMisconfigured">Another start would end in the same way until the configuration is changed.</param>
 public sealed record NodeEnd(string Reason, bool StartAgain, bool IsMisconfigured = false);
 
-/// <summary>Ends a node from within: its parts report here why it cannot go on. The first reason counts. Safe for several threads.</summary>
+/// <summary>Ends a node from within: its parts report here why it cannot continue. The first reason counts. Thread-safe.</summary>
 internal sealed class NodeEnding
 {
     private readonly TaskCompletionSource<NodeEnd> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -25,7 +25,7 @@ internal sealed class NodeEnding
     /// <summary>The process has to end, and would end again until its configuration is changed.</summary>
     public void Refuse(string reason) => End(new NodeEnd(reason, StartAgain: false, IsMisconfigured: true));
 
-    /// <summary>The node has to start anew within its process: the cluster has gone on without it.</summary>
+    /// <summary>The node must restart within its process, because the cluster has continued without it.</summary>
     public void StartAgain(string reason) => End(new NodeEnd(reason, StartAgain: true));
 
     private void End(NodeEnd end)

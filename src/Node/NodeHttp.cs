@@ -25,7 +25,8 @@ internal sealed class NodeHttp
 
     /// <param name="audit">Null where nothing is audited.</param>
     /// <exception cref="StartupException">A setting or a certificate cannot be used.</exception>
-    public NodeHttp(NodeConfiguration configuration, LoginMechanisms mechanisms, IAuthorizer authorizer, AuditTrail? audit, TimeProvider time, ILogger log)
+    public NodeHttp(
+        NodeConfiguration configuration, LoginMechanisms mechanisms, IAuthorizer authorizer, AuditTrail? audit, TimeProvider time, ILogger log)
     {
         (_authorizer, _audit) = (authorizer, audit);
         string? Find(string name, string? mechanism = null) =>
@@ -38,15 +39,18 @@ internal sealed class NodeHttp
             if (configuration.HttpTls)
             {
                 var mapping = Find("ssl.principal.mapping.rules") is { Length: > 0 } rules ? new PrincipalMapping(rules) : PrincipalMapping.Default;
-                _tls = new ServerTls(TlsOptions.From(name => Find(name)), clientCertificates, mapping, time, change => NodeLog.ListenerChanged(log, "HTTP", change));
+                _tls = new ServerTls(
+                    TlsOptions.From(name => Find(name)), clientCertificates, mapping, time, change => NodeLog.ListenerChanged(log, "HTTP", change));
             }
 
             if (configuration.HttpAuthentication.Count > 0 || clientCertificates != ClientCertificates.None)
             {
-                // Services on 127.0.0.1 are often reached from elsewhere, through a proxy.
+                // Unsigned tokens are never accepted (isLocal: false): a service on 127.0.0.1 is often reached from elsewhere through a proxy.
                 _logins = new HttpLogins(
                     configuration.HttpAuthentication.Contains("basic") ? mechanisms.PasswordsFor(name => Find(name, "PLAIN")) : null,
-                    configuration.HttpAuthentication.Contains("bearer") ? mechanisms.TokensOf(isLocal: false, name => Find(name, "OAUTHBEARER")) : null,
+                    configuration.HttpAuthentication.Contains("bearer")
+                        ? mechanisms.TokensOf(isLocal: false, name => Find(name, "OAUTHBEARER"))
+                        : null,
                     authorizer,
                     TimeSpan.FromMilliseconds(long.Parse(Find("connection.failed.authentication.delay.ms")!, CultureInfo.InvariantCulture)),
                     time,
@@ -72,10 +76,14 @@ internal sealed class NodeHttp
         };
     }
 
-    /// <summary>Whether clients show a certificate. As at Kafka's listeners, those that log in otherwise do so only where the setting is for these services alone.</summary>
+    /// <summary>
+    /// Whether clients present a certificate. As with Kafka's listeners, clients that log in otherwise do so only if the setting is made for the HTTP
+    /// listener itself.
+    /// </summary>
     public static ClientCertificates CertificatesOf(NodeConfiguration configuration) =>
         !configuration.HttpTls ? ClientCertificates.None
-        : (configuration.Kafka.FindSet(ListenerSettings.NameOf(Listener, "ssl.client.auth")) ?? (configuration.HttpAuthentication.Count > 0 ? null : configuration.Kafka.FindSet("ssl.client.auth"))) switch
+        : (configuration.Kafka.FindSet(ListenerSettings.NameOf(Listener, "ssl.client.auth"))
+            ?? (configuration.HttpAuthentication.Count > 0 ? null : configuration.Kafka.FindSet("ssl.client.auth"))) switch
         {
             "required" => ClientCertificates.Required,
             "requested" => ClientCertificates.Requested,
@@ -91,13 +99,15 @@ internal sealed class NodeHttp
     /// <returns>To be disposed when the client ends. Null where a client needs nothing special.</returns>
     public HttpMessageHandler? HandlerFor(Requester user) => _logins is null && _tls is null ? null : new OwnHandler(_logins, user, _tls);
 
-    /// <summary>As the other one, for a service of this node.</summary>
+    /// <summary>Like the other overload, for a service of this node.</summary>
     public HttpMessageHandler? HandlerFor(Principal service) => HandlerFor(new Requester(service, IPAddress.Loopback.ToString()));
 
     /// <summary>What a user that has logged in may do with schemas, for requests that this node makes for it.</summary>
     public HttpCaller CallerOf(Requester user) => new(user.Principal, user.Host, _authorizer) { Audit = _audit, Request = ("schema registry", null) };
 
-    /// <summary>Makes what asks the HTTP services of other nodes. Their certificates have to come from what <c>ssl.truststore.location</c> has.</summary>
+    /// <summary>
+    /// Creates the handler for requests to other nodes' HTTP services. Their certificates must be trusted by <c>ssl.truststore.location</c>.
+    /// </summary>
     public HttpMessageHandler PeerHandler() => _tls is null ? new SocketsHttpHandler { AllowAutoRedirect = false } : new RenewedHandler(_tls);
 
     private SslServerAuthenticationOptions OptionsFor(string host) => _tls!.OptionsFor(
@@ -110,7 +120,7 @@ internal sealed class NodeHttp
         },
         takesOwn: true);
 
-    /// <summary>Shows this node's certificate with those that it comes from, and begins anew when it was renewed.</summary>
+    /// <summary>Presents this node's certificate chain, and switches to new connections when the certificate is renewed.</summary>
     private sealed class RenewedHandler(ServerTls tls) : HttpMessageHandler
     {
         private volatile Inner _inner = new(tls);
@@ -119,7 +129,7 @@ internal sealed class NodeHttp
         {
             if (_inner.Identity != tls.Certificates.Identity)
             {
-                // Requests may be under way through the one before, whose connections end when they are idle.
+                // Do not dispose the old handler: it may have running requests. Its connections close when they are idle.
                 _inner = new Inner(tls);
             }
 
@@ -162,14 +172,20 @@ internal sealed class NodeHttp
         public OwnHandler(HttpLogins? logins, Requester user, ServerTls? tls)
         {
             (_logins, _authorization) = (logins, logins?.Issue(user));
-            // Rows that are no longer wanted end with their connection, as in the client for SQL.
-            var inner = new SocketsHttpHandler { AllowAutoRedirect = false, MaxResponseDrainSize = 0, PooledConnectionLifetime = TimeSpan.FromMinutes(5) };
+            // Close the connection instead of draining rows that are no longer wanted, as the SQL client does.
+            var inner = new SocketsHttpHandler
+            {
+                AllowAutoRedirect = false,
+                MaxResponseDrainSize = 0,
+                PooledConnectionLifetime = TimeSpan.FromMinutes(5)
+            };
             if (tls is not null)
             {
                 inner.SslOptions.LocalCertificateSelectionCallback = (_, _, _, _, _) => tls.Certificates.Identity!.TargetCertificate;
-                // The address is one of this node, whatever names its certificate has.
+                // Accept exactly this node's certificate, whatever names it has: the address belongs to this node.
                 inner.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) =>
-                    shown is not null && shown.GetRawCertData().AsSpan().SequenceEqual(tls.Certificates.Identity!.TargetCertificate.RawDataMemory.Span);
+                    shown is not null
+                        && shown.GetRawCertData().AsSpan().SequenceEqual(tls.Certificates.Identity!.TargetCertificate.RawDataMemory.Span);
             }
 
             InnerHandler = inner;

@@ -10,7 +10,9 @@ internal static partial class NodeLog
     [LoggerMessage(Level = LogLevel.Debug, Message = "{Request}: no answer of a controller yet: {Reason}")]
     public static partial void NoController(ILogger log, string request, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Other brokers are told to fetch from this one at {Address}, and nobody answers there: {Reason}. Check advertised.listeners")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Other brokers are told to fetch from this one at {Address}, and nobody answers there: {Reason}. Check advertised.listeners")]
     public static partial void AdvertisedInVain(ILogger log, string address, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "OPEN TO EVERYBODY: without a login, {What}. To close it, {Remedy}")]
@@ -19,16 +21,20 @@ internal static partial class NodeLog
     [LoggerMessage(Level = LogLevel.Warning, Message = "Listener {Listener}: {Change}")]
     public static partial void ListenerChanged(ILogger log, string listener, string change);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The keys for tokens cannot be read from {Address}, and clients with new ones cannot log in: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The keys for tokens cannot be read from {Address}, and clients with new ones cannot log in: {Reason}")]
     public static partial void NoTokenKeys(ILogger log, string address, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "A login over HTTP from {Host} has failed: {Reason}. Such failures since the last line about them: {Count}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "A login over HTTP from {Host} has failed: {Reason}. Such failures since the last line about them: {Count}")]
     public static partial void HttpLoginFailed(ILogger log, string host, string reason, int count);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Warning}")]
     public static partial void TierStoreLeft(ILogger log, string warning);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The file {File} cannot be used, so that this node does not warn when milena.tier.url changes: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The file {File} cannot be used, so that this node does not warn when milena.tier.url changes: {Reason}")]
     public static partial void TierStoreUnknown(ILogger log, string file, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Events for the audit wait, because the topic {Topic} cannot be written: {Reason}")]
@@ -46,16 +52,22 @@ internal static partial class NodeLog
     [LoggerMessage(Level = LogLevel.Warning, Message = "TLS between nodes: {Text}")]
     public static partial void ClusterTls(ILogger log, string text);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Clients will refuse the listener {Listener}: its certificate ({Subject}) has expired on {End:yyyy-MM-dd HH:mm} UTC")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Clients will refuse the listener {Listener}: its certificate ({Subject}) has expired on {End:yyyy-MM-dd HH:mm} UTC")]
     public static partial void CertificateExpired(ILogger log, string listener, string subject, DateTime end);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "{Directory} held no data: this node began with nothing, in cluster {ClusterId}. If it had data before, stop it and check that the disk is mounted")]
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "{Directory} held no data: this node began with nothing, in cluster {ClusterId}. If it had data before, "
+            + "stop it and check that the disk is mounted")]
     public static partial void BeganWithNothing(ILogger log, string directory, string clusterId);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "This node starts again within its process: {Reason}")]
     public static partial void StartsAgain(ILogger log, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Metrics, traces or logs do not reach the collector that OTEL_EXPORTER_OTLP_ENDPOINT names: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "Metrics, traces or logs do not reach the collector that OTEL_EXPORTER_OTLP_ENDPOINT names: {Reason}")]
     public static partial void NotExported(ILogger log, string reason);
 
     [LoggerMessage(Level = LogLevel.Critical, Message = "This node ends: {Reason}")]

@@ -4,7 +4,7 @@ using Milena.Schemas;
 
 namespace Milena.Node;
 
-/// <summary>Judges records for the broker by the cluster's schema registry, as this node has read it.</summary>
+/// <summary>Validates records for the broker against this node's copy of the schema registry.</summary>
 /// <param name="open">Gives the registry, and throws a <see cref="RegistryException"/> when the node stops.</param>
 internal sealed class RecordSchemas(Func<LocalRegistry> open) : IRecordSchemas
 {
@@ -26,7 +26,8 @@ internal sealed class RecordSchemas(Func<LocalRegistry> open) : IRecordSchemas
             if (subject is null || !registry.Has(subject, frame!))
             {
                 mayPassLater = true;
-                return $"The {part} names schema {NameOf(frame!)}, which is not registered{(subject is null ? "" : $" under the subject {subject}")}.";
+                return $"The {part} names schema {NameOf(frame!)}, "
+                    + $"which is not registered{(subject is null ? "" : $" under the subject {subject}")}.";
             }
 
             return !demand.ChecksData || IsData(registry.Peek(frame!)!.Schema, header, data, isInHeader)

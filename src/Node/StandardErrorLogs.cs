@@ -11,8 +11,9 @@ public enum LogFormat
 }
 
 /// <summary>Log lines on standard error: time, level, category, message. A service manager keeps and rotates them.</summary>
-/// <param name="also">Gets the same; null for nobody.</param>
-public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogFormat format = LogFormat.Text, ILoggerFactory? also = null) : ILoggerFactory
+/// <param name="also">A second logger factory that gets the same entries; null for none.</param>
+public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogFormat format = LogFormat.Text, ILoggerFactory? also = null)
+    : ILoggerFactory
 {
     public LogLevel Level => level;
 
@@ -28,8 +29,8 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
     }
 
     /// <summary>
-    /// Of the web server that serves health only warnings: its chatter about sockets that come and go is of no use to an operator. Its host logs nothing but
-    /// what it throws as well when it cannot start.
+    /// The lowest level logged for a category. The web server logs only warnings, because its messages about sockets are of no use to an operator.
+    /// Its host logs nothing, because it also throws every startup error.
     /// </summary>
     private static LogLevel LeastOf(string category, LogLevel level) => category switch
     {
@@ -38,7 +39,7 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
         _ => level,
     };
 
-    /// <summary>The message alone where a disk or the network is to blame: no line of the program's own has anything to do with it.</summary>
+    /// <summary>Formats an exception. Disk and network errors get only their message, because a stack trace says nothing about their cause.</summary>
     private static string? Cause(Exception? exception) => exception switch
     {
         null => null,
@@ -62,7 +63,8 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
                 var (now, message, cause) = (time.GetUtcNow(), formatter(state, exception), Cause(exception));
                 Console.Error.WriteLine(format == LogFormat.Json
                     ? JsonLogLine.Of(now, logLevel, category, message, state, cause)
-                    : $"{now:yyyy-MM-ddTHH:mm:ss.fffZ} {logLevel,-11} {category}: {message.ReplaceLineEndings(" ")}{(cause is null ? "" : $": {cause}")}");
+                    : $"{now:yyyy-MM-ddTHH:mm:ss.fffZ} {logLevel,-11} {category}: "
+                        + $"{message.ReplaceLineEndings(" ")}{(cause is null ? "" : $": {cause}")}");
                 also?.Log(logLevel, eventId, state, exception, formatter);
             }
         }

@@ -23,7 +23,7 @@ public static class CommandList
         new SchemaCheckCommand(), new SchemaRegisterCommand(), new SchemaGetCommand(),
         new ConnectSearchCommand(Plugins), new ConnectInstallCommand(Plugins), new ConnectRemoveCommand(Plugins), new ConnectListCommand(Plugins),
         new ConnectPreviewCommand(Plugins),
-        // The shorter name comes last: it would also take the words of the others.
+        // The shortest name comes last, because it would also match the other SQL commands.
         new SqlTestCommand(), new SqlMigrationsCommand(), new SqlCommand(),
     ], new StartCommand());
 

@@ -19,8 +19,10 @@ internal static class Greeting
             ("SQL", TextOf(node.SqlAddress)),
             ("health", TextOf(health)),
             ("data", node.DataDirectory),
-            // With TLS or a login, it would take more than a line.
-            ("try", listener.HasTls || listener.HasSasl ? null : $"echo hello | kcat -b {address} -t greetings -P; kcat -b {address} -t greetings -C -e"),
+            // No example for a listener with TLS or a login: it would need more than one line.
+            ("try", listener.HasTls || listener.HasSasl
+                ? null
+                : $"echo hello | kcat -b {address} -t greetings -P; kcat -b {address} -t greetings -C -e"),
         ];
         return string.Join(
             Environment.NewLine,

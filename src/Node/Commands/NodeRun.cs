@@ -17,11 +17,19 @@ internal static class NodeRun
     /// <param name="stopping">Stops the node, as SIGINT and SIGTERM do.</param>
     /// <returns>The program's exit code.</returns>
     /// <exception cref="StartupException">The node could not be started.</exception>
-    public static async Task<int> RunAsync(NodeConfiguration configuration, Terminal terminal, Func<Served, CancellationToken, Task<IAsyncDisposable?>> serve, CancellationToken stopping = default)
+    public static async Task<int> RunAsync(
+        NodeConfiguration configuration,
+        Terminal terminal,
+        Func<Served, CancellationToken, Task<IAsyncDisposable?>> serve,
+        CancellationToken stopping = default)
     {
         var hasServed = false;
         using var telemetry = TelemetryExport.Start(configuration);
-        using var logs = new StandardErrorLogs(Enum.TryParse<LogLevel>(configuration.LogLevel, ignoreCase: true, out var level) ? level : LogLevel.Information, TimeProvider.System, configuration.LogFormat, telemetry?.Logs);
+        using var logs = new StandardErrorLogs(
+            Enum.TryParse<LogLevel>(configuration.LogLevel, ignoreCase: true, out var level) ? level : LogLevel.Information,
+            TimeProvider.System,
+            configuration.LogFormat,
+            telemetry?.Logs);
         using var trouble = telemetry is null ? null : new ExportTrouble(logs.CreateLogger("Milena.Node"));
         try
         {
@@ -45,7 +53,9 @@ internal static class NodeRun
                 using var measured = telemetry is null ? null : await telemetry.MeasureAsync(node.Metrics);
                 var isFirst = !hasServed;
                 hasServed |= !node.Ended.IsCompleted;
-                await using var guest = node.Ended.IsCompleted ? null : await serve(new Served(node, configuration, health?.Address, isFirst), stop.Token);
+                await using var guest = node.Ended.IsCompleted
+                    ? null
+                    : await serve(new Served(node, configuration, health?.Address, isFirst), stop.Token);
                 var stopped = Task.Delay(Timeout.Infinite, stop.Token);
                 if (await Task.WhenAny(stopped, node.Ended) == stopped)
                 {
@@ -69,7 +79,7 @@ internal static class NodeRun
         catch (StartupException e) when (hasServed || configuration.LogFormat == LogFormat.Json)
         {
             await SayLastAsync(e.Message);
-            // A configuration that a node has served with is not at fault when the node cannot start again within its process.
+            // If the node has already served with this configuration, a failed restart is not a configuration error.
             return hasServed ? ExitCodes.Failure : ExitCodes.Usage;
         }
 

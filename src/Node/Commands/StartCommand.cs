@@ -35,5 +35,6 @@ public sealed class StartCommand : ICommand
     /// <summary>What the user has typed, laid over the environment.</summary>
     /// <exception cref="StartupException">A key is unknown, or a value does not fit.</exception>
     internal static NodeConfiguration Configure(CommandLine typed) =>
-        NodeConfiguration.Load(typed, Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(one => KeyValuePair.Create((string)one.Key, (string?)one.Value ?? "")));
+        NodeConfiguration.Load(typed, Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(one =>
+            KeyValuePair.Create((string)one.Key, (string?)one.Value ?? "")));
 }

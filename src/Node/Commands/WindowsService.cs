@@ -8,8 +8,8 @@ namespace Milena.Node.Commands;
 
 /// <summary>Runs a node for the service manager of Windows, which tells it when to stop. <c>deploy/windows-service.ps1</c> installs it.</summary>
 /// <remarks>
-/// The manager starts a service again whose process ends without a word, and leaves alone one that says that it has stopped. A node that failed therefore just ends; one whose
-/// configuration is wrong says that it has stopped, because a restart does not help.
+/// The service manager restarts a service whose process just exits, but not one that reports that it has stopped. So a failed node exits, and a
+/// misconfigured node reports a stop, because a restart would not help.
 /// </remarks>
 [SupportedOSPlatform("windows")]
 internal sealed class WindowsService : ServiceBase
@@ -38,7 +38,7 @@ internal sealed class WindowsService : ServiceBase
 
     protected override void OnStart(string[] args)
     {
-        // There is no console. The event log takes what systemd's journal takes elsewhere.
+        // A service has no console, so its output goes to the event log.
         var log = TextWriter.Synchronized(new EventWriter(EventLog));
         Console.SetError(log);
         _node = Task.Run(() => RunNodeAsync(new Terminal(log, log)));

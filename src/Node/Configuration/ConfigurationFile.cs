@@ -7,10 +7,12 @@ using Milena.Wire;
 
 namespace Milena.Node.Configuration;
 
-/// <summary>What a configuration file says, in HOCON or in Kafka's own format; a file of the latter has a name that ends in <c>.properties</c>.</summary>
+/// <summary>The contents of a configuration file, in HOCON or, if its name ends in <c>.properties</c>, in Kafka's format.</summary>
 /// <param name="Settings">By HOCON path or Kafka key, as on the command line.</param>
 /// <param name="Hocon">The whole file, for what it says about Akka; empty where it is Kafka's.</param>
-/// <param name="Unknown">A sentence for each key in Kafka's format that Milena does not know. Kafka takes them too, and plug-ins of its have keys of their own.</param>
+/// <param name="Unknown">
+/// A warning for each unknown key of a properties file. Kafka accepts unknown keys too, because its plug-ins have their own.
+/// </param>
 internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<string, string>> Settings, Config Hocon, IReadOnlyList<string> Unknown)
 {
     private const string KafkaExtension = ".properties";
@@ -21,7 +23,9 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
     public static ConfigurationFile Read(string path)
     {
         var text = ReadText(path);
-        return path.EndsWith(KafkaExtension, StringComparison.OrdinalIgnoreCase) && !HoconBlock().IsMatch(text) ? ReadProperties(path, text) : ReadHocon(path, text);
+        return path.EndsWith(KafkaExtension, StringComparison.OrdinalIgnoreCase) && !HoconBlock().IsMatch(text)
+            ? ReadProperties(path, text)
+            : ReadHocon(path, text);
     }
 
     /// <summary>UTF-8, or what a byte-order mark says; text that is not valid UTF-8 is in Latin-1, as Kafka reads its files.</summary>
@@ -33,7 +37,8 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
             var text = Decode(bytes, new UTF8Encoding(false, throwOnInvalidBytes: true)) ?? Decode(bytes, Encoding.Latin1)!;
             return !text.Contains('\0', StringComparison.Ordinal)
                 ? text
-                : throw new StartupException($"The configuration file {path} is not text, or is in UTF-16 without a byte-order mark: save it as UTF-8.");
+                : throw new StartupException(
+                    $"The configuration file {path} is not text, or is in UTF-16 without a byte-order mark: save it as UTF-8.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -70,7 +75,8 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
         }
     }
 
-    private static bool IsOurs(string key) => key.StartsWith("milena.", StringComparison.Ordinal) || key.StartsWith("akka.", StringComparison.Ordinal) || key.StartsWith("connect.", StringComparison.Ordinal)
+    private static bool IsOurs(string key) => key.StartsWith("milena.", StringComparison.Ordinal) || key.StartsWith("akka.", StringComparison.Ordinal)
+        || key.StartsWith("connect.", StringComparison.Ordinal)
         || key.StartsWith("ksql.", StringComparison.Ordinal)
         || key == NodeKeys.KafkasPluginPath;
 
@@ -85,7 +91,8 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
         {
             // Akka's parser throws plain exceptions of several types; whatever it says is about the text of the file.
             throw new StartupException(
-                $"The configuration file {path} is not valid HOCON: {e.Message.ReplaceLineEndings(" ").TrimEnd('.', ' ')}. Where it is one of Kafka's, let its name end in {KafkaExtension}.");
+                $"The configuration file {path} is not valid HOCON: {e.Message.ReplaceLineEndings(" ").TrimEnd('.', ' ')}. "
+                    + $"Where it is one of Kafka's, let its name end in {KafkaExtension}.");
         }
 
         if (hocon.IsEmpty)
@@ -93,10 +100,12 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
             return None;
         }
 
-        if (hocon.Root.GetObject().Items.Keys.FirstOrDefault(root => root is not ("milena" or "kafka" or "connect" or "ksql" or "akka")) is { } unknown)
+        if (hocon.Root.GetObject().Items.Keys.FirstOrDefault(root =>
+            root is not ("milena" or "kafka" or "connect" or "ksql" or "akka")) is { } unknown)
         {
             throw new StartupException(
-                $"Unknown key '{unknown}' in the configuration file: settings stand under milena, kafka, connect, ksql or akka. Where the file is one of Kafka's, let its name end in {KafkaExtension}.");
+                $"Unknown key '{unknown}' in the configuration file: settings stand under milena, kafka, connect, ksql or akka. "
+                    + $"Where the file is one of Kafka's, let its name end in {KafkaExtension}.");
         }
 
         var own = Flatten(hocon, "milena").Select(one => KeyValuePair.Create($"milena.{one.Key}", one.Value));
@@ -131,7 +140,7 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
         }
     }
 
-    /// <summary>Begins a part of a HOCON file, and could be nothing in one of Kafka's.</summary>
+    /// <summary>Matches the start of a HOCON block, which makes no sense in a properties file.</summary>
     [GeneratedRegex(@"^\s*(?:milena|kafka|connect|ksql|akka)\s*\{", RegexOptions.Multiline)]
     private static partial Regex HoconBlock();
 }

@@ -15,12 +15,15 @@ public sealed record HostPort(string Host, int Port)
             throw new StartupException($"'{text}' is no value for {setting}: it takes HOST:PORT.");
         }
 
-        // Of the ways to write an IPv6 address the shortest is taken, so that two nodes that mean the same write the same.
+        // Normalize IPv6 addresses, so that two nodes write the same address as the same string.
         var host = text[..colon].Trim('[', ']');
-        return new HostPort(IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 ? address.ToString() : host, port);
+        return new HostPort(
+            IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 ? address.ToString() : host, port);
     }
 
-    /// <summary>The address to bind. An empty host is every address of the machine, in IPv6 too where it has that; 0.0.0.0 is every IPv4 address.</summary>
+    /// <summary>
+    /// The address to bind. An empty host is every address of the machine, in IPv6 too where it has that; 0.0.0.0 is every IPv4 address.
+    /// </summary>
     /// <exception cref="StartupException">The name has no address.</exception>
     public IPEndPoint ToEndPoint()
     {

@@ -5,7 +5,7 @@ using Milena.Model;
 namespace Milena.Node.Configuration;
 
 /// <summary>Replaces values that Kafka's table of settings allows, and with which a coordinator's topic cannot be made or written.</summary>
-/// <remarks>They are not refused, because a node that has such a value and uses no groups, or has its topics already, must go on starting.</remarks>
+/// <remarks>They are not refused, because a node with such a value must still start if it uses no groups or already has its topics.</remarks>
 internal static class InternalTopicSettings
 {
     /// <summary>The least <c>segment.bytes</c> of any topic.</summary>

@@ -57,7 +57,7 @@ public sealed record NodeConfiguration(
     /// <summary>A sentence for each setting that has another value than the node was given.</summary>
     internal IReadOnlyList<string> Corrections { get; init; } = [];
 
-    /// <summary>The user that a cluster without any begins with.</summary>
+    /// <summary>The first user, created in a cluster that has no users.</summary>
     public FirstUser? FirstUser { get; init; }
 
     public LogFormat LogFormat { get; init; }
@@ -71,18 +71,22 @@ public sealed record NodeConfiguration(
     /// <summary>Whether the HTTP services are served over TLS.</summary>
     public bool HttpTls { get; init; }
 
-    /// <summary>The topic that tells which client did what; null for none.</summary>
+    /// <summary>The topic for audit events; null for no audit.</summary>
     public string? AuditTopic { get; init; }
 
-    /// <summary>What is told there beside refusals and failed logins.</summary>
+    /// <summary>The events that are audited besides refusals and failed logins.</summary>
     public AuditedKinds AuditEvents { get; init; }
 
     /// <summary>How the node watches the cluster; null where it does not.</summary>
     public AlertSettings? Alerts { get; init; }
 
-    /// <summary>The HTTP services that this node has, and where they listen. Its health is none of them.</summary>
+    /// <summary>The HTTP services of this node and their addresses, without the health endpoints.</summary>
     public IEnumerable<(string Name, HostPort At)> HttpServices =>
-        from service in new[] { ("schema registry", RegistryListen), ("REST proxy", RestListen), ("connectors", ConnectListen), ("SQL", SqlListen), ("console", ConsoleListen) }
+        from service in new[]
+        {
+            ("schema registry", RegistryListen), ("REST proxy", RestListen), ("connectors", ConnectListen), ("SQL", SqlListen),
+            ("console", ConsoleListen)
+        }
         where service.Item2 is not null
         select (service.Item1, service.Item2.Address);
 
@@ -92,11 +96,11 @@ public sealed record NodeConfiguration(
     private const string TierEnable = "remote.log.storage.system.enable";
     private const string KafkaPrefix = "KAFKA_";
 
-    /// <summary>Of settings, and of the variables that Kafka Connect's images read.</summary>
+    /// <summary>The prefixes of Kafka Connect's settings, and of the environment variables that its images read.</summary>
     private const string ConnectPrefix = "connect.";
     private const string ConnectVariable = "CONNECT_";
 
-    /// <summary>Of settings, and of the variables that ksqlDB's images read.</summary>
+    /// <summary>The prefixes of ksqlDB's settings, and of the environment variables that its images read.</summary>
     private const string SqlPrefix = "ksql.";
     private const string SqlVariable = "KSQL_";
 
@@ -107,7 +111,8 @@ public sealed record NodeConfiguration(
     private static readonly HostPort DefaultConsole = new("127.0.0.1", 9021);
 
     /// <param name="environment">
-    /// The process's variables. Those that begin with <c>KAFKA_</c> and name a setting count, as in Kafka's image, and so do those of <see cref="NodeKeys.OfVariable"/>.
+    /// The process's variables. Those that begin with <c>KAFKA_</c> and name a setting count, as in Kafka's image, and so do those of
+    /// <see cref="NodeKeys.OfVariable"/>.
     /// </param>
     /// <exception cref="StartupException">A key is unknown, or a value does not fit; the message names it.</exception>
     public static NodeConfiguration Load(CommandLine commandLine, IEnumerable<KeyValuePair<string, string>> environment)
@@ -175,9 +180,11 @@ public sealed record NodeConfiguration(
     }
 
     /// <summary>Kafka's image mapping: KAFKA_LOG_RETENTION_MS is log.retention.ms; two underscores are one, three a dash.</summary>
-    public static string? SettingOf(string variable) => variable.StartsWith(KafkaPrefix, StringComparison.Ordinal) ? NameOf(variable[KafkaPrefix.Length..]) : null;
+    public static string? SettingOf(string variable) =>
+        variable.StartsWith(KafkaPrefix, StringComparison.Ordinal) ? NameOf(variable[KafkaPrefix.Length..]) : null;
 
-    private static string NameOf(string variable) => variable.ToLowerInvariant().Replace("___", "-").Replace("__", "\u0001").Replace('_', '.').Replace('\u0001', '_');
+    private static string NameOf(string variable) =>
+        variable.ToLowerInvariant().Replace("___", "-").Replace("__", "\u0001").Replace('_', '.').Replace('\u0001', '_');
 
     /// <summary>The folders that a list with commas names.</summary>
     internal static IReadOnlyList<string> ListOf(string paths) => [.. SettingDefinition.SplitList(paths).Select(Path.GetFullPath)];
@@ -199,19 +206,24 @@ public sealed record NodeConfiguration(
         }
 
         var corrections = InternalTopicSettings.Correct(kafka);
-        if (kafka.TryGetValue("replica.selector.class", out var selector) && selector.Length > 0 && !selector.EndsWith(".RackAwareReplicaSelector", StringComparison.Ordinal))
+        if (kafka.TryGetValue("replica.selector.class", out var selector) && selector.Length > 0
+            && !selector.EndsWith(".RackAwareReplicaSelector", StringComparison.Ordinal))
         {
-            throw new StartupException($"'{selector}' is no value for replica.selector.class: the one that is built in is org.apache.kafka.common.replica.RackAwareReplicaSelector.");
+            throw new StartupException(
+                $"'{selector}' is no value for replica.selector.class: "
+                    + "the one that is built in is org.apache.kafka.common.replica.RackAwareReplicaSelector.");
         }
 
-        var nodeId = Number(own, NodeKeys.NodeId, kafka.TryGetValue("node.id", out var id) ? int.Parse(id, CultureInfo.InvariantCulture) : 1, 0, int.MaxValue);
+        var nodeId = Number(
+            own, NodeKeys.NodeId, kafka.TryGetValue("node.id", out var id) ? int.Parse(id, CultureInfo.InvariantCulture) : 1, 0, int.MaxValue);
         var data = own.GetValueOrDefault(NodeKeys.Data) ?? kafka.GetValueOrDefault("log.dirs") ?? kafka.GetValueOrDefault("log.dir") ?? "data";
         if (SettingDefinition.SplitList(data).Length == 0)
         {
             throw new StartupException("No data directory is named: --data, or log.dirs, is empty.");
         }
 
-        if (kafka.TryGetValue(CordonedLogDirs.Setting, out var cordoned) && CordonedLogDirs.Check(cordoned, SettingDefinition.SplitList(data)) is { } wrongDirectory)
+        if (kafka.TryGetValue(CordonedLogDirs.Setting, out var cordoned)
+            && CordonedLogDirs.Check(cordoned, SettingDefinition.SplitList(data)) is { } wrongDirectory)
         {
             throw new StartupException(wrongDirectory);
         }
@@ -227,9 +239,15 @@ public sealed record NodeConfiguration(
         var clusterListen = HostPort.Parse(own.GetValueOrDefault(NodeKeys.ClusterListen) ?? "127.0.0.1:4053", NodeKeys.ClusterListen);
         var tier = TierSettings.Read(own);
         var unknown = file.Unknown;
-        if (own.ContainsKey(NodeKeys.Data) && (kafka.GetValueOrDefault("log.dirs") ?? kafka.GetValueOrDefault("log.dir")) is { } ignored && ignored != data)
+        if (own.ContainsKey(NodeKeys.Data) && (kafka.GetValueOrDefault("log.dirs") ?? kafka.GetValueOrDefault("log.dir")) is { } ignored
+            && ignored != data)
         {
-            unknown = [.. unknown, $"log.dirs={ignored} has no effect, since {NodeKeys.Data} is set, which is --data. That one takes several directories too, with commas in between."];
+            unknown =
+            [
+                .. unknown,
+                $"log.dirs={ignored} has no effect, since {NodeKeys.Data} is set, which is --data. That one takes several directories too, "
+                    + "with commas in between."
+            ];
         }
 
         if (own.ContainsKey(NodeKeys.Listen) && kafka.GetValueOrDefault("listeners") is { } unused)
@@ -237,9 +255,11 @@ public sealed record NodeConfiguration(
             unknown = [.. unknown, $"listeners={unused} has no effect, since {NodeKeys.Listen} is set, which is --listen."];
         }
 
-        if (kafka.GetValueOrDefault("super.users") is { } users && users.Split(';').FirstOrDefault(user => user.Split(',').Skip(1).Any(part => part.TrimStart().StartsWith("User:", StringComparison.Ordinal))) is { } several)
+        if (kafka.GetValueOrDefault("super.users") is { } users && users.Split(';').FirstOrDefault(user =>
+            user.Split(',').Skip(1).Any(part => part.TrimStart().StartsWith("User:", StringComparison.Ordinal))) is { } several)
         {
-            unknown = [.. unknown, $"super.users has '{several.Trim()}', which is one name with a comma in it: between several users stands a semicolon."];
+            unknown =
+                [.. unknown, $"super.users has '{several.Trim()}', which is one name with a comma in it: between several users stands a semicolon."];
         }
 
         kafka["node.id"] = nodeId.ToString(CultureInfo.InvariantCulture);
@@ -262,7 +282,9 @@ public sealed record NodeConfiguration(
             ServiceOf(NodeRoles.Connect, NodeKeys.ConnectListen, DefaultConnect),
             ServiceOf(NodeRoles.Sql, NodeKeys.SqlListen, DefaultSql),
             ServiceOf(NodeRoles.Console, NodeKeys.ConsoleListen, DefaultConsole),
-            ListOf(own.GetValueOrDefault(NodeKeys.PluginPath) ?? "") is { Count: > 0 } plugins ? plugins : [Path.GetFullPath(Path.Combine(SettingDefinition.SplitList(data)[0], "plugins"))],
+            ListOf(own.GetValueOrDefault(NodeKeys.PluginPath) ?? "") is { Count: > 0 } plugins
+                ? plugins
+                : [Path.GetFullPath(Path.Combine(SettingDefinition.SplitList(data)[0], "plugins"))],
             join,
             new StaticSettings(kafka),
             Number(own, NodeKeys.MaxInFlightBytes, 512L << 20, 1 << 20, long.MaxValue),
@@ -298,7 +320,9 @@ public sealed record NodeConfiguration(
             roles.Contains(role) ? ServiceAddress.Parse(own.GetValueOrDefault(key), key, @default) : null;
     }
 
-    /// <summary>A file from a cluster of several would otherwise make a cluster of each of its nodes.</summary>
+    /// <summary>
+    /// Refuses a Kafka file that lists several controllers while <c>--join</c> is missing. Each node would otherwise found its own cluster.
+    /// </summary>
     private static void RequireSoleNode(Dictionary<string, string> kafka)
     {
         foreach (var setting in new[] { "controller.quorum.voters", "controller.quorum.bootstrap.servers" })
@@ -306,7 +330,8 @@ public sealed record NodeConfiguration(
             if (SettingDefinition.SplitList(kafka.GetValueOrDefault(setting) ?? "") is { Length: > 1 } others)
             {
                 throw new StartupException(
-                    $"{setting} names {others.Length} nodes, which do not meet there: give each a --cluster-listen, and the same list of these addresses in --join.");
+                    $"{setting} names {others.Length} nodes, which do not meet there: give each a --cluster-listen, "
+                        + "and the same list of these addresses in --join.");
             }
         }
     }
@@ -323,29 +348,34 @@ public sealed record NodeConfiguration(
         }
     }
 
-    /// <summary>Confluent's services have such names in capital letters, and NONE.</summary>
+    /// <summary>Parses the list of login schemes. Upper case and NONE are accepted, because Confluent's services use them.</summary>
     private static List<string> HttpAuthenticationOf(string text)
     {
         var schemes = SettingDefinition.SplitList(text).Select(one => one.ToLowerInvariant()).Distinct().ToList();
         return schemes is ["none"] ? []
-            : schemes.Find(one => one is not ("basic" or "bearer")) is { } unknown ? throw new StartupException($"'{unknown}' is no value for {NodeKeys.HttpAuthentication}: it takes basic, bearer, or both with a comma in between.")
+            : schemes.Find(one => one is not ("basic" or "bearer")) is { } unknown
+                ? throw new StartupException(
+                    $"'{unknown}' is no value for {NodeKeys.HttpAuthentication}: it takes basic, bearer, or both with a comma in between.")
             : schemes;
     }
 
     private static string? AuditTopicOf(string? name) =>
         string.IsNullOrEmpty(name) ? null
         : !TopicNames.TryValidate(name, out var reason) ? throw new StartupException($"'{name}' is no value for {NodeKeys.AuditTopic}: {reason}")
-        : TopicNames.IsInternal(name) ? throw new StartupException($"'{name}' is no value for {NodeKeys.AuditTopic}: the cluster needs that topic itself.")
+        : TopicNames.IsInternal(name)
+            ? throw new StartupException($"'{name}' is no value for {NodeKeys.AuditTopic}: the cluster needs that topic itself.")
         : name;
 
-    private static AuditedKinds AuditEventsOf(string text) => SettingDefinition.SplitList(text).Aggregate(AuditedKinds.None, (all, one) => all | one switch
-    {
-        "none" => AuditedKinds.None,
-        "management" => AuditedKinds.Management,
-        "produce" => AuditedKinds.Produce,
-        "consume" => AuditedKinds.Consume,
-        _ => throw new StartupException($"'{one}' is no value for {NodeKeys.AuditEvents}: it takes management, produce and consume, with commas in between, or none."),
-    });
+    private static AuditedKinds AuditEventsOf(string text) =>
+        SettingDefinition.SplitList(text).Aggregate(AuditedKinds.None, (all, one) => all | one switch
+        {
+            "none" => AuditedKinds.None,
+            "management" => AuditedKinds.Management,
+            "produce" => AuditedKinds.Produce,
+            "consume" => AuditedKinds.Consume,
+            _ => throw new StartupException(
+                $"'{one}' is no value for {NodeKeys.AuditEvents}: it takes management, produce and consume, with commas in between, or none."),
+        });
 
     private static List<HostPort> JoinOf(string text)
     {
@@ -358,7 +388,8 @@ public sealed record NodeConfiguration(
     private static string Known(string key) => NodeKeys.All.Contains(key)
         ? key
         : throw new StartupException(
-            $"Unknown setting '{key}'. The nearest known one is '{NodeKeys.All.MaxBy(known => known.Zip(key).TakeWhile(pair => pair.First == pair.Second).Count())}'.");
+            $"Unknown setting '{key}'. "
+                + $"The nearest known one is '{NodeKeys.All.MaxBy(known => known.Zip(key).TakeWhile(pair => pair.First == pair.Second).Count())}'.");
 
     private static bool Flag(Dictionary<string, string> settings, string key, bool @default) => !settings.TryGetValue(key, out var text) ? @default
         : bool.TryParse(text, out var value) ? value

@@ -17,10 +17,10 @@ public static class NodeKeys
     public const string ConsoleListen = "milena.console.listen";
     public const string PluginPath = "milena.connect.plugin-path";
 
-    /// <summary>The name that the setting before has in Kafka Connect.</summary>
+    /// <summary>Kafka Connect's name for the setting above.</summary>
     public const string KafkasPluginPath = "plugin.path";
 
-    /// <summary>The user that a cluster without any begins with, as for Kafka's <c>kafka-storage format</c>.</summary>
+    /// <summary>The first user of a cluster that has no users, as with <c>kafka-storage format</c>.</summary>
     public const string AddScram = "milena.add-scram";
 
     public const string Roles = "milena.roles";
@@ -46,13 +46,13 @@ public static class NodeKeys
 
     public const string HttpTls = "milena.http.tls";
 
-    /// <summary>The topic that tells which client did what; without it, none does.</summary>
+    /// <summary>The topic for audit events. Without it, nothing is audited.</summary>
     public const string AuditTopic = "milena.audit.topic";
 
-    /// <summary>What is told there beside refusals.</summary>
+    /// <summary>The events that are audited besides refusals.</summary>
     public const string AuditEvents = "milena.audit.events";
 
-    /// <summary>Any of these has the node watch the cluster.</summary>
+    /// <summary>Any of these four settings switches alerts on.</summary>
     public const string AlertsWebhook = "milena.alerts.webhook.url";
 
     public const string AlertsIntervalMs = "milena.alerts.interval-ms";
@@ -62,14 +62,20 @@ public static class NodeKeys
     public static IReadOnlyList<string> All { get; } =
     [
         AddScram,
-        NodeId, Data, Listen, ClusterListen, Join, QuorumListen, MetricsListen, RegistryListen, RestListen, ConnectListen, SqlListen, ConsoleListen, PluginPath, Roles,
-        MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve, TierUrl, .. TierSettings.Keys, LogLevel, LogFormat, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls,
+        NodeId, Data, Listen, ClusterListen, Join, QuorumListen, MetricsListen, RegistryListen, RestListen, ConnectListen, SqlListen, ConsoleListen,
+        PluginPath, Roles,
+        MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve, TierUrl, .. TierSettings.Keys,
+        LogLevel, LogFormat, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls,
         AuditTopic, AuditEvents, AlertsWebhook, AlertsIntervalMs, AlertsHoldMs, AlertsLag,
     ];
 
-    /// <summary>The setting that a variable of the process names: <c>MILENA_REGISTRY_LISTEN</c> is <c>milena.registry.listen</c>. Null where it names none.</summary>
+    /// <summary>
+    /// The setting that a variable of the process names: <c>MILENA_REGISTRY_LISTEN</c> is <c>milena.registry.listen</c>. Null where it names none.
+    /// </summary>
     public static string? OfVariable(string variable) =>
-        variable.StartsWith("MILENA_", StringComparison.Ordinal) ? All.FirstOrDefault(key => key.Replace('.', '_').Replace('-', '_').ToUpperInvariant() == variable) : null;
+        variable.StartsWith("MILENA_", StringComparison.Ordinal)
+            ? All.FirstOrDefault(key => key.Replace('.', '_').Replace('-', '_').ToUpperInvariant() == variable)
+            : null;
 }
 
 /// <summary>The configuration cannot be used. The message is one line that says what to do; no stack trace helps the user.</summary>

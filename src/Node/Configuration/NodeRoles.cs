@@ -26,6 +26,7 @@ public static class NodeRoles
 
         return roles.Contains(Broker)
             ? roles
-            : throw new StartupException($"{NodeKeys.Roles} is '{text}', and lacks '{Broker}': the other services of a node work through its broker.");
+            : throw new StartupException(
+                $"{NodeKeys.Roles} is '{text}', and lacks '{Broker}': the other services of a node work through its broker.");
     }
 }

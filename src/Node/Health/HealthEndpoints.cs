@@ -6,10 +6,10 @@ using Milena.Node.Metrics;
 
 namespace Milena.Node.Health;
 
-/// <summary>HTTP paths for operators and their tools: probes, whether a restart is safe, how far an emptying has come, and draining.</summary>
+/// <summary>HTTP paths for operators and their tools: probes, restart safety, decommission progress and draining.</summary>
 /// <remarks>
-/// It outlives the nodes of its process: while one starts, or starts again, it says so. Any client that reaches the port can drain the node, so it
-/// is off unless an address is given.
+/// The endpoints outlive the node instances of the process, and report when a node is starting or restarting. Any client that reaches the port can
+/// drain the node, so they are off unless an address is given.
 /// </remarks>
 public sealed class HealthEndpoints : IAsyncDisposable
 {
@@ -27,14 +27,14 @@ public sealed class HealthEndpoints : IAsyncDisposable
         set => _paths.Node = value;
     }
 
-    /// <summary>Its metrics.</summary>
+    /// <summary>The metrics of the running node.</summary>
     internal MetricsPage? Metrics
     {
         get => _paths.Metrics;
         set => _paths.Metrics = value;
     }
 
-    /// <summary>The address it really has.</summary>
+    /// <summary>The address that is really bound.</summary>
     public Uri Address => _host.Address;
 
     /// <exception cref="StartupException">The address cannot be listened on.</exception>
@@ -49,7 +49,8 @@ public sealed class HealthEndpoints : IAsyncDisposable
         }
         catch (IOException e)
         {
-            throw new StartupException($"Cannot listen on {listen} for health and draining: {e.Message.TrimEnd('.')}. Choose another address with --metrics-listen.");
+            throw new StartupException(
+                $"Cannot listen on {listen} for health and draining: {e.Message.TrimEnd('.')}. Choose another address with --metrics-listen.");
         }
     }
 

@@ -23,7 +23,7 @@ internal sealed class HealthPaths
         set => _node = value;
     }
 
-    /// <summary>Its metrics.</summary>
+    /// <summary>The metrics of the running node.</summary>
     public MetricsPage? Metrics
     {
         get => _metrics;
@@ -44,7 +44,8 @@ internal sealed class HealthPaths
             ("/drain", "GET") => DrainedAsync(context, StatusCodes.Status200OK),
             ("/drain", "POST") => ChangeAsync(context, node => node.Drain()),
             ("/drain", "DELETE") => ChangeAsync(context, node => node.Return()),
-            ("/health/live" or "/health/startup" or "/health/ready" or "/health/safe-to-restart" or "/metrics" or "/decommission" or "/drain", _) => EndAsync(context, StatusCodes.Status405MethodNotAllowed),
+            ("/health/live" or "/health/startup" or "/health/ready" or "/health/safe-to-restart" or "/metrics" or "/decommission" or "/drain", _) =>
+                EndAsync(context, StatusCodes.Status405MethodNotAllowed),
             _ => EndAsync(context, StatusCodes.Status404NotFound),
         };
     }
@@ -110,21 +111,23 @@ internal sealed class HealthPaths
         await DrainedAsync(context, isDone ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
     }
 
-    private Task DrainedAsync(HttpContext context, int status) => WriteAsync(context, status, json => json.WriteBoolean("drained", _node?.IsDrained == true));
+    private Task DrainedAsync(HttpContext context, int status) =>
+        WriteAsync(context, status, json => json.WriteBoolean("drained", _node?.IsDrained == true));
 
     /// <param name="warnings">Left out where there are none.</param>
-    private static Task WriteAsync(HttpContext context, bool isUp, IReadOnlyCollection<string> reasons, IReadOnlyCollection<string>? warnings = null) => WriteAsync(
-        context,
-        isUp ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
-        json =>
-        {
-            json.WriteString("status", isUp ? "UP" : "DOWN");
-            WriteReasons(json, reasons);
-            if (warnings is { Count: > 0 })
+    private static Task WriteAsync(
+        HttpContext context, bool isUp, IReadOnlyCollection<string> reasons, IReadOnlyCollection<string>? warnings = null) => WriteAsync(
+            context,
+            isUp ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
+            json =>
             {
-                WriteTexts(json, "warnings", warnings);
-            }
-        });
+                json.WriteString("status", isUp ? "UP" : "DOWN");
+                WriteReasons(json, reasons);
+                if (warnings is { Count: > 0 })
+                {
+                    WriteTexts(json, "warnings", warnings);
+                }
+            });
 
     private static Task WriteAsync(HttpContext context, int status, Action<Utf8JsonWriter> write)
     {

@@ -5,12 +5,12 @@ using Milena.Node.Services;
 
 namespace Milena.Node.Health;
 
-/// <summary>How a node is, as those see it who start, stop and route to it.</summary>
+/// <summary>The health of a node, for the tools that start it, stop it and route to it.</summary>
 /// <param name="BrokerId">This node's own id.</param>
 /// <param name="Problems">What is wrong with its services, a sentence each; what clients notice comes first.</param>
 /// <param name="MinInSync">What a topic, by name, asks for (<c>min.insync.replicas</c>).</param>
-/// <param name="Drain">Has the others lead, and be in sync without it; false where the controller did not answer.</param>
-/// <param name="Return">Takes that back.</param>
+/// <param name="Drain">Moves the node's leaderships away and takes it out of the ISRs; false if the controller did not answer.</param>
+/// <param name="Return">Undoes the drain.</param>
 public sealed record NodeHealth(
     int BrokerId,
     Func<IEnumerable<string>> Problems,

@@ -5,9 +5,11 @@ using Milena.Model;
 
 namespace Milena.Node.Health;
 
-/// <summary>Whether a node may be stopped without anybody noticing more than a change of leaders.</summary>
+/// <summary>Whether a node can be stopped with no effect on clients beyond a change of leaders.</summary>
 /// <param name="Reasons">Why not, a sentence each; empty when it may.</param>
-/// <param name="Interrupted">Partitions that stop whenever this node does, because they have no more replicas than have to be in sync: no reason to wait.</param>
+/// <param name="Interrupted">
+/// The number of partitions that stop whenever this node does, because all their replicas must be in sync. Waiting would not help them.
+/// </param>
 public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupted)
 {
     private const int MaxNamed = 5;
@@ -16,7 +18,7 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
 
     /// <param name="minInSync">What a topic, by name, asks for (<c>min.insync.replicas</c>).</param>
     /// <param name="voters">The ids of the metadata quorum's voters.</param>
-    /// <param name="replaced">Those voters whose node runs with another directory now, so that it does not vote.</param>
+    /// <param name="replaced">The voters whose node now runs with another directory, and therefore does not vote.</param>
     public static RestartSafety Of(
         MetadataImage image, int brokerId, Func<string, int> minInSync, IReadOnlyCollection<int> voters, IReadOnlyCollection<ReplicaKey> replaced)
     {
@@ -47,7 +49,9 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
 
         if (lacking.Count > 0)
         {
-            reasons.Add($"{lacking.Count} partitions would have too few replicas in sync: {string.Join(", ", lacking.Take(MaxNamed))}{(lacking.Count > MaxNamed ? ", ..." : "")}");
+            reasons.Add(
+                $"{lacking.Count} partitions would have too few replicas in sync: "
+                    + $"{string.Join(", ", lacking.Take(MaxNamed))}{(lacking.Count > MaxNamed ? ", ..." : "")}");
         }
 
         var votersLeft = voters.Count(id => id != brokerId && IsIn(image, id) && replaced.All(voter => voter.Id != id));

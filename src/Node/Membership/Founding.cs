@@ -11,19 +11,29 @@ using Milena.Storage;
 namespace Milena.Node.Membership;
 
 /// <summary>What a node knows of its cluster before its metadata log tells it more.</summary>
-/// <param name="FirstVoters">Who votes while the metadata log does not say so: the same at each of them; empty at a node that joins later.</param>
+/// <param name="FirstVoters">The voters until the metadata log lists them. Equal on all founders; empty on a node that joins later.</param>
 /// <param name="Bootstrap">Where to look for the quorum's leader.</param>
 public sealed record ClusterIdentity(string ClusterId, Guid DirectoryId, VoterSet FirstVoters, ImmutableArray<QuorumPeer> Bootstrap);
 
-/// <summary>Finds out which cluster this node belongs to: its own, the one it was in, the one that others founded, or the one that it founds with them.</summary>
+/// <summary>
+/// Finds out which cluster this node belongs to: its own, the one it was in, the one that others founded, or the one that it founds with them.
+/// </summary>
 /// <remarks>
-/// What the directory holds wins over <c>--join</c>. An empty node that is listed waits until all that are listed answer: if one of them belongs to a
-/// cluster, it joins that; if all are empty, they found one, and each computes the same voters and the same id. A node that is not listed
-/// joins and never founds. Founders write down what they agreed on before they act on it, so each may die at any point.
+/// The directory's contents win over <c>--join</c>. An empty node that is listed waits until all listed nodes answer. If one of them belongs to a
+/// cluster, the node joins it; if all are empty, they found a cluster, and each computes the same voters and the same id. A node that is not listed
+/// joins and never founds. Founders persist the agreement before they act on it, so each may crash at any point.
 /// </remarks>
-/// <param name="directory">The metadata log's.</param>
+/// <param name="directory">The directory of the metadata log.</param>
 /// <param name="knownClusterId">The cluster that another directory of this node belongs to; null where all are new.</param>
-internal sealed class Founding(ActorSystem system, NodeConfiguration configuration, NodeSelf self, string directory, string? knownClusterId, IDisk disk, TimeProvider time, ILogger logger)
+internal sealed class Founding(
+    ActorSystem system,
+    NodeConfiguration configuration,
+    NodeSelf self,
+    string directory,
+    string? knownClusterId,
+    IDisk disk,
+    TimeProvider time,
+    ILogger logger)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
@@ -120,11 +130,12 @@ internal sealed class Founding(ActorSystem system, NodeConfiguration configurati
 
     private ClusterIdentity? TryAgree(Guid directoryId, IAm?[] answers)
     {
-        // One that has not looked into its directory yet has not said who it is.
+        // Ignore nodes that have not read their directory yet: their identity is unknown.
         var there = answers.OfType<IAm>().Where(one => one.DirectoryId != Guid.Empty).ToList();
         if (there.Exists(one => one.DirectoryId == directoryId))
         {
-            throw new StartupException($"--join names this node by another address than its --cluster-listen, {configuration.ClusterListen}. Write it the same in both.");
+            throw new StartupException(
+                $"--join names this node by another address than its --cluster-listen, {configuration.ClusterListen}. Write it the same in both.");
         }
 
         if (there.Exists(one => one.NodeId == configuration.NodeId) || there.DistinctBy(one => one.NodeId).Count() < there.Count)
@@ -137,7 +148,8 @@ internal sealed class Founding(ActorSystem system, NodeConfiguration configurati
         if (there.Find(one => one.ClusterId.Length > 0) is { } member)
         {
             var founders = there.Select(one => one.FirstVoters).FirstOrDefault(voters => voters.Contains(me)) ?? VoterSet.Empty;
-            return new ClusterIdentity(member.ClusterId, directoryId, founders, [.. there.Select(one => new QuorumPeer(-1, one.Quorum.Host, one.Quorum.Port))]);
+            return new ClusterIdentity(
+                member.ClusterId, directoryId, founders, [.. there.Select(one => new QuorumPeer(-1, one.Quorum.Host, one.Quorum.Port))]);
         }
 
         if (!IsListed)
@@ -151,11 +163,12 @@ internal sealed class Founding(ActorSystem system, NodeConfiguration configurati
             return null;
         }
 
-        var voters = VoterSet.Of([.. there.Select(one => new Voter(new ReplicaKey(one.NodeId, one.DirectoryId), [one.Quorum])), new Voter(me, [self.Quorum])]);
+        var voters = VoterSet.Of(
+            [.. there.Select(one => new Voter(new ReplicaKey(one.NodeId, one.DirectoryId), [one.Quorum])), new Voter(me, [self.Quorum])]);
         return new ClusterIdentity(IdOf(voters), directoryId, voters, Listed());
     }
 
-    /// <summary>Who meets others than those who meet it would found another cluster than they.</summary>
+    /// <summary>Requires the same <c>--join</c> list on all founders. Nodes with different lists would found different clusters.</summary>
     private void RequireSameList(IEnumerable<IAm> founders)
     {
         var mine = InOrder(configuration.Join.Select(one => one.ToString()));
@@ -167,7 +180,9 @@ internal sealed class Founding(ActorSystem system, NodeConfiguration configurati
 
     private static string InOrder(IEnumerable<string> addresses) => string.Join(',', addresses.Distinct().Order(StringComparer.Ordinal));
 
-    /// <summary>The same for each founder, and another one for other founders: their directories' ids are random.</summary>
+    /// <summary>
+    /// Derives the cluster id from the voters. All founders compute the same id, and other clusters differ because directory ids are random.
+    /// </summary>
     private static string IdOf(VoterSet voters)
     {
         var text = string.Join('\n', voters.All.Select(voter => voter.Key.ToString()));

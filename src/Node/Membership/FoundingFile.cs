@@ -5,12 +5,14 @@ using Milena.Storage;
 
 namespace Milena.Node.Membership;
 
-/// <summary>The file <c>milena-founding</c>: what a node that was started to meet others has agreed on with them, from before it has a metadata log.</summary>
+/// <summary>
+/// The file <c>milena-founding</c>: what a node that was started to meet others has agreed on with them, from before it has a metadata log.
+/// </summary>
 /// <param name="ClusterId">Empty while nothing is agreed.</param>
-/// <param name="FirstVoters">Who votes while the metadata log does not say so; empty at a node that joined later.</param>
+/// <param name="FirstVoters">The voters until the metadata log lists them; empty on a node that joined later.</param>
 /// <remarks>
-/// The directory's id is written before anybody is told of it: a node that comes back with its disk must be the one that the others counted
-/// on, and one whose disk was emptied must not.
+/// The directory id is written before other nodes learn it. A node that returns with its disk must keep the identity that the others rely on, and a
+/// node whose disk was emptied must not.
 /// </remarks>
 internal sealed record FoundingFile(Guid DirectoryId, string ClusterId, VoterSet FirstVoters)
 {
@@ -38,7 +40,8 @@ internal sealed record FoundingFile(Guid DirectoryId, string ClusterId, VoterSet
 
     public void Write(IDisk disk, string directory)
     {
-        var text = $"version=1\ndirectory.id={Uuid.ToText(DirectoryId)}\ncluster.id={ClusterId}\nfirst.voters={Convert.ToHexString(VoterList.Encode(FirstVoters))}\n";
+        var text = $"version=1\ndirectory.id={Uuid.ToText(DirectoryId)}\ncluster.id={ClusterId}\n"
+            + $"first.voters={Convert.ToHexString(VoterList.Encode(FirstVoters))}\n";
         disk.Replace(Path.Combine(directory, FileName), Encoding.UTF8.GetBytes(text), sync: true);
     }
 }

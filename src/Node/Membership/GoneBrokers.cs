@@ -4,25 +4,29 @@ using Milena.Metadata.Image;
 
 namespace Milena.Node.Membership;
 
-/// <summary>Brokers whose process has ended, as their machines say: nobody listens there any more.</summary>
+/// <summary>Brokers whose process has ended, as shown by their machine refusing connections.</summary>
 /// <remarks>
-/// A node that is killed breaks its connections at once, and heartbeats tell only after their patience is over. Known by incarnation: one that
-/// comes after it has an epoch of its own.
+/// A killed node breaks its connections at once, while heartbeats detect it only after a timeout. Entries hold the broker epoch, so a restarted
+/// broker is not affected.
 /// </remarks>
 internal sealed class GoneBrokers(TimeProvider time)
 {
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ProbePause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A process that is being ended may still be listening when its connections are broken already: the system closes one after the other.</summary>
+    /// <summary>
+    /// Several probes are needed: the system closes a dying process's sockets one by one, so it may still listen after its connections broke.
+    /// </summary>
     private const int Probes = 5;
 
-    /// <summary>By then heartbeats have told the same; if they have not, the process is there after all.</summary>
+    /// <summary>How long an entry is valid. By then heartbeats have confirmed it, or the process is alive after all.</summary>
     private static readonly TimeSpan BelieveFor = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<int, (long Epoch, long Since)> _gone = [];
 
-    /// <summary>Whether the machine at that address refuses connections, or does so within half a second. Silence is no answer.</summary>
+    /// <summary>
+    /// Whether the machine refuses connections at that address, now or within half a second. A timeout does not count as a refusal.
+    /// </summary>
     public static async Task<bool> IsRefusedAsync(Address address, TimeProvider time)
     {
         for (var probe = 1; probe < Probes; probe++)

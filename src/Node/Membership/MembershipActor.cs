@@ -14,18 +14,18 @@ using Milena.Replication;
 namespace Milena.Node.Membership;
 
 /// <summary>
-/// Keeps this node in the Akka cluster of the quorum's leader and tells the link where the controller is; on the leader's node, proposes to
-/// shut brokers out that are away, and later downs their nodes.
+/// Keeps this node in the Akka cluster of the quorum's leader, and tells the link where the controller is. On the leader's node, it asks to fence
+/// absent brokers, and later downs their nodes.
 /// </summary>
 /// <remarks>
-/// The quorum decides who leads, and the leader's Akka cluster is the one that counts: it forms it when there is none, and whoever finds himself
-/// outside of it starts his actor system anew. So no seed nodes and no view of a single node decide anything.
+/// The quorum elects the leader, and only the leader's Akka cluster counts. The leader forms it if there is none, and a node that finds itself
+/// outside of it restarts its actor system. So neither seed nodes nor a single node's view decide anything.
 /// </remarks>
 public sealed class MembershipActor : ReceiveActor, IWithTimers
 {
-    /// <summary>What it needs of its node.</summary>
-    /// <param name="Rejoin">Told, with a reason, when the leader's cluster does not know this node any more.</param>
-    /// <param name="Fail">Told, with a reason, when it is the wrong node for those that it was told to meet.</param>
+    /// <summary>The parts of the node that the actor needs.</summary>
+    /// <param name="Rejoin">Called with a reason when the node must restart to rejoin the leader's cluster.</param>
+    /// <param name="Fail">Called with a reason when this node belongs to another cluster than the nodes that it was configured to join.</param>
     public sealed record Surroundings(
         NodeConfiguration Configuration,
         string ClusterId,
@@ -38,7 +38,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         Action<string> Rejoin,
         Action<string> Fail);
 
-    /// <summary>Something changed that it would else see at its next look only.</summary>
+    /// <summary>Triggers a check: periodically, and at once after a change.</summary>
     public sealed record Look : INoSerializationVerificationNeeded
     {
         public static Look Instance { get; } = new();
@@ -46,7 +46,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
     private sealed record Heard(Address Address, IAm? Answer) : INoSerializationVerificationNeeded;
 
-    /// <param name="IsGone">Nobody listens there, says its machine.</param>
+    /// <param name="IsGone">True if the machine refuses connections at that address.</param>
     private sealed record Probed(Address Address, bool IsGone) : INoSerializationVerificationNeeded;
 
     private sealed record Fenced(int BrokerId) : INoSerializationVerificationNeeded;
@@ -56,18 +56,22 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Longer than an isolated leader of the quorum needs to find out: it must not down those who replace it.</summary>
+    /// <summary>
+    /// The time before an unreachable node is downed. An isolated quorum leader steps down sooner, so it cannot down the nodes that replace it.
+    /// </summary>
     private static readonly TimeSpan DownAfter = TimeSpan.FromSeconds(4);
 
-    /// <summary>For a broker at work that the quorum hears: Akka's connection to it may be silent for long after a cut link has healed.</summary>
+    /// <summary>
+    /// The same for an unfenced broker whose quorum traffic still arrives. Akka's connection may stay silent for long after a link has recovered.
+    /// </summary>
     private static readonly TimeSpan DownHeardAfter = TimeSpan.FromSeconds(30);
 
     private const int StrangerAnswersToRejoin = 3;
 
-    /// <summary>Word of a leader that has just come in may take that long to go round where the machines have too much to do.</summary>
+    /// <summary>On overloaded machines, gossip about a leader that has just joined may take this long to spread.</summary>
     private static readonly TimeSpan ApartBeforeRejoin = TimeSpan.FromSeconds(5);
 
-    /// <summary>Much longer than a leader that has too much to do leaves all questions without an answer, and its followers' fetches not.</summary>
+    /// <summary>Much longer than an overloaded leader leaves Akka requests unanswered while it still answers quorum fetches.</summary>
     private static readonly TimeSpan UnansweredBeforeRejoin = TimeSpan.FromSeconds(10);
 
     private readonly Surroundings _node;
@@ -108,7 +112,11 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
     protected override void PreStart()
     {
-        _cluster.Subscribe(Self, ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents, typeof(ClusterEvent.IReachabilityEvent), typeof(ClusterEvent.IMemberEvent));
+        _cluster.Subscribe(
+            Self,
+            ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents,
+            typeof(ClusterEvent.IReachabilityEvent),
+            typeof(ClusterEvent.IMemberEvent));
         Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
         Context.System.EventStream.Subscribe(Self, typeof(ThisActorSystemQuarantinedEvent));
         Timers!.StartPeriodicTimer("tick", Look.Instance, TimeSpan.Zero, TickInterval);
@@ -151,7 +159,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         {
             _unreachableSince.Clear();
             Follow(status.LeaderId);
-            // One refusal is enough for a broker that is shut out: it serves nothing that a restart would interrupt.
+            // One refusal is enough for a fenced broker: it serves nothing that a restart would interrupt.
             if (status.HearsLeader && IsShutOut && _quarantinedBy.IsAny(AddressesOfOthers(broker => !broker.Fenced)))
             {
                 _node.Rejoin("a node of the cluster has downed this node");
@@ -159,16 +167,18 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>The leader of a quorum whose nodes were all started anew makes the Akka cluster, unless one of them has one already.</summary>
+    /// <summary>
+    /// Forms the Akka cluster on the quorum's leader after all nodes have restarted, or joins the cluster that another node already has.
+    /// </summary>
     private void Form()
     {
-        // When all that were asked have answered, or have had their time to: who is dead needs longer for that than it takes until they are asked again.
+        // Decide only when all asked nodes have answered or timed out. The timeout for a dead node is longer than the interval between the rounds.
         if (_askedOnce && _asked.Count == 0)
         {
             Join(_heard.FirstOrDefault(one => one.Value.IsMember).Key ?? _cluster.SelfAddress);
         }
 
-        // Asked again and again: one that was a member a moment ago may have been started anew since, and then waits for this node.
+        // Keep asking: a node that was a member a moment ago may have restarted since, and now waits for this node.
         AskOthers();
     }
 
@@ -182,7 +192,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         }
         else if (!IsMember)
         {
-            // Only one that is in a cluster can take another in; who leads makes one if there is none.
+            // Join the leader. Only a cluster member can admit a node, and the leader forms a cluster if there is none.
             Join(address);
         }
         else
@@ -218,7 +228,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         }
 
         (_askedOnce, _lastAsked) = (true, _node.Time.GetTimestamp());
-        var known = _node.Configuration.Join.Select(one => NodeAddress.Of(one, _node.Configuration)).Concat(_node.Metadata.Current.Brokers.Values.Select(NodeAddress.Of).OfType<Address>());
+        var known = _node.Configuration.Join.Select(one => NodeAddress.Of(one, _node.Configuration))
+            .Concat(_node.Metadata.Current.Brokers.Values.Select(NodeAddress.Of).OfType<Address>());
         foreach (var address in known.Where(address => address != _cluster.SelfAddress).Distinct())
         {
             Ask(address);
@@ -272,7 +283,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// Most others have downed this node, and it has come back before it heard of that. It must not lead them: one that leads the quorum would find them all away, and down them in turn.
+    /// Restarts this node if most others have downed it while it was away. It must not lead them: as the quorum's leader, it would find them all
+    /// unreachable and down them in turn.
     /// </summary>
     private void OnQuarantined(Address by)
     {
@@ -283,7 +295,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>Whether it was so each time for longer than that.</summary>
+    /// <summary>Whether a condition has held at every check for longer than the given time.</summary>
     private bool Lasts(bool isSo, ref long? since, TimeSpan time)
     {
         since = isSo ? since ?? _node.Time.GetTimestamp() : null;
@@ -291,8 +303,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// A node of another cluster is passed over, since nobody can tell which of two is the wrong one. Where most of those whom this node was to
-    /// meet belong together and it does not, it is this one.
+    /// Whether a node belongs to another cluster. Such a node is ignored, because between two nodes it is unclear which is misconfigured. If most
+    /// nodes in <c>--join</c> are foreign, this node is the wrong one and fails.
     /// </summary>
     private bool IsForeign(Address address, IAm answer)
     {
@@ -304,20 +316,27 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
         if (_foreign.Add(address))
         {
-            _logger.Error("Node {0} at {1} belongs to the cluster {2}, and this node to {3}. Check --join and --data", answer.NodeId, address, answer.ClusterId, _node.ClusterId);
+            _logger.Error(
+                "Node {0} at {1} belongs to the cluster {2}, and this node to {3}. Check --join and --data",
+                answer.NodeId,
+                address,
+                answer.ClusterId,
+                _node.ClusterId);
         }
 
         if (_foreign.Count * 2 > _node.Configuration.Join.Count)
         {
-            _node.Fail($"This node's data belongs to the cluster {_node.ClusterId}, and the nodes in --join to another one, {answer.ClusterId}. Check --join and --data.");
+            _node.Fail(
+                $"This node's data belongs to the cluster {_node.ClusterId}, and the nodes in --join to another one, {answer.ClusterId}. "
+                    + "Check --join and --data.");
         }
 
         return true;
     }
 
     /// <summary>
-    /// The leader does not count this node in; or it does not even answer, as one that has quarantined this actor system, while the quorum's own
-    /// channel still brings the news that this broker is shut out.
+    /// Whether the leader no longer counts this node as a member. Also true if the leader does not answer, as after quarantining this actor system,
+    /// while quorum traffic reports that this broker is fenced.
     /// </summary>
     private bool IsStranger(Heard heard)
     {
@@ -330,19 +349,20 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// The quorum hears its leader, and Akka does not: one of the two has quarantined the other's actor system. So it comes about where a node that was away for long, and that
-    /// the others have downed, leads the quorum before it hears of that: it downs them in turn.
+    /// Whether the leader answers quorum traffic but not Akka, because one of the two nodes has quarantined the other. This happens when a downed
+    /// node returns and leads the quorum before it learns that it was downed: it then downs the others.
     /// </summary>
     private bool IsUnanswered(Heard heard) => heard.Answer is null && IsOfLeader(heard) && _node.Quorum().HearsLeader;
 
     /// <summary>
-    /// The leader counts this node in, and is no member of the cluster that this node is in: who asked to be taken in, and then led the quorum himself for a moment
-    /// and made a cluster of his own, is in two. What the leader's cluster asks of him he does not answer.
+    /// Whether the leader counts this node as a member while this node is in another Akka cluster. This happens when a node asks to join, and then
+    /// briefly leads the quorum and forms its own cluster. It then ignores the messages of the leader's cluster.
     /// </summary>
     private bool IsApart(Heard heard) =>
-        heard.Answer is { IsMember: true, KnowsAsker: true } && IsOfLeader(heard) && !_cluster.State.Members.Any(member => member.Address == heard.Address);
+        heard.Answer is { IsMember: true, KnowsAsker: true } && IsOfLeader(heard)
+            && !_cluster.State.Members.Any(member => member.Address == heard.Address);
 
-    /// <summary>Whether it tells of the quorum's leader, and this node is in an Akka cluster.</summary>
+    /// <summary>Whether the asked node is the quorum's leader, and this node is in an Akka cluster.</summary>
     private bool IsOfLeader(Heard heard) => IsMember && _node.Quorum().LeaderId is { } id && id != NodeId && AddressOf(id) == heard.Address;
 
     private void WatchBrokers(QuorumStatus status)
@@ -359,7 +379,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         DownThoseAway(presence);
     }
 
-    /// <summary>A node that was killed breaks its connections at once; whether its process is gone, its machine says.</summary>
+    /// <summary>Checks whether a broker's process is gone after its connection broke. A killed node's machine refuses new connections.</summary>
     private void Probe(Address address)
     {
         if (BrokersAt(address).Any() && _probing.Add(address))
@@ -400,14 +420,16 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         }
         catch (Exception e) when (ControllerClient.IsNoAnswer(e))
         {
-            // Whoever leads now looks for himself; if it is still this node, it tries again at its next look.
+            // A new leader checks the brokers itself. If this node still leads, it retries at its next tick.
             _logger.Info("Broker {0} is away and could not be shut out yet: {1}", broker.Id, e.Message);
         }
 
         return new Fenced(broker.Id);
     }
 
-    /// <summary>A member that is only unreachable keeps others from joining, so it goes; when it is back it starts its actor system anew.</summary>
+    /// <summary>
+    /// Downs members that stay unreachable, because they keep other nodes from joining. A downed node restarts its actor system when it returns.
+    /// </summary>
     private void DownThoseAway(Presence presence)
     {
         var unreachable = presence.Unreachable;

@@ -5,7 +5,7 @@ using Milena.Protocol;
 
 namespace Milena.Node.Membership;
 
-/// <summary>One node asks another who it is: before it belongs to a cluster, and as long as it looks for the quorum's leader.</summary>
+/// <summary>Asks another node for its identity: before the asker belongs to a cluster, and while it looks for the quorum's leader.</summary>
 /// <param name="Asker">The asker's own address.</param>
 public sealed record WhoAreYou(string Asker);
 
@@ -13,11 +13,11 @@ public sealed record WhoAreYou(string Asker);
 /// <param name="ClusterId">Empty while the node belongs to none.</param>
 /// <param name="Quorum">Where its replica of the metadata log is reached.</param>
 /// <param name="IsMember">Whether it is in an Akka cluster.</param>
-/// <param name="KnowsAsker">Whether the asker is a member of that one.</param>
-/// <param name="LeaderId">Who leads the metadata quorum as far as it knows, -1 for unknown.</param>
-/// <param name="FirstVoters">Who founded the cluster; empty where it was not told, or was none of them.</param>
-/// <param name="Join">Whom it was told to meet, as in <c>--join</c>; empty where it belongs to a cluster, or its version does not tell.</param>
-/// <param name="WouldVote">Whether the metadata quorum's leader may make it a voter of his own accord.</param>
+/// <param name="KnowsAsker">Whether the asker is a member of that Akka cluster.</param>
+/// <param name="LeaderId">The quorum's leader as far as the node knows; -1 if unknown.</param>
+/// <param name="FirstVoters">The founders of the cluster; empty if the node does not know them or was not one of them.</param>
+/// <param name="Join">The node's <c>--join</c> list; empty if it belongs to a cluster, or if its version does not send the list.</param>
+/// <param name="WouldVote">Whether the quorum's leader may make the node a voter automatically.</param>
 public sealed record IAm(
     int NodeId,
     Guid DirectoryId,
@@ -30,7 +30,7 @@ public sealed record IAm(
     string Join = "",
     bool WouldVote = false);
 
-/// <summary>The form in which both cross nodes: Kafka's primitive types, one after the other; what a later version adds behind them is passed over.</summary>
+/// <summary>Serializes both messages as a sequence of Kafka's primitive types. Fields that a later version appends are ignored.</summary>
 public sealed class NodeMessageSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     private const string Question = "nq";
@@ -99,14 +99,16 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
         var leaderId = reader.ReadInt32();
         var voters = VoterList.TryDecode(reader.ReadBytes(compact: false));
         var join = !reader.Failed && !reader.IsAtEnd ? reader.ReadString(compact: false) : "";
-        return voters is null ? null : new IAm(nodeId, directoryId, clusterId, quorum, (flags & 1) != 0, (flags & 2) != 0, leaderId, voters, join, (flags & 4) != 0);
+        return voters is null
+            ? null
+            : new IAm(nodeId, directoryId, clusterId, quorum, (flags & 1) != 0, (flags & 2) != 0, leaderId, voters, join, (flags & 4) != 0);
     }
 }
 
 /// <summary>A set of voters as bytes: a VotersRecord, as the metadata log holds it.</summary>
 internal static class VoterList
 {
-    /// <summary>The name that the quorum's own endpoints have; nobody looks at it but tools.</summary>
+    /// <summary>The name of the quorum's endpoints. Only tools read it.</summary>
     public const string EndpointName = "CONTROLLER";
 
     public static byte[] Encode(VoterSet voters)

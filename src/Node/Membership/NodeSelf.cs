@@ -4,7 +4,7 @@ using Milena.Metadata.Quorum;
 
 namespace Milena.Node.Membership;
 
-/// <summary>What this node tells others of itself; grows while it starts. Safe for several threads.</summary>
+/// <summary>The identity that this node reports to others, filled in during startup. Thread-safe.</summary>
 public sealed class NodeSelf(int nodeId, QuorumEndpoint quorum)
 {
     private volatile Membership _membership = new("", Guid.Empty, VoterSet.Empty, "");
@@ -18,12 +18,13 @@ public sealed class NodeSelf(int nodeId, QuorumEndpoint quorum)
     public QuorumEndpoint Quorum { get; } = quorum;
 
     /// <summary>This node's metadata log lies in a directory of this id, and it belongs to no cluster yet.</summary>
-    /// <param name="join">Whom it was told to meet.</param>
+    /// <param name="join">The node's <c>--join</c> list.</param>
     public void IsEmpty(Guid directoryId, string join) => _membership = new Membership("", directoryId, VoterSet.Empty, join);
 
-    public void BelongsTo(string clusterId, Guid directoryId, VoterSet firstVoters) => _membership = new Membership(clusterId, directoryId, firstVoters, "");
+    public void BelongsTo(string clusterId, Guid directoryId, VoterSet firstVoters) =>
+        _membership = new Membership(clusterId, directoryId, firstVoters, "");
 
-    /// <param name="wouldVote">Whether the quorum's leader may make it a voter of his own accord.</param>
+    /// <param name="wouldVote">Whether the quorum's leader may make this node a voter automatically.</param>
     public void Knows(Func<QuorumStatus> status, Func<bool> wouldVote) => (_status, _wouldVote) = (status, wouldVote);
 
     public IAm Answer(Cluster cluster, string asker)
@@ -44,7 +45,7 @@ public sealed class NodeSelf(int nodeId, QuorumEndpoint quorum)
     }
 }
 
-/// <summary>Tells other nodes who this one is.</summary>
+/// <summary>Answers other nodes' requests for this node's identity.</summary>
 public sealed class Greeter : ReceiveActor
 {
     /// <summary>Its name below <c>/user</c>, the same on every node.</summary>
@@ -58,7 +59,7 @@ public sealed class Greeter : ReceiveActor
 
     public static Props Props(NodeSelf self) => Akka.Actor.Props.Create(() => new Greeter(self));
 
-    /// <summary>Asks the node at an address; null when nobody answers within a second, or somebody who is no node.</summary>
+    /// <summary>Asks the node at an address; null if no Milena node answers within a second.</summary>
     public static async Task<IAm?> AskAsync(ActorSystem system, Address address)
     {
         var self = Cluster.Get(system).SelfAddress.ToString();

@@ -3,7 +3,7 @@ using Akka.Event;
 
 namespace Milena.Node.Membership;
 
-/// <summary>For actors that begin no second task of a kind until they have heard of the first one's end.</summary>
+/// <summary>For actors that start no second task of a kind until they have received the result of the first.</summary>
 internal static class Outcomes
 {
     /// <summary>

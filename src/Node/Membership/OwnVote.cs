@@ -4,10 +4,10 @@ using Milena.Storage;
 
 namespace Milena.Node.Membership;
 
-/// <summary>Whether this node may be made a voter of the metadata quorum without anybody asking for it.</summary>
+/// <summary>Decides whether this node may be made a voter of the metadata quorum automatically.</summary>
 /// <remarks>
-/// Who votes, or has, is not made a voter again: an administrator took the vote away, and is to give it back. The file <c>milena-voted</c>
-/// beside the metadata log says so where the log does not any more, because a snapshot has taken its beginning's place. Safe for several threads.
+/// A current or former voter is never added automatically: if an administrator removed it, an administrator must add it again. The file
+/// <c>milena-voted</c> beside the metadata log remembers this after a snapshot has replaced the start of the log. Thread-safe.
 /// </remarks>
 internal sealed class OwnVote
 {
@@ -18,7 +18,7 @@ internal sealed class OwnVote
     private readonly bool _isWanted;
     private volatile bool _hasVoted;
 
-    /// <param name="directory">The metadata log's.</param>
+    /// <param name="directory">The directory of the metadata log.</param>
     public OwnVote(IDisk disk, string directory, StaticSettings settings)
     {
         (_disk, _path) = (disk, Path.Combine(directory, FileName));
@@ -28,7 +28,7 @@ internal sealed class OwnVote
 
     public bool MayBeGiven(QuorumStatus status) => _isWanted && !_hasVoted && !status.HasVoted;
 
-    /// <summary>Looks whether it votes or has, and remembers it.</summary>
+    /// <summary>Persists the fact that this node is or was a voter, if the status shows it.</summary>
     public void Saw(QuorumStatus status)
     {
         if (status.HasVoted && !_hasVoted)

@@ -13,30 +13,33 @@ internal static class NodeAddress
 {
     public const string SystemName = "milena";
 
-    /// <summary>As brokers register it for their cluster listener, in Kafka's numbers.</summary>
+    /// <summary>Kafka's number for the SSL protocol, which brokers register for their cluster listener.</summary>
     private const short Tls = 1;
 
     /// <summary>The address of a node that the configuration names.</summary>
     public static Address Of(HostPort address, NodeConfiguration configuration) => Of(address.Host, address.Port, configuration.ClusterTls);
 
-    /// <param name="host">An IPv6 address with or without brackets. Akka writes them, and tells nodes apart by the text of their addresses.</param>
+    /// <param name="host">A host name or address. IPv6 addresses get brackets, because Akka writes them so and compares addresses as strings.</param>
     public static Address Of(string host, int port, bool tls = false) => new(
-        tls ? "akka.ssl.tcp" : "akka.tcp", SystemName, IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{address}]" : host, port);
+        tls ? "akka.ssl.tcp" : "akka.tcp",
+        SystemName,
+        IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{address}]" : host,
+        port);
 
     /// <summary>Null for a broker that registered none.</summary>
     public static Address? Of(BrokerRegistration broker) =>
         broker.EndPoint(BrokerEndPoint.ClusterListener) is { } endPoint ? Of(endPoint.Host, endPoint.Port, endPoint.SecurityProtocol == Tls) : null;
 }
 
-/// <summary>Who is in the Akka cluster and whom of them this node itself reaches, or hears as the quorum's leader, at one moment.</summary>
+/// <summary>A snapshot of the Akka members that this node reaches, and of the nodes whose quorum traffic it receives as the leader.</summary>
 /// <remarks>
-/// Gossip also tells whom others do not reach. That counts only for members that this node does not watch: of two nodes whose link to each
-/// other is cut each says that the other is away, and a leader that reaches both must lose neither. Heartbeats are believed when they say that a node is there; that
-/// it is away has to be what the quorum's own channel says too, or what is wrong is the channel of the heartbeats.
+/// Gossip about unreachable members counts only for members that this node does not monitor itself. When the link between two nodes is cut, each
+/// reports the other as unreachable, and a leader that reaches both must keep both. Heartbeats alone prove that a node is present. Its absence must
+/// be confirmed by the quorum's channel, or the fault may lie in the heartbeat channel.
 /// </remarks>
 internal sealed class Presence
 {
-    /// <summary>Four times as long as a node of the quorum takes between two requests, and shorter than heartbeats are waited for.</summary>
+    /// <summary>Four times the interval between a node's quorum requests, and shorter than the heartbeat timeout.</summary>
     private static readonly TimeSpan HeardWithin = TimeSpan.FromSeconds(1);
 
     private readonly HashSet<Address> _reached = [];
@@ -47,7 +50,8 @@ internal sealed class Presence
     {
         _quorum = quorum;
         var state = cluster.State;
-        foreach (var member in state.Members.Where(member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed)))
+        foreach (var member in state.Members.Where(
+            member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed)))
         {
             var detector = cluster.FailureDetector;
             var isReached = detector.IsMonitoring(member.Address)
@@ -56,12 +60,12 @@ internal sealed class Presence
             (isReached ? _reached : _unreachable).Add(member.Address);
         }
 
-        // Also before it is in any cluster.
+        // This node always reaches itself, also before it is in a cluster.
         _reached.Add(cluster.SelfAddress);
         _unreachable.Remove(cluster.SelfAddress);
     }
 
-    /// <summary>Members that heartbeats do not reach, whatever else is heard of them.</summary>
+    /// <summary>Members that heartbeats do not reach, regardless of quorum traffic.</summary>
     public IReadOnlySet<Address> Unreachable => _unreachable;
 
     public static Presence SeenFrom(ActorSystem system, QuorumStatus quorum) => new(Cluster.Get(system), quorum);
@@ -69,6 +73,9 @@ internal sealed class Presence
     /// <summary>Whether the process of that registration is reached.</summary>
     public bool Has(BrokerRegistration broker) => NodeAddress.Of(broker) is { } address && _reached.Contains(address);
 
-    /// <summary>Whether it is neither reached nor heard. Another process that took its id would be heard as well, so this is no question about a registration.</summary>
+    /// <summary>
+    /// Whether the broker is missing from both heartbeats and quorum traffic. Quorum traffic is matched by id alone, so this does not identify a
+    /// particular registration.
+    /// </summary>
     public bool Misses(BrokerRegistration broker) => !Has(broker) && !_quorum.Hears(broker.Id, HeardWithin);
 }

@@ -8,19 +8,21 @@ using Milena.Protocol;
 
 namespace Milena.Node.Membership;
 
-/// <summary>Whom the metadata quorum's leader makes a voter of his own accord: until there are three, and only if there can be three.</summary>
+/// <summary>Chooses the nodes that the quorum's leader makes voters automatically: up to three, and only if three can be reached.</summary>
 /// <remarks>
-/// Two voters need both, so they are worse than one. A sole voter therefore waits until two others are there, and takes them one after the
-/// other; only while the second one is added are there two.
+/// Two voters are worse than one, because both must be up. A sole voter therefore waits for two other nodes and adds them one after the other, so
+/// there are two voters only briefly.
 /// </remarks>
 internal static class QuorumGrowth
 {
     public const int Voters = 3;
 
-    /// <summary>One that has not had all of the leader's log for this long is not added: it is away, or far behind.</summary>
+    /// <summary>An observer that has not caught up with the leader's log within this time is not added: it is away, or far behind.</summary>
     private const long CaughtUpMs = 1000;
 
-    /// <summary>Observers that have caught up, where they are enough to make three; empty at who does not lead, or has no need of more.</summary>
+    /// <summary>
+    /// The observers that have caught up, if they are enough to make three voters. Empty if this node does not lead or has enough voters.
+    /// </summary>
     public static IReadOnlyList<ReplicaKey> Observers(QuorumStatus status)
     {
         if (status.Role != QuorumRole.Leader || status.Voters.Count >= Voters)
@@ -32,7 +34,10 @@ internal static class QuorumGrowth
         return IsEnough(status, ready.Count) ? ready : [];
     }
 
-    /// <summary>Observers that have caught up, and whose node votes with a directory that it does not have any more; empty unless a majority of the voters is there without those.</summary>
+    /// <summary>
+    /// The caught-up observers whose node is a voter with a directory that it no longer has. Empty unless a majority of the voters is present without
+    /// them.
+    /// </summary>
     public static IReadOnlyList<ReplicaKey> Replacements(QuorumStatus status)
     {
         if (status.Role != QuorumRole.Leader || status.Replaced.Count == 0)
@@ -43,11 +48,12 @@ internal static class QuorumGrowth
         var there = status.Replicas.Count(one => one.IsVoter && IsCaughtUp(status, one) && !status.Replaced.Contains(one.Key));
         return there < status.Voters.Majority
             ? []
-            : [.. status.Replicas.Where(one => !one.IsVoter && IsCaughtUp(status, one) && status.Replaced.Any(voter => voter.Id == one.Key.Id)).Select(one => one.Key)];
+            : [.. status.Replicas.Where(one => !one.IsVoter && IsCaughtUp(status, one) && status.Replaced.Any(voter => voter.Id == one.Key.Id))
+                .Select(one => one.Key)];
     }
 
     /// <param name="observers">As <see cref="Observers"/> says.</param>
-    /// <param name="answers">What nodes say of themselves.</param>
+    /// <param name="answers">The nodes' answers about themselves.</param>
     /// <returns>The next voter; null where those that would vote are not enough to make three.</returns>
     public static IAm? Next(QuorumStatus status, IReadOnlyCollection<ReplicaKey> observers, string clusterId, IEnumerable<IAm> answers)
     {
@@ -55,8 +61,9 @@ internal static class QuorumGrowth
         return willing.Count > 0 && IsEnough(status, willing.Count) ? willing[0] : null;
     }
 
-    /// <returns>The next node whose old directory's vote is to be removed, so that it can vote itself; null where there is none that would.</returns>
-    public static IAm? NextReplacement(QuorumStatus status, string clusterId, IEnumerable<IAm> answers) => Willing(Replacements(status), clusterId, answers).FirstOrDefault();
+    /// <returns>The next node whose old directory should be removed as a voter, so that the node can vote again; null if there is none.</returns>
+    public static IAm? NextReplacement(QuorumStatus status, string clusterId, IEnumerable<IAm> answers) =>
+        Willing(Replacements(status), clusterId, answers).FirstOrDefault();
 
     private static List<IAm> Willing(IReadOnlyCollection<ReplicaKey> observers, string clusterId, IEnumerable<IAm> answers) =>
     [
@@ -69,7 +76,9 @@ internal static class QuorumGrowth
     private static bool IsEnough(QuorumStatus status, int others) => status.Voters.Count + others >= Voters;
 }
 
-/// <summary>Has the quorum grow while this node leads it, and asks the leader for voters with a new directory while it does not; remembers whether this node votes.</summary>
+/// <summary>
+/// Adds voters while this node leads the quorum. Otherwise asks the leader which voters have a new directory. Also records whether this node votes.
+/// </summary>
 internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
 {
     private sealed record Look : INoSerializationVerificationNeeded
@@ -143,7 +152,9 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
     private async Task<Answered> AskAsync(ActorSystem system, IReadOnlyList<ReplicaKey> observers, IReadOnlyList<ReplicaKey> replacements)
     {
         var brokers = _metadata.Current.Brokers;
-        var addresses = observers.Union(replacements).Select(key => brokers.TryGetValue(key.Id, out var broker) && !broker.Fenced ? NodeAddress.Of(broker) : null).OfType<Address>();
+        var addresses = observers.Union(replacements)
+            .Select(key => brokers.TryGetValue(key.Id, out var broker) && !broker.Fenced ? NodeAddress.Of(broker) : null)
+            .OfType<Address>();
         return new Answered(observers, await Task.WhenAll(addresses.Select(address => Greeter.AskAsync(system, address))));
     }
 
@@ -182,8 +193,11 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
     {
         if (removed.Error == ErrorCode.None)
         {
-            _logger.Warning("Node {0} has a new directory: its old one, {1}, no longer votes on the metadata", removed.Old.Id, Uuid.ToText(removed.Old.DirectoryId));
-            // At once, and whatever the number of voters is: the node takes its own place.
+            _logger.Warning(
+                "Node {0} has a new directory: its old one, {1}, no longer votes on the metadata",
+                removed.Old.Id,
+                Uuid.ToText(removed.Old.DirectoryId));
+            // Add it at once, whatever the number of voters: the node replaces its own old directory.
             Add(removed.Newcomer);
         }
         else

@@ -3,8 +3,8 @@ using Milena.Node.Services;
 
 namespace Milena.Node.Metrics;
 
-/// <summary>For how long this node can show its certificates.</summary>
-/// <param name="cluster">Those for other nodes; null where they talk in clear text.</param>
+/// <summary>The remaining lifetime of this node's certificates.</summary>
+/// <param name="cluster">The TLS between nodes; null if they use clear text.</param>
 internal sealed class CertificateMetrics(KafkaPortsService ports, ClusterTls? cluster, TimeProvider time) : IMetricsSource
 {
     public void Write(MetricsText text)

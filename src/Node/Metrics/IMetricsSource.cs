@@ -5,7 +5,7 @@ namespace Milena.Node.Metrics;
 /// <summary>One group of a node's metrics.</summary>
 internal interface IMetricsSource
 {
-    /// <summary>Finds out what it takes some time to find out, such as what other brokers have to be asked for. May be given up.</summary>
+    /// <summary>Collects values that take time, such as those from other brokers. May be cancelled.</summary>
     Task RefreshAsync(CancellationToken cancellation) => Task.CompletedTask;
 
     /// <summary>Writes what is known now, quickly.</summary>

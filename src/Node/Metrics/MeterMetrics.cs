@@ -3,7 +3,7 @@ using Milena.Metrics;
 
 namespace Milena.Node.Metrics;
 
-/// <summary>What rooms of this process tell OpenTelemetry through their meters, such as connectors' records.</summary>
+/// <summary>The metrics that parts of this process publish through their OpenTelemetry meters, such as connectors' record counts.</summary>
 /// <remarks>Histograms are given as their count and sum.</remarks>
 internal sealed class MeterMetrics : IMetricsSource, IDisposable
 {
@@ -13,7 +13,7 @@ internal sealed class MeterMetrics : IMetricsSource, IDisposable
 
     private sealed record Series(Instrument Instrument, Dictionary<string, (KeyValuePair<string, object?>[] Tags, double Sum, long Count)> Values);
 
-    /// <param name="meters">The names of those that count.</param>
+    /// <param name="meters">The names of the meters to include.</param>
     public MeterMetrics(params IReadOnlyCollection<string> meters)
     {
         _listener.InstrumentPublished = (instrument, listener) =>

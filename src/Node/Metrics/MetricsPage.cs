@@ -5,7 +5,7 @@ namespace Milena.Node.Metrics;
 /// <summary>All metrics of a node, each time that they are asked for.</summary>
 internal sealed class MetricsPage(IReadOnlyList<IMetricsSource> sources)
 {
-    /// <summary>Most partitions that have metrics of their own on one page: a server that collects them would store millions of series else.</summary>
+    /// <summary>The most partitions with their own metrics on one page. Otherwise a metrics server could have to store millions of series.</summary>
     public const int MostPartitions = 20_000;
 
     /// <summary>Shorter than the ten seconds after which Prometheus gives up.</summary>
@@ -19,7 +19,7 @@ internal sealed class MetricsPage(IReadOnlyList<IMetricsSource> sources)
         return text.Written;
     }
 
-    /// <returns>The same as values, without what OpenTelemetry reads from the rooms' own meters.</returns>
+    /// <returns>The same metrics as a list of values, without the meters that OpenTelemetry reads directly.</returns>
     public async Task<MetricsList> ListAsync(CancellationToken cancellation)
     {
         var list = new MetricsList();

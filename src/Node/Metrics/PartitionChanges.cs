@@ -20,7 +20,7 @@ internal sealed class PartitionChanges
     /// <summary>How often a partition that this broker leads has lost in-sync replicas.</summary>
     public long Shrinks => Interlocked.Read(ref _shrinks);
 
-    /// <summary>How often it has won some.</summary>
+    /// <summary>How often a partition that this broker leads has gained in-sync replicas.</summary>
     public long Expands => Interlocked.Read(ref _expands);
 
     /// <summary>How often a replica that lacked records has become a leader, anywhere in the cluster.</summary>

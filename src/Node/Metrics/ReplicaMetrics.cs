@@ -14,18 +14,33 @@ internal sealed class ReplicaMetrics(ReplicaHost replicas, MetadataStore metadat
         var led = all.Where(replica => replica.Leadership.IsLeader)
             .Select(replica => (Replica: replica, Registration: image.FindTopic(replica.Id.TopicId)?.Find(replica.TopicPartition.Partition)))
             .Where(one => one.Registration is not null)
-            .Select(one => (one.Replica, Isr: one.Registration!.Isr.Length, Replicas: one.Registration.Replicas.Length, Least: replicas.MinInSyncReplicasOf(one.Replica.TopicPartition.Topic)))
+            .Select(one => (
+                one.Replica,
+                Isr: one.Registration!.Isr.Length,
+                Replicas: one.Registration.Replicas.Length,
+                Least: replicas.MinInSyncReplicasOf(one.Replica.TopicPartition.Topic)))
             .ToList();
         text.Gauge("kafka_server_replicamanager_partitioncount", "Replicas on this broker.").Add(all.Count);
         text.Gauge("kafka_server_replicamanager_leadercount", "Partitions that this broker leads.").Add(led.Count);
-        text.Gauge("kafka_server_replicamanager_offlinereplicacount", "Replicas whose log directory has failed.").Add(all.Count(replica => replica.Leadership.IsOffline));
-        text.Gauge("kafka_server_replicamanager_underreplicatedpartitions", "Partitions led here that lack an in-sync replica.").Add(led.Count(one => one.Isr < one.Replicas));
-        text.Gauge("kafka_server_replicamanager_underminisrpartitioncount", "Partitions led here that refuse records with acks=all, because too few replicas are in sync.").Add(led.Count(one => one.Isr < one.Least));
-        text.Gauge("kafka_server_replicamanager_atminisrpartitioncount", "Partitions led here that would refuse them if one more replica fell behind.").Add(led.Count(one => one.Isr == one.Least));
-        text.Counter("kafka_server_replicamanager_isrshrinks_total", "How often partitions led here have lost in-sync replicas.").Add(changes.Shrinks);
+        text.Gauge("kafka_server_replicamanager_offlinereplicacount", "Replicas whose log directory has failed.")
+            .Add(all.Count(replica => replica.Leadership.IsOffline));
+        text.Gauge("kafka_server_replicamanager_underreplicatedpartitions", "Partitions led here that lack an in-sync replica.")
+            .Add(led.Count(one => one.Isr < one.Replicas));
+        text.Gauge(
+            "kafka_server_replicamanager_underminisrpartitioncount",
+            "Partitions led here that refuse records with acks=all, because too few replicas are in sync.")
+            .Add(led.Count(one => one.Isr < one.Least));
+        text.Gauge(
+            "kafka_server_replicamanager_atminisrpartitioncount", "Partitions led here that would refuse them if one more replica fell behind.")
+            .Add(led.Count(one => one.Isr == one.Least));
+        text.Counter("kafka_server_replicamanager_isrshrinks_total", "How often partitions led here have lost in-sync replicas.")
+            .Add(changes.Shrinks);
         text.Counter("kafka_server_replicamanager_isrexpands_total", "How often partitions led here have won in-sync replicas.").Add(changes.Expands);
-        WriteLogs(text, [.. all.OrderBy(replica => replica.TopicPartition.Topic, StringComparer.Ordinal).ThenBy(replica => replica.TopicPartition.Partition).Take(MetricsPage.MostPartitions)]);
-        text.Gauge("milena_metrics_partitions_left_out", "Replicas on this broker without metrics of their own: they are too many.").Add(Math.Max(0, all.Count - MetricsPage.MostPartitions));
+        WriteLogs(text, [.. all.OrderBy(replica => replica.TopicPartition.Topic, StringComparer.Ordinal)
+            .ThenBy(replica => replica.TopicPartition.Partition)
+            .Take(MetricsPage.MostPartitions)]);
+        text.Gauge("milena_metrics_partitions_left_out", "Replicas on this broker without metrics of their own: they are too many.")
+            .Add(Math.Max(0, all.Count - MetricsPage.MostPartitions));
         WriteDisks(text);
     }
 
@@ -49,13 +64,17 @@ internal sealed class ReplicaMetrics(ReplicaHost replicas, MetadataStore metadat
     {
         var directories = replicas.LogDirectories;
         text.Gauge("kafka_log_logmanager_offlinelogdirectorycount", "Log directories that have failed.").Add(directories.Offline.Count);
-        var disks = directories.All.Where(directory => !directories.IsOffline(directory.FullPath)).Select(directory => (directory.FullPath, Disk: new DriveInfo(directory.FullPath))).ToList();
+        var disks = directories.All.Where(directory => !directories.IsOffline(directory.FullPath))
+            .Select(directory => (directory.FullPath, Disk: new DriveInfo(directory.FullPath)))
+            .ToList();
         text.Gauge("milena_log_directory_free_bytes", "Free space on the disk of a log directory.");
         disks.ForEach(one => text.Add(one.Disk.AvailableFreeSpace, ("directory", one.FullPath)));
         text.Gauge("milena_log_directory_size_bytes", "Size of the disk of a log directory.");
         disks.ForEach(one => text.Add(one.Disk.TotalSize, ("directory", one.FullPath)));
         var full = replicas.DiskSpace.Shortages.Select(shortage => shortage.Directory).ToHashSet();
-        text.Gauge("milena_log_directory_refuses_records", "1 while clients cannot write to a log directory, because its disk has less free than milena.disk.reserve.bytes keeps.");
+        text.Gauge(
+            "milena_log_directory_refuses_records",
+            "1 while clients cannot write to a log directory, because its disk has less free than milena.disk.reserve.bytes keeps.");
         disks.ForEach(one => text.Add(full.Contains(one.FullPath) ? 1 : 0, ("directory", one.FullPath)));
     }
 }

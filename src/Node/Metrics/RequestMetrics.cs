@@ -22,7 +22,9 @@ internal sealed class RequestMetrics(KafkaPortsService ports) : IMetricsSource
             }
         }
 
-        text.Summary("kafka_network_requestmetrics_totaltimems", "Milliseconds until answers were ready; quantiles are of the last minutes. Fetches wait for records.");
+        text.Summary(
+            "kafka_network_requestmetrics_totaltimems",
+            "Milliseconds until answers were ready; quantiles are of the last minutes. Fetches wait for records.");
         foreach (var (key, kind) in kinds)
         {
             var request = ("request", NameOf(key));
@@ -41,6 +43,6 @@ internal sealed class RequestMetrics(KafkaPortsService ports) : IMetricsSource
         }
     }
 
-    /// <summary>Kafka splits fetches by who sends them; here both are of one kind.</summary>
+    /// <summary>Kafka reports consumer and follower fetches separately; here they are one kind.</summary>
     private static string NameOf(ApiKey key) => key.ToString();
 }

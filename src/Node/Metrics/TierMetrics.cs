@@ -5,7 +5,9 @@ using Milena.Tier;
 
 namespace Milena.Node.Metrics;
 
-/// <summary>What goes to the tiered storage and comes from there, by the names that Kafka's metrics have in Prometheus; and whether it can be used.</summary>
+/// <summary>
+/// What goes to the tiered storage and comes from there, by the names that Kafka's metrics have in Prometheus; and whether it can be used.
+/// </summary>
 /// <param name="tiers">Null without tiered storage.</param>
 internal sealed class TierMetrics(TierUpkeep? tiers, MetadataStore metadata) : IMetricsSource
 {

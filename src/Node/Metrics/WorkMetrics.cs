@@ -5,7 +5,7 @@ using Milena.Operations.Sql;
 
 namespace Milena.Node.Metrics;
 
-/// <summary>Whether connectors and SQL's queries run. The node that leads the metadata quorum tells it for the cluster.</summary>
+/// <summary>The states of connectors and persistent queries. The quorum's leader reports them for the whole cluster.</summary>
 /// <param name="states">Disposed with this.</param>
 internal sealed class WorkMetrics(Func<QuorumStatus> quorum, WorkStates states) : IMetricsSource, IDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class WorkMetrics(Func<QuorumStatus> quorum, WorkStates states) 
         var isTold = quorum().Role == QuorumRole.Leader;
         var connectors = isTold ? states.ConnectorsAsync(cancellation) : Task.FromResult<IReadOnlyList<ConnectorStatus>?>(null);
         var queries = isTold ? states.QueriesAsync(cancellation) : Task.FromResult<IReadOnlyList<CatalogQuery>?>(null);
-        // Nothing where a service does not answer: no old state looks like a present one then.
+        // Report nothing for a service that does not answer, so that a stale state does not look current.
         (_connectors, _queries) = (await connectors ?? [], await queries ?? []);
     }
 

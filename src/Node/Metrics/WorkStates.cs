@@ -5,7 +5,7 @@ using Milena.Operations.Sql;
 
 namespace Milena.Node.Metrics;
 
-/// <summary>Asks the services of this node how the cluster's connectors and queries are.</summary>
+/// <summary>Asks this node's services for the states of the cluster's connectors and queries.</summary>
 /// <param name="connect">Where connectors are managed on this node; null where they are not.</param>
 /// <param name="sql">Where SQL is served on this node; null where it is not.</param>
 /// <param name="handler">Sends the requests to both; null for the usual one. Disposed with this.</param>

@@ -2,7 +2,9 @@ using Akka.Actor;
 
 namespace Milena.Node.Services;
 
-/// <summary>The node's actor system, which runs since the node looked for its cluster: notices when other nodes have downed it, and ends it with the node.</summary>
+/// <summary>
+/// The node's actor system, which has run since the bootstrap. Restarts the node when other nodes have downed it, and ends the system with the node.
+/// </summary>
 internal sealed class ActorSystemService(ActorSystem system, NodeEnding ending) : INodeService
 {
     public const string ServiceName = "actor-system";
@@ -24,7 +26,7 @@ internal sealed class ActorSystemService(ActorSystem system, NodeEnding ending) 
 
     public async Task StopAsync()
     {
-        // No actor starts in an actor system that is ending, so this is the reason where another service failed to start.
+        // The system is already shutting down, so this node was downed. That also explains a service that failed to start: no actor starts then.
         if (CoordinatedShutdown.Get(system).ShutdownReason is not null)
         {
             HasBeenDowned();
@@ -33,7 +35,7 @@ internal sealed class ActorSystemService(ActorSystem system, NodeEnding ending) 
         _isStopping = true;
         if (ending.Ended is { IsCompletedSuccessfully: true, Result.StartAgain: true })
         {
-            // The cluster has gone on without this node: each phase of a farewell to it would wait for its timeout.
+            // Skip the phases that leave the cluster: it has continued without this node, so each phase would wait for its timeout.
             await CoordinatedShutdown.Get(system)
                 .Run(CoordinatedShutdown.ClusterDowningReason.Instance, CoordinatedShutdown.PhaseBeforeActorSystemTerminate);
         }
@@ -41,7 +43,7 @@ internal sealed class ActorSystemService(ActorSystem system, NodeEnding ending) 
         await system.Terminate();
     }
 
-    /// <summary>Without a farewell to the Akka cluster.</summary>
+    /// <summary>Aborts the actor system without leaving the Akka cluster.</summary>
     public async Task KillAsync()
     {
         _isStopping = true;
@@ -49,7 +51,7 @@ internal sealed class ActorSystemService(ActorSystem system, NodeEnding ending) 
         await system.WhenTerminated;
     }
 
-    /// <summary>Akka ends the actor system of a node that hears that it was downed, as after a time without a connection to the others.</summary>
+    /// <summary>Akka ends the actor system when a node learns that it was downed, for example after losing its connection to the others.</summary>
     private async Task WatchAsync()
     {
         await system.WhenTerminated;

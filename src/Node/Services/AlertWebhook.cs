@@ -4,11 +4,14 @@ using Milena.Operations.Diagnostics;
 namespace Milena.Node.Services;
 
 /// <summary>Sends alerts to a receiver over HTTP, as JSON that chats show and programs read.</summary>
-/// <param name="patience">For an answer; null for ten seconds.</param>
+/// <param name="patience">The timeout for a response; null for ten seconds.</param>
 internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, TimeSpan? patience = null) : IDisposable
 {
-    /// <summary>A redirection would turn the request into one without a body.</summary>
-    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.FromMinutes(5) }) { Timeout = patience ?? TimeSpan.FromSeconds(10) };
+    /// <summary>Redirects are not followed, because they would turn the request into one without a body.</summary>
+    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.FromMinutes(5) })
+    {
+        Timeout = patience ?? TimeSpan.FromSeconds(10)
+    };
 
     /// <exception cref="HttpRequestException">The receiver is not reached, or, where there is a status, refuses.</exception>
     /// <exception cref="TaskCanceledException">It does not answer in time.</exception>
@@ -31,13 +34,15 @@ internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, Ti
         // Sent with its length: not every receiver takes a body in chunks.
         await content.LoadIntoBufferAsync(cancellation);
         using var request = new HttpRequestMessage(HttpMethod.Post, address) { Content = content };
-        // What stands in the answer is not read: it may be as large as the node's memory.
+        // Do not read the response body: it could be large enough to fill the node's memory.
         using var answer = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
         answer.EnsureSuccessStatusCode();
     }
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>Chats take what stands between angle brackets for links, and for calls to all their users. Names of groups and connectors may have such characters.</summary>
+    /// <summary>
+    /// Escapes angle brackets, which chats read as links or as mentions of all users. Names of groups and connectors may contain them.
+    /// </summary>
     private static string Escape(string text) => text.Replace("&", "&amp;").Replace("<", "&lt;").Replace(">", "&gt;");
 }

@@ -9,12 +9,12 @@ using Milena.Operations.Diagnostics;
 
 namespace Milena.Node.Services;
 
-/// <summary>Watches the cluster, and tells a receiver what is wrong and when it has passed.</summary>
+/// <summary>Watches the cluster, and reports problems and their resolution to a webhook.</summary>
 /// <remarks>
-/// Every node watches, so that the console of each shows the same, and another node can go on telling when the one that leads the metadata quorum, and tells, is gone.
-/// Of what only a node itself knows, each tells: its certificates, and that it hears no leader.
+/// Every node watches, so that all consoles show the same alerts and another node can take over. Only the quorum's leader sends the cluster's alerts.
+/// Each node sends the alerts that only it knows: its certificates, and a missing quorum leader.
 /// </remarks>
-/// <param name="certificates">Those of this node, with their ends.</param>
+/// <param name="certificates">This node's certificates, with their expiry times.</param>
 /// <param name="work">Disposed with this.</param>
 /// <param name="connect">Makes a client of this node.</param>
 internal sealed class AlertsService(
@@ -28,7 +28,7 @@ internal sealed class AlertsService(
     TimeProvider time,
     ILogger log) : INodeService
 {
-    /// <summary>For one look at the cluster, and for what is told after it.</summary>
+    /// <summary>The time limit for one check of the cluster, and for sending the alerts after it.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private readonly CancellationTokenSource _stopping = new();
@@ -38,7 +38,7 @@ internal sealed class AlertsService(
     private Task _watching = Task.CompletedTask;
     private Facts _facts = new();
 
-    /// <summary>Whether the log has the reason why the last alert was not taken.</summary>
+    /// <summary>True if the log already explains why the receiver did not accept the last alert.</summary>
     private bool _isWaiting;
 
     public string Name => "alerts";
@@ -48,7 +48,10 @@ internal sealed class AlertsService(
     /// <summary>What is wrong now.</summary>
     public IReadOnlyList<Alert> Present => [.. _cluster.Present, .. _own.Present];
 
-    /// <summary>After how many intervals a node looks again that tells nothing. Each look asks all brokers, and the looks of all nodes add up at each.</summary>
+    /// <summary>
+    /// The number of intervals between checks on a node that is not the leader. It grows with the cluster, because each check by each node asks all
+    /// brokers.
+    /// </summary>
     private int Rest => 1 + (_facts.Brokers.Count / 10);
 
     public Task StartAsync(CancellationToken stopping)
@@ -68,7 +71,7 @@ internal sealed class AlertsService(
 
     private void NoteFailure(Exception error, TimeSpan pause)
     {
-        // A node that stops cuts off what was asked.
+        // Do not log the errors of requests that were cut off by the node's stop.
         if (!_stopping.IsCancellationRequested)
         {
             NodeLog.AlertsBlind(log, error.Message);
@@ -99,10 +102,16 @@ internal sealed class AlertsService(
     private void LookAtNode()
     {
         var now = time.GetUtcNow();
-        _own.Enter(new Facts { Certificates = [.. certificates().Select(one => new CertificateFacts(nodeId, one.Listener, one.End - now))], QuorumLeader = quorum().HearsLeader ? null : -1 }, now);
+        _own.Enter(
+            new Facts
+            {
+                Certificates = [.. certificates().Select(one => new CertificateFacts(nodeId, one.Listener, one.End - now))],
+                QuorumLeader = quorum().HearsLeader ? null : -1
+            },
+            now);
     }
 
-    /// <summary>A cluster without a quorum does not answer: what was wrong before counts as unchanged.</summary>
+    /// <summary>Checks the cluster. Without a quorum the cluster does not answer, and the earlier problems count as unchanged.</summary>
     private async Task LookAtClusterAsync(FactsReader reader)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
@@ -111,12 +120,18 @@ internal sealed class AlertsService(
         {
             var (connectors, queries) = (work.ConnectorsAsync(patience.Token), work.QueriesAsync(patience.Token));
             var facts = await reader.ReadAsync(machine: null, patience.Token);
-            _facts = facts.Following(_facts) with { Connectors = await connectors ?? _facts.Connectors, Queries = await queries ?? _facts.Queries, MostLag = settings.MostLag, QuorumLeader = null };
+            _facts = facts.Following(_facts) with
+            {
+                Connectors = await connectors ?? _facts.Connectors,
+                Queries = await queries ?? _facts.Queries,
+                MostLag = settings.MostLag,
+                QuorumLeader = null
+            };
             _cluster.Enter(_facts, time.GetUtcNow());
         }
         catch (Exception e) when (!_stopping.IsCancellationRequested)
         {
-            // Whatever it is, the node goes on watching: the next look may succeed.
+            // Keep watching after any error: the next check may succeed.
             var problem = e is OperationCanceledException ? $"it has not answered within {Patience.TotalSeconds} s." : e.Message;
             if (_facts.Problem is null)
             {
@@ -128,12 +143,12 @@ internal sealed class AlertsService(
         }
     }
 
-    /// <summary>What the receiver does not take is tried again after the next look, if it is still so.</summary>
+    /// <summary>Sends the pending alerts. An alert that the receiver does not accept is retried after the next check, if it still applies.</summary>
     private async Task TellAsync(AlertBook book, bool isTeller)
     {
         if (!isTeller || _webhook is null)
         {
-            // The node that tells may have ended just before it did: what is too young is kept, in case this node has to.
+            // Keep recent alerts pending: the sending node may have ended just before sending them, and this node may have to take over.
             foreach (var alert in book.Untold(time.GetUtcNow(), grace: settings.Interval * (1 + Rest)))
             {
                 book.MarkTold(alert);
@@ -142,7 +157,7 @@ internal sealed class AlertsService(
             return;
         }
 
-        // A slow receiver does not keep the node from looking: the rest follows after the next look.
+        // Limit the time, so that a slow receiver does not delay the checks. The remaining alerts follow after the next check.
         var start = time.GetTimestamp();
         foreach (var alert in book.Untold(time.GetUtcNow()).TakeWhile(_ => time.GetElapsedTime(start) < Patience))
         {
@@ -162,7 +177,7 @@ internal sealed class AlertsService(
                 _isWaiting = true;
                 if (e is not HttpRequestException { StatusCode: not null and not HttpStatusCode.TooManyRequests })
                 {
-                    // The next one would wait as long for nothing, or come too soon as well.
+                    // Stop for this round: the next alert would also time out or be rate-limited.
                     return;
                 }
             }

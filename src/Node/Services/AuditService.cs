@@ -5,11 +5,12 @@ using Milena.Security.Auditing;
 
 namespace Milena.Node.Services;
 
-/// <summary>Writes to a topic which client did what, and makes that topic with the first event.</summary>
-/// <remarks>What the cluster does not take is sent again until it does. Meanwhile the trail fills, and drops what finds no room there.</remarks>
+/// <summary>Writes audit events to a topic, and creates the topic with the first event.</summary>
+/// <remarks>Failed writes are retried until they succeed. Meanwhile the trail fills up, and drops the events that do not fit.</remarks>
 /// <param name="connect">Makes a client of this node.</param>
 /// <param name="hangUp">Ends the connections of clients, whose last events are to be written too.</param>
-internal sealed class AuditService(AuditTrail trail, string clusterId, Func<MilenaClient> connect, Func<Task> hangUp, TimeProvider time, ILogger log) : INodeService
+internal sealed class AuditService(AuditTrail trail, string clusterId, Func<MilenaClient> connect, Func<Task> hangUp, TimeProvider time, ILogger log)
+    : INodeService
 {
     private const int MostAtOnce = 500;
     private const int MostReplicas = 3;
@@ -22,7 +23,8 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PauseAtStop = TimeSpan.FromMilliseconds(200);
 
-    private static readonly KeyValuePair<string, byte[]?>[] Headers = [new(CloudEvents.ContentTypeHeader, System.Text.Encoding.UTF8.GetBytes(CloudEvents.ContentType))];
+    private static readonly KeyValuePair<string, byte[]?>[] Headers =
+        [new(CloudEvents.ContentTypeHeader, System.Text.Encoding.UTF8.GetBytes(CloudEvents.ContentType))];
 
     private readonly CloudEvents _events = new(clusterId);
     private readonly CancellationTokenSource _stopping = new();
@@ -39,8 +41,8 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
     /// <summary>Why the last attempt failed; null where it did not.</summary>
     private string? _trouble;
 
-    /// <summary>An event as it is sent, each time with the same id: an attempt whose answer was lost may have written it.</summary>
-    /// <param name="Dropped">How many lost events it tells of.</param>
+    /// <summary>A serialized event. Every attempt sends the same id, because an attempt whose response was lost may have written it.</summary>
+    /// <param name="Dropped">The number of lost events that this event reports.</param>
     private readonly record struct Unwritten(byte[] Value, long Dropped);
 
     public string Name => AuditTrail.Writer.Name;
@@ -79,7 +81,7 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
     private async Task WriteAllAsync()
     {
         await using var client = connect();
-        // One request at a time keeps the order. It gives up soon enough for the log to tell why, and for a topic that was deleted to be made again.
+        // One request at a time keeps the order. The timeout is short enough to log the reason soon, and to create a deleted topic again.
         var producer = client.CreateProducer(new ProducerOptions { Idempotent = false, MaxInFlight = 1, DeliveryTimeout = TimeSpan.FromSeconds(30) });
         var (isThere, pause) = (false, FirstPause);
         try
@@ -123,7 +125,7 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
         }
         finally
         {
-            // It would wait for a leader that may have stopped before this node.
+            // Limit the wait: the producer would wait for a leader that may have stopped before this node.
             await producer.DisposeAsync().AsTask().WaitAsync(_killed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -147,15 +149,20 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
         {
             var refused = _unwritten.Where((_, index) => IsRefused(sent[index])).ToList();
             trail.Drop(refused.Count);
-            // The next event tells of these, and of those that they were to tell of.
+            // The next event reports the refused events, and the losses that those were meant to report.
             _droppedInEvents -= refused.Sum(one => one.Dropped);
             _unwritten = [.. _unwritten.Where((_, index) => !sent[index].IsCompletedSuccessfully && !IsRefused(sent[index]))];
         }
     }
 
-    /// <summary>Whether the event itself is not taken, however often it is sent. Everything else can pass: a lost leader, or a right that is missing.</summary>
+    /// <summary>
+    /// Whether the event itself is refused, so that retries are useless. Other errors, such as a lost leader or a missing right, may be temporary.
+    /// </summary>
     private static bool IsRefused(Task sent) =>
-        sent.Exception?.InnerException is ClientException { Code: ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord or ErrorCode.InvalidTimestamp };
+        sent.Exception?.InnerException is ClientException
+        {
+            Code: ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord or ErrorCode.InvalidTimestamp
+        };
 
     private async Task CreateTopicAsync(MilenaClient client)
     {
@@ -168,7 +175,11 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
         var brokers = await client.Admin.DescribeClusterAsync(cancellation: _killed.Token);
         try
         {
-            var settings = new Dictionary<string, string> { ["cleanup.policy"] = "delete", ["retention.ms"] = $"{(long)Retention.TotalMilliseconds}" };
+            var settings = new Dictionary<string, string>
+            {
+                ["cleanup.policy"] = "delete",
+                ["retention.ms"] = $"{(long)Retention.TotalMilliseconds}"
+            };
             await client.Admin.CreateTopicAsync(trail.Topic, 1, Math.Min(MostReplicas, brokers.Brokers.Count), settings, _killed.Token);
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAlreadyExists)
@@ -190,10 +201,12 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
         }
     }
 
-    /// <summary>Lines of a kind come once a minute at most.</summary>
+    /// <summary>Whether a log line is due. Each kind of line is written at most once a minute.</summary>
     private bool IsDue(long? toldAt) => toldAt is not { } told || time.GetElapsedTime(told) >= LongestPause;
 
-    /// <param name="isUrgent">Whether this is the last chance to tell the reason: it has passed, or the node ends. The line then comes at once.</param>
+    /// <param name="isUrgent">
+    /// True to log at once, because this is the last chance to give the reason: the problem is over, or the node is ending.
+    /// </param>
     private void TellOfDropped(string reason, bool isUrgent)
     {
         var dropped = trail.Dropped;

@@ -5,8 +5,9 @@ namespace Milena.Node.Services;
 /// <summary>The connectors that come with the program.</summary>
 internal static class BuiltInConnectors
 {
-    private static readonly string[] Rooms = ["ClickHouse", "Elasticsearch", "Files", "Http", "Jdbc", "Mqtt", "Postgres", "S3", "Salesforce", "Syslog"];
+    private static readonly string[] Rooms =
+        ["ClickHouse", "Elasticsearch", "Files", "Http", "Jdbc", "Mqtt", "Postgres", "S3", "Salesforce", "Syslog"];
 
-    /// <summary>Loads them by name while they are asked for, so that a node without connectors has none of them in memory.</summary>
+    /// <summary>Loads the assemblies on demand, so that a node without connectors keeps none of them in memory.</summary>
     public static IEnumerable<Assembly> Load() => Rooms.Select(room => Assembly.Load($"Milena.Connectors.{room}"));
 }

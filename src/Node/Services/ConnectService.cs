@@ -12,7 +12,8 @@ namespace Milena.Node.Services;
 /// <param name="pluginPath">Folders with further plug-ins.</param>
 /// <param name="connect">Makes a client of this node.</param>
 internal sealed class ConnectService(
-    HttpPort port, IReadOnlyDictionary<string, string?> settings, IReadOnlyList<string> pluginPath, Func<MilenaClient> connect, SchemasService schemas, NodeHttp http, ActorSystem system, TimeProvider time, ILoggerFactory logs) : INodeService
+    HttpPort port, IReadOnlyDictionary<string, string?> settings, IReadOnlyList<string> pluginPath, Func<MilenaClient> connect,
+    SchemasService schemas, NodeHttp http, ActorSystem system, TimeProvider time, ILoggerFactory logs) : INodeService
 {
     private MilenaClient? _client;
     private Task _leaving = Task.CompletedTask;
@@ -23,7 +24,7 @@ internal sealed class ConnectService(
 
     public TimeSpan DrainTimeout => Server?.LeaveTimeout ?? TimeSpan.Zero;
 
-    /// <summary>Tasks have had their time before. What has not ended in that waits for a cluster that is gone.</summary>
+    /// <summary>Short if the drain has not finished: tasks have had their time, and are now waiting for a cluster that is gone.</summary>
     public TimeSpan StopTimeout => TimeSpan.FromSeconds(_leaving.IsCompleted ? 10 : 1);
 
     /// <summary>Null until it runs, and where it is switched off.</summary>
@@ -31,9 +32,15 @@ internal sealed class ConnectService(
 
     public async Task StartAsync(CancellationToken stopping)
     {
-        // Its log has levels that users change while the node runs.
+        // Connect filters its own log, because users change its levels while the node runs.
         var (lines, level) = logs is StandardErrorLogs own ? (own.WithAll(), own.Level) : (logs, (LogLevel?)null);
-        var options = ConnectOptions.Of(settings) with { Plugins = BuiltInConnectors.Load(), PluginPath = pluginPath, LogLevel = level, FindPackages = new PackageList(pluginPath).FindAsync };
+        var options = ConnectOptions.Of(settings) with
+        {
+            Plugins = BuiltInConnectors.Load(),
+            PluginPath = pluginPath,
+            LogLevel = level,
+            FindPackages = new PackageList(pluginPath).FindAsync
+        };
         Server = await port.BindAsync(address => ConnectServer.BindAsync(address, options, lines, http.Security));
         if (Server is null)
         {
@@ -51,7 +58,10 @@ internal sealed class ConnectService(
         }
     }
 
-    /// <summary>Tasks that end write how far they have come. Of nodes that all stop at once, the last would find neither the group's coordinator nor enough replicas later on.</summary>
+    /// <summary>
+    /// Stops the tasks early, because they commit their offsets when they end. When all nodes stop at once, the last one would later find neither the
+    /// group coordinator nor enough replicas.
+    /// </summary>
     public Task DrainAsync() => _leaving = Server?.LeaveAsync() ?? Task.CompletedTask;
 
     public async Task StopAsync()

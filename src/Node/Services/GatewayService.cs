@@ -24,7 +24,7 @@ internal sealed class GatewayService(ActorSystem system, KafkaPortsService ports
         return Task.CompletedTask;
     }
 
-    /// <summary>Until then clients are served, also while other brokers take over this one's partitions.</summary>
+    /// <summary>Stops the gateway. It serves clients until this call, also while other brokers take over this broker's partitions.</summary>
     public async Task StopAsync()
     {
         if (!_gateway.IsNobody() && !system.WhenTerminated.IsCompleted)
@@ -35,7 +35,7 @@ internal sealed class GatewayService(ActorSystem system, KafkaPortsService ports
             }
             catch (AskTimeoutException)
             {
-                // A request that nothing answers must not keep the node. Its client is told when the actor system ends.
+                // An unanswered request must not block the stop. Its client is notified when the actor system ends.
             }
         }
     }

@@ -12,7 +12,9 @@ using Milena.Settings;
 namespace Milena.Node.Services;
 
 /// <summary>The coordinators of consumer groups, one for each partition of the offsets topic that this broker leads.</summary>
-internal sealed class GroupCoordinatorsService(ActorSystem system, StaticSettings settings, ReplicaHost replicas, MetadataStore metadata, CoordinatorDirectory coordinators, ShareStates shares) : INodeService
+internal sealed class GroupCoordinatorsService(
+    ActorSystem system, StaticSettings settings, ReplicaHost replicas, MetadataStore metadata, CoordinatorDirectory coordinators, ShareStates shares)
+    : INodeService
 {
     public const string ServiceName = "group-coordinators";
 
@@ -33,7 +35,12 @@ internal sealed class GroupCoordinatorsService(ActorSystem system, StaticSetting
     {
         var groupSettings = GroupSettings.From(settings);
         var codec = (CompressionCodec)settings.GetInt("offsets.topic.compression.codec");
-        return new CoordinatorActor.Kind(TopicNames.ConsumerOffsets, () => new GroupCoordinator(groupSettings, Guid.NewGuid, () => metadata.Current), codec, replicas.Contact, replicas.RecordTime)
+        return new CoordinatorActor.Kind(
+            TopicNames.ConsumerOffsets,
+            () => new GroupCoordinator(groupSettings, Guid.NewGuid, () => metadata.Current),
+            codec,
+            replicas.Contact,
+            replicas.RecordTime)
         {
             Calls = new ShareStateCalls(shares, replicas.Time),
         };
@@ -44,7 +51,8 @@ internal sealed class GroupCoordinatorsService(ActorSystem system, StaticSetting
         if (deleted.Count > 0)
         {
             var topics = deleted.Select(topic => new DeletedTopic(topic.Name, topic.Id)).ToList();
-            groups.Tell(new CoordinatorManager.TopicsDeleted((coordinator, now, effects) => ((GroupCoordinator)coordinator).TopicsDeleted(topics, now, effects)), ActorRefs.NoSender);
+            groups.Tell(new CoordinatorManager.TopicsDeleted((coordinator, now, effects) =>
+                ((GroupCoordinator)coordinator).TopicsDeleted(topics, now, effects)), ActorRefs.NoSender);
         }
     }
 }

@@ -60,10 +60,12 @@ internal sealed partial class HttpPort(ServiceAddress? listen, string api, strin
     }
 
     private StartupException Taken(Exception e) =>
-        new($"Cannot listen on {listen!.Address} for the {api}: {e.Message.TrimEnd('.')}. Choose another address with {option}, or '{option} {ServiceAddress.None}'.");
+        new($"Cannot listen on {listen!.Address} for the {api}: {e.Message.TrimEnd('.')}. "
+            + $"Choose another address with {option}, or '{option} {ServiceAddress.None}'.");
 
     [LoggerMessage(
         Level = LogLevel.Warning,
-        Message = "This node runs without the {Api}, because it cannot listen on {Address}: {Reason}. Choose another address with {Option}, or '{Option} none'")]
+        Message = "This node runs without the {Api}, because it cannot listen on {Address}: {Reason}. Choose another address with {Option}, "
+            + "or '{Option} none'")]
     private static partial void RunsWithout(ILogger log, string api, HostPort address, string reason, string option);
 }

@@ -1,7 +1,7 @@
 namespace Milena.Node.Services;
 
-/// <summary>Ends the start where a configured address for HTTP is taken, before other nodes hear of this node.</summary>
-/// <remarks>The web hosts start later, when Kafka clients are served: these need not wait for them.</remarks>
+/// <summary>Fails the start if a configured HTTP address is taken, before other nodes learn of this node.</summary>
+/// <remarks>The web hosts start later, so that Kafka clients need not wait for them.</remarks>
 internal sealed class HttpPortsService(IReadOnlyList<HttpPort> ports) : INodeService
 {
     public const string ServiceName = "http-ports";

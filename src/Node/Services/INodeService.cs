@@ -1,7 +1,10 @@
 namespace Milena.Node.Services;
 
 /// <summary>One part of a node, such as its metadata or its listeners.</summary>
-/// <remarks>A node starts its services one after the other, drains all of them before it stops the first, and stops them in reverse (<see cref="ServiceList"/>).</remarks>
+/// <remarks>
+/// A node starts its services one after the other, drains all of them before it stops the first, and stops them in reverse
+/// (<see cref="ServiceList"/>).
+/// </remarks>
 public interface INodeService
 {
     /// <summary>Unique within the node. Other services and error messages refer to this service by it.</summary>
@@ -10,10 +13,10 @@ public interface INodeService
     /// <summary>The names of the services that must run before this one starts, and until it has stopped.</summary>
     IReadOnlyList<string> After { get; }
 
-    /// <summary>How long the node waits for <see cref="DrainAsync"/> before it goes on without it.</summary>
+    /// <summary>How long the node waits for <see cref="DrainAsync"/> before it continues.</summary>
     TimeSpan DrainTimeout => TimeSpan.FromSeconds(10);
 
-    /// <summary>How long the node waits for <see cref="StopAsync"/> before it goes on without it.</summary>
+    /// <summary>How long the node waits for <see cref="StopAsync"/> before it continues.</summary>
     TimeSpan StopTimeout => TimeSpan.FromSeconds(30);
 
     /// <summary>Why clients are better served by another node now, in a sentence without a full stop; null when they are not.</summary>
@@ -30,6 +33,9 @@ public interface INodeService
     /// <summary>Stops what <see cref="StartAsync"/> has started, also when that failed halfway.</summary>
     Task StopAsync() => Task.CompletedTask;
 
-    /// <summary>Ends what <see cref="StartAsync"/> has started as a kill of the process would: nothing is written any more, and nothing is told to other nodes.</summary>
+    /// <summary>
+    /// Ends what <see cref="StartAsync"/> has started as a kill of the process would: nothing is written any more, and nothing is told to other
+    /// nodes.
+    /// </summary>
     Task KillAsync() => StopAsync();
 }

@@ -3,7 +3,8 @@ using Milena.Broker;
 namespace Milena.Node.Services;
 
 /// <summary>Accepts Kafka clients once this broker serves its partitions.</summary>
-internal sealed class KafkaListenersService(KafkaPortsService ports, BrokerContext broker, BrokerLifecycle lifecycle, NodeEnding ending) : INodeService
+internal sealed class KafkaListenersService(KafkaPortsService ports, BrokerContext broker, BrokerLifecycle lifecycle, NodeEnding ending)
+    : INodeService
 {
     public const string ServiceName = "kafka-listeners";
 

@@ -11,7 +11,10 @@ using Milena.Security.Auditing;
 
 namespace Milena.Node.Services;
 
-/// <summary>Binds the ports for Kafka clients. Their numbers are part of the broker's registration; clients are accepted later, by <see cref="KafkaListenersService"/>.</summary>
+/// <summary>
+/// Binds the ports for Kafka clients. Their numbers are part of the broker's registration; clients are accepted later, by
+/// <see cref="KafkaListenersService"/>.
+/// </summary>
 internal sealed class KafkaPortsService(
     NodeConfiguration configuration,
     BrokerContext broker,
@@ -30,7 +33,7 @@ internal sealed class KafkaPortsService(
 
     public string Name => ServiceName;
 
-    /// <summary>The handlers of client requests need the metadata quorum. A port that is taken ends the start before other nodes hear of this node.</summary>
+    /// <summary>The request handlers need the metadata quorum. A taken port fails the start before other nodes learn of this node.</summary>
     public IReadOnlyList<string> After => [MetadataService.ServiceName];
 
     /// <summary>Null until the node has its handlers.</summary>
@@ -43,11 +46,16 @@ internal sealed class KafkaPortsService(
     {
         var handlers = BrokerHandlers.All(broker, coordinators, metadata.Quorum, configuration, authorizer, requests, schemas, audit);
         Times = handlers.Times;
-        // Brokers may have a user each, which the others know from super.users alone.
+        // Super users count as brokers: each broker may have its own user, which the others know only from super.users.
         var own = BrokerSecurity.Of(configuration)?.User;
         var supers = configuration.Kafka.GetString("super.users").Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        var logins = new LoginMechanisms(broker.Metadata, authorizer, time, logger, user => user == own || supers.Contains($"User:{user}")) { Brokers = BrokerSecurity.PlainLoginOf(configuration) };
-        _listeners = await ClientListeners.BindAsync(configuration, configuration.Telemetry.Traces ? new TracedRequests(handlers) : handlers, broker.Configs, broker.Metadata, broker.Quotas, logins, audit, time, broker.Logs);
+        var logins = new LoginMechanisms(broker.Metadata, authorizer, time, logger, user => user == own || supers.Contains($"User:{user}"))
+        {
+            Brokers = BrokerSecurity.PlainLoginOf(configuration)
+        };
+        _listeners = await ClientListeners.BindAsync(
+            configuration, configuration.Telemetry.Traces ? new TracedRequests(handlers) : handlers, broker.Configs, broker.Metadata, broker.Quotas,
+            logins, audit, time, broker.Logs);
         if (configuration.Join.Count > 0)
         {
             await AdvertisedAddress.CheckAsync(_listeners.Bound, ReplicationSettings.From(broker.Configs).ListenerName, logger, time);

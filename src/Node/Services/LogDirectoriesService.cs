@@ -4,7 +4,8 @@ namespace Milena.Node.Services;
 
 /// <summary>The node's directories: acts on a disk that fails while the node runs, and closes all logs when it stops.</summary>
 /// <remarks>It is the first service, and so the last to stop: every other one may write to a log.</remarks>
-internal sealed class LogDirectoriesService(DataDirectories directories, ReplicaHost replicas, BrokerLifecycle lifecycle, NodeEnding ending) : INodeService
+internal sealed class LogDirectoriesService(DataDirectories directories, ReplicaHost replicas, BrokerLifecycle lifecycle, NodeEnding ending)
+    : INodeService
 {
     public const string ServiceName = "log-directories";
 
@@ -14,7 +15,7 @@ internal sealed class LogDirectoriesService(DataDirectories directories, Replica
 
     public IReadOnlyList<string> After => [];
 
-    /// <summary>Logs that are not written out completely have to be checked at the next start, which takes longer than to wait here.</summary>
+    /// <summary>No limit: logs that are not closed completely must be checked at the next start, which takes longer than waiting here.</summary>
     public TimeSpan StopTimeout => Timeout.InfiniteTimeSpan;
 
     public Task StartAsync(CancellationToken stopping)

@@ -6,7 +6,8 @@ using Milena.Replication;
 namespace Milena.Node.Services;
 
 /// <summary>The actors that keep this node in its cluster, and that find the controller.</summary>
-internal sealed class MembershipService(NodeBootstrap node, MetadataService metadata, ControllerContact contact, TimeProvider time, NodeEnding ending) : INodeService
+internal sealed class MembershipService(NodeBootstrap node, MetadataService metadata, ControllerContact contact, TimeProvider time, NodeEnding ending)
+    : INodeService
 {
     public const string ServiceName = "membership";
 
@@ -14,7 +15,7 @@ internal sealed class MembershipService(NodeBootstrap node, MetadataService meta
 
     public string Name => ServiceName;
 
-    /// <summary>The ports for clients are bound first: where that fails, other nodes never hear of this node.</summary>
+    /// <summary>The client ports are bound first: if that fails, other nodes never learn of this node.</summary>
     public IReadOnlyList<string> After => [MetadataService.ServiceName, KafkaPortsService.ServiceName];
 
     /// <summary>The actors end with their system.</summary>

@@ -14,7 +14,9 @@ using Milena.Storage;
 
 namespace Milena.Node.Services;
 
-/// <summary>This node's part in the cluster's metadata: a replica of its log, the image, snapshots, and the controller while this node leads the quorum.</summary>
+/// <summary>
+/// This node's part in the cluster's metadata: a replica of its log, the image, snapshots, and the controller while this node leads the quorum.
+/// </summary>
 /// <remarks>The log is opened before any service starts; the node joins the quorum later, with <see cref="QuorumService"/>.</remarks>
 internal sealed class MetadataService : INodeService, IMetadataLogListener
 {
@@ -69,7 +71,8 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
             if (configuration.QuorumListen is not null || configuration.Join.Count > 0 || e.SocketErrorCode == SocketError.AddressNotAvailable)
             {
                 throw new StartupException(
-                    $"The metadata quorum cannot listen on {address}: {e.Message.TrimEnd('.')}. Choose another address with --quorum-listen, or with --cluster-listen, whose host it takes.");
+                    $"The metadata quorum cannot listen on {address}: {e.Message.TrimEnd('.')}. Choose another address with --quorum-listen, "
+                        + "or with --cluster-listen, whose host it takes.");
             }
 
             var transport = TcpQuorumTransport.Bind((address with { Port = 0 }).ToEndPoint(), time, secure, logger);
@@ -78,18 +81,19 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         }
     }
 
-    /// <param name="ending">Told when this replica can do nothing any more.</param>
+    /// <param name="ending">Notified when the metadata replica fails.</param>
     /// <exception cref="StartupException">The log cannot be read.</exception>
     public static MetadataService Open(NodeBootstrap node, NodeLinks links, TimeProvider time, ILogger logger, NodeEnding ending)
     {
-        // The quorum's deadlines are between nodes, and go on where a test moves the clock of records.
+        // The quorum's deadlines use the clock between nodes, also when a test moves the clock of records.
         var environment = node.Directories.Environment with { Clock = time };
         var (configuration, identity, directories) = (node.Configuration, node.Identity, node.Directories);
         try
         {
-            // The marker of a clean shutdown speaks of the partitions' logs, and stays until those are written. The metadata log is written as soon as the node takes part in
-            // the quorum, so it is always checked; it is read whole in any case.
-            var log = QuorumLog.Open(directories.Metadata.FullPath, wasCleanShutdown: false, environment, MetadataLogSettings.From(configuration.Kafka));
+            // The clean-shutdown marker covers the partitions' logs, and stays until those are written. The metadata log is written as soon as the
+            // node joins the quorum, so it is always checked. It is read completely anyway.
+            var log = QuorumLog.Open(
+                directories.Metadata.FullPath, wasCleanShutdown: false, environment, MetadataLogSettings.From(configuration.Kafka));
             try
             {
                 log.CheckRecords();
@@ -102,7 +106,8 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
 
             var self = new QuorumIdentity(identity.ClusterId, new ReplicaKey(configuration.NodeId, identity.DirectoryId), [node.Self.Quorum]);
             var quorum = new QuorumConfiguration(self, identity.FirstVoters, identity.Bootstrap, new QuorumSettings());
-            return new MetadataService(node, ReplicatedMetadataLog.Open(quorum, log, links.Quorum(node.Transport), environment, new Random()), environment, logger, ending);
+            return new MetadataService(
+                node, ReplicatedMetadataLog.Open(quorum, log, links.Quorum(node.Transport), environment, new Random()), environment, logger, ending);
         }
         catch (InvalidDataException e)
         {

@@ -7,7 +7,7 @@ using Milena.Replication;
 
 namespace Milena.Node.Services;
 
-/// <summary>Measures the node for those who collect metrics. The port is that of its health, which outlives the node.</summary>
+/// <summary>Collects the node's metrics. They are served on the health port, which outlives the node.</summary>
 /// <param name="connect">Makes a client of this node, which finds out about topics and groups elsewhere.</param>
 internal sealed class MetricsService : INodeService
 {
@@ -32,7 +32,8 @@ internal sealed class MetricsService : INodeService
     {
         _connect = connect;
         var changes = new PartitionChanges(brokerId, metadata);
-        _work = new WorkMetrics(quorum, new WorkStates(() => connectors.Server?.Address, () => sql.Server?.Address, http.HandlerFor(NodeAuthorizer.ServiceOf(Name))));
+        _work = new WorkMetrics(
+            quorum, new WorkStates(() => connectors.Server?.Address, () => sql.Server?.Address, http.HandlerFor(NodeAuthorizer.ServiceOf(Name))));
         Page = new MetricsPage(
         [
             new TrafficMetrics(replicas.Traffic, metadata),

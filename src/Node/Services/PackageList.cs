@@ -24,7 +24,11 @@ internal sealed class PackageList(IReadOnlyList<string> pluginPath)
             var (packages, problems) = await hub.FindAsync(cancellation);
             var known = here.Select(one => (one.Id.ToUpperInvariant(), one.Version)).ToHashSet();
             return new ConnectorPackages(
-                [.. here, .. packages.Where(one => !known.Contains((one.Id.ToUpperInvariant(), one.Version))).Select(one => Of(one, PackageState.Available))], [.. problems.Select(problem => problem.Message)]);
+                [
+                    .. here,
+                    .. packages.Where(one => !known.Contains((one.Id.ToUpperInvariant(), one.Version))).Select(one => Of(one, PackageState.Available))
+                ],
+                [.. problems.Select(problem => problem.Message)]);
         }
         catch (HubException e)
         {
@@ -32,5 +36,6 @@ internal sealed class PackageList(IReadOnlyList<string> pluginPath)
         }
     }
 
-    private static ConnectorPackage Of(PluginPackage package, PackageState state) => new(package.Id, package.Version, package.Description, package.Kinds, state);
+    private static ConnectorPackage Of(PluginPackage package, PackageState state) =>
+        new(package.Id, package.Version, package.Description, package.Kinds, state);
 }

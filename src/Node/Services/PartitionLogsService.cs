@@ -11,7 +11,10 @@ internal sealed class PartitionLogsService(NodeBootstrap node, LogDirectoriesSer
 
     public string Name => ServiceName;
 
-    /// <summary>Partitions that the metadata does not know are set aside, so it has to be the cluster's metadata and not what this node happens to hold of it.</summary>
+    /// <summary>
+    /// Registration comes first: partitions that the metadata does not list are set aside, so the metadata must be current, and not this node's old
+    /// copy.
+    /// </summary>
     public IReadOnlyList<string> After => [RegistrationService.ServiceName];
 
     public Task StartAsync(CancellationToken stopping)

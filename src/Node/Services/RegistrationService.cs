@@ -6,7 +6,8 @@ using Milena.Protocol;
 namespace Milena.Node.Services;
 
 /// <summary>This node as a broker of its cluster: registers it, and has other brokers lead its partitions before the node stops.</summary>
-internal sealed class RegistrationService(NodeBootstrap node, KafkaPortsService ports, MetadataStore metadata, BrokerLifecycle lifecycle, NodeEnding ending) : INodeService
+internal sealed class RegistrationService(
+    NodeBootstrap node, KafkaPortsService ports, MetadataStore metadata, BrokerLifecycle lifecycle, NodeEnding ending) : INodeService
 {
     public const string ServiceName = "registration";
 
@@ -59,7 +60,13 @@ internal sealed class RegistrationService(NodeBootstrap node, KafkaPortsService 
             PreviousBrokerEpoch = node.Directories.PreviousBrokerEpoch,
             Rack = configuration.Kafka.Find("broker.rack"),
             LogDirs = [.. node.Directories.Logs.OnlineIds],
-            Listeners = [.. listeners, new() { Name = BrokerEndPoint.ClusterListener, Host = self.Host!, Port = (ushort)self.Port!, SecurityProtocol = (short)(configuration.ClusterTls ? 1 : 0) }],
+            Listeners = [.. listeners, new()
+            {
+                Name = BrokerEndPoint.ClusterListener,
+                Host = self.Host!,
+                Port = (ushort)self.Port!,
+                SecurityProtocol = (short)(configuration.ClusterTls ? 1 : 0)
+            }],
             Features = [.. Features.Supported.Select(feature => new BrokerRegistrationRequest.Feature
             {
                 Name = feature.Name,

@@ -14,7 +14,8 @@ internal sealed class RegistryService(HttpPort port, SchemasService schemas, Nod
     public RegistryServer? Server { get; private set; }
 
     /// <summary>Does not wait until the registry has read its topic, which another node may lead: requests do.</summary>
-    public async Task StartAsync(CancellationToken stopping) => Server = await port.BindAsync(address => RegistryServer.StartAsync(address, schemas.Open(), logs, http.Security));
+    public async Task StartAsync(CancellationToken stopping) =>
+        Server = await port.BindAsync(address => RegistryServer.StartAsync(address, schemas.Open(), logs, http.Security));
 
     public async Task StopAsync() => await (Server?.DisposeAsync() ?? ValueTask.CompletedTask);
 }

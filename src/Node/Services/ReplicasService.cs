@@ -14,7 +14,13 @@ internal sealed class ReplicasService(NodeBootstrap node, ReplicaHost replicas, 
     public string Name => ServiceName;
 
     /// <summary>Group coordinators start when a replica of the offsets topic becomes a leader.</summary>
-    public IReadOnlyList<string> After => [PartitionLogsService.ServiceName, GroupCoordinatorsService.ServiceName, TransactionCoordinatorsService.ServiceName, ShareCoordinatorsService.ServiceName];
+    public IReadOnlyList<string> After =>
+    [
+        PartitionLogsService.ServiceName,
+        GroupCoordinatorsService.ServiceName,
+        TransactionCoordinatorsService.ServiceName,
+        ShareCoordinatorsService.ServiceName
+    ];
 
     /// <summary>The actors end with their system.</summary>
     public async Task StartAsync(CancellationToken stopping)

@@ -8,7 +8,9 @@ namespace Milena.Node.Services;
 /// <summary>Serves the cluster over HTTP, through a client of this node.</summary>
 /// <param name="connect">Makes that client.</param>
 /// <param name="connectAs">Makes one with the rights of a user that has logged in.</param>
-internal sealed class RestService(HttpPort port, Func<MilenaClient> connect, Func<Requester, MilenaClient> connectAs, SchemasService schemas, NodeHttp http, ILoggerFactory logs) : INodeService
+internal sealed class RestService(
+    HttpPort port, Func<MilenaClient> connect, Func<Requester, MilenaClient> connectAs, SchemasService schemas, NodeHttp http, ILoggerFactory logs)
+    : INodeService
 {
     private MilenaClient? _client;
 
@@ -29,7 +31,7 @@ internal sealed class RestService(HttpPort port, Func<MilenaClient> connect, Fun
         }
     }
 
-    /// <summary>While there are coordinators: of nodes that all stop at once, the last would find none later on.</summary>
+    /// <summary>Ends the consumer instances while coordinators still run. When all nodes stop at once, the last one would find none later.</summary>
     public Task DrainAsync() => Server?.EndInstancesAsync() ?? Task.CompletedTask;
 
     public async Task StopAsync()

@@ -26,7 +26,7 @@ internal sealed class SchemasService(Func<MilenaClient> connect, ILoggerFactory 
     /// <exception cref="RegistryException">The node stops.</exception>
     public LocalRegistry Open()
     {
-        // Asked for every record of some topics.
+        // No lock on this path: it runs for every record of topics that validate schemas.
         if (_registry is { } open && !_hasStopped)
         {
             return open;
@@ -50,7 +50,7 @@ internal sealed class SchemasService(Func<MilenaClient> connect, ILoggerFactory 
         }
     }
 
-    /// <summary>Before the listeners: requests that are under way still need the cluster.</summary>
+    /// <summary>Stops before the listeners, because running requests still need the cluster.</summary>
     public async Task StopAsync()
     {
         lock (_gate)

@@ -4,7 +4,9 @@ using Milena.Node.Configuration;
 namespace Milena.Node.Services;
 
 /// <summary>The services of a node, ordered by what each needs: starts them in that order, and drains and stops them in reverse.</summary>
-/// <remarks>Services that do not need each other keep the order in which they are given. Used by one caller at a time, but for <see cref="Problems"/>.</remarks>
+/// <remarks>
+/// Services that do not need each other keep the order in which they are given. Used by one caller at a time, but for <see cref="Problems"/>.
+/// </remarks>
 public sealed partial class ServiceList
 {
     private readonly TimeProvider _time;
@@ -12,7 +14,9 @@ public sealed partial class ServiceList
     private readonly List<INodeService> _services;
     private readonly Stack<INodeService> _started = new();
 
-    /// <exception cref="ArgumentException">Two services have the same name, one needs a service that is not there, or some need each other.</exception>
+    /// <exception cref="ArgumentException">
+    /// Two services have the same name, one needs a service that is not there, or some need each other.
+    /// </exception>
     public ServiceList(IEnumerable<INodeService> services, TimeProvider time, ILogger logger)
     {
         (_time, _logger) = (time, logger);
@@ -57,7 +61,7 @@ public sealed partial class ServiceList
         }
     }
 
-    /// <summary>Drains every service that was started, and then stops every one. A service that fails, or takes too long, does not keep the others from it.</summary>
+    /// <summary>Drains all started services, and then stops them. A service that fails or takes too long does not block the others.</summary>
     /// <exception cref="AggregateException">A <see cref="ServiceFailedException"/> for each service that failed.</exception>
     public async Task StopAsync()
     {
@@ -79,7 +83,7 @@ public sealed partial class ServiceList
         failures.ForEach(failure => StopFailed(_logger, failure));
     }
 
-    /// <param name="failed">Did not start, so that it has nothing to hand over; null where all did.</param>
+    /// <param name="failed">The service that failed to start and is not drained; null if all started.</param>
     private async Task<List<ServiceFailedException>> StopAllAsync(INodeService? failed = null)
     {
         var failures = new List<ServiceFailedException>();
@@ -144,7 +148,7 @@ public sealed partial class ServiceList
         return ordered;
     }
 
-    /// <param name="services">Each needs another one of them.</param>
+    /// <param name="services">Services that each need another service of this list.</param>
     private static List<string> FindCycle(List<INodeService> services)
     {
         var path = new List<string>();

@@ -5,7 +5,7 @@ using Milena.Sql.Server;
 
 namespace Milena.Node.Services;
 
-/// <summary>The topics in which this node's services keep what they cannot do without.</summary>
+/// <summary>The internal topics that hold the essential state of this node's services.</summary>
 internal static class ServiceTopics
 {
     public static IReadOnlyCollection<string> Of(NodeConfiguration configuration)
@@ -13,7 +13,7 @@ internal static class ServiceTopics
         var topics = new List<string> { new RegistryOptions().Topic };
         var connect = ConnectOptions.Of(configuration.Connect);
         topics.AddRange([connect.ConfigTopic, connect.OffsetTopic, connect.StatusTopic]);
-        // Where the user says how many replicas it has, it keeps them.
+        // Leave the command topic out if the user has set its replication factor, so that the factor is kept.
         if (!configuration.Sql.ContainsKey("ksql.internal.topic.replicas"))
         {
             var sql = new SqlOptions();

@@ -8,8 +8,9 @@ using Milena.Settings;
 
 namespace Milena.Node.Services;
 
-/// <summary>The coordinators that keep how far share groups have come, one for each partition of the state topic that this broker leads.</summary>
-internal sealed class ShareCoordinatorsService(ActorSystem system, StaticSettings settings, ReplicaHost replicas, MetadataStore metadata, CoordinatorDirectory coordinators) : INodeService
+/// <summary>The coordinators that store the progress of share groups, one for each partition of the state topic that this broker leads.</summary>
+internal sealed class ShareCoordinatorsService(
+    ActorSystem system, StaticSettings settings, ReplicaHost replicas, MetadataStore metadata, CoordinatorDirectory coordinators) : INodeService
 {
     public const string ServiceName = "share-coordinators";
 
@@ -23,7 +24,8 @@ internal sealed class ShareCoordinatorsService(ActorSystem system, StaticSetting
     {
         var shareSettings = ShareSettings.From(settings);
         var codec = (CompressionCodec)settings.GetInt("share.coordinator.state.topic.compression.codec");
-        var kind = new CoordinatorActor.Kind(TopicNames.ShareGroupState, () => new ShareCoordinator(shareSettings), codec, replicas.Contact, replicas.RecordTime)
+        var kind = new CoordinatorActor.Kind(
+            TopicNames.ShareGroupState, () => new ShareCoordinator(shareSettings), codec, replicas.Contact, replicas.RecordTime)
         {
             Calls = new ShareLogPruner(replicas, metadata),
         };
@@ -37,7 +39,9 @@ internal sealed class ShareCoordinatorsService(ActorSystem system, StaticSetting
         if (deleted.Count > 0)
         {
             var topics = deleted.Select(topic => topic.Id).ToList();
-            manager.Tell(new CoordinatorManager.TopicsDeleted((coordinator, _, effects) => ((ShareCoordinator)coordinator).TopicsDeleted(topics, effects)), ActorRefs.NoSender);
+            manager.Tell(
+                new CoordinatorManager.TopicsDeleted((coordinator, _, effects) => ((ShareCoordinator)coordinator).TopicsDeleted(topics, effects)),
+                ActorRefs.NoSender);
         }
     }
 }

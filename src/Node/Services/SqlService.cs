@@ -7,7 +7,7 @@ namespace Milena.Node.Services;
 
 /// <summary>Runs SQL over the cluster's topics, and serves the HTTP interface of ksqlDB.</summary>
 /// <param name="settings">By ksqlDB's names.</param>
-/// <param name="connectors">They are what statements about connectors mean, unless the settings name others.</param>
+/// <param name="connectors">The Connect service that SQL statements about connectors use, unless the settings name another.</param>
 /// <param name="connect">Makes a client of this node.</param>
 internal sealed class SqlService(
     HttpPort port,
@@ -29,7 +29,7 @@ internal sealed class SqlService(
 
     public TimeSpan DrainTimeout => TimeSpan.FromSeconds(30);
 
-    /// <summary>Queries have had their time before. What has not ended in that waits for a cluster that is gone.</summary>
+    /// <summary>Short if the drain has not finished: queries have had their time, and are now waiting for a cluster that is gone.</summary>
     public TimeSpan StopTimeout => TimeSpan.FromSeconds(_ending is { IsCompleted: false } ? 1 : 10);
 
     /// <summary>Null until it runs, when it has ended, and where it is switched off.</summary>
@@ -41,7 +41,9 @@ internal sealed class SqlService(
         try
         {
             options = SqlOptions.Of(settings);
-            options = settings.ContainsKey("ksql.connect.url") || connectors.Server is not { } worker ? options : options with { ConnectUrl = worker.Address, ConnectHandler = http.HandlerFor(NodeAuthorizer.ServiceOf(Name)) };
+            options = settings.ContainsKey("ksql.connect.url") || connectors.Server is not { } worker
+                ? options
+                : options with { ConnectUrl = worker.Address, ConnectHandler = http.HandlerFor(NodeAuthorizer.ServiceOf(Name)) };
             options = options with { NodesHandler = http.PeerHandler, NodeName = $"node{nodeId}" };
             options = options with { StateDirectory = options.StateDirectory ?? Path.GetFullPath(Path.Combine(dataDirectory, "sql-state")) };
         }
@@ -58,7 +60,10 @@ internal sealed class SqlService(
         }
     }
 
-    /// <summary>Queries that end write how far they have come. Of nodes that all stop at once, the last would find neither coordinators nor enough replicas later on.</summary>
+    /// <summary>
+    /// Stops the queries early, because they commit their offsets when they end. When all nodes stop at once, the last one would later find neither
+    /// coordinators nor enough replicas.
+    /// </summary>
     public Task DrainAsync() => _ending ??= EndAsync();
 
     public async Task StopAsync()
@@ -69,7 +74,7 @@ internal sealed class SqlService(
 
     private async Task EndAsync()
     {
-        // Other services of the node go on for a while, and ask for its address.
+        // Clear the property first: other services keep running for a while, and ask for the server's address.
         var server = Server;
         Server = null;
         await (server?.DisposeAsync() ?? ValueTask.CompletedTask);

@@ -5,8 +5,11 @@ using Milena.Storage;
 
 namespace Milena.Node.Services;
 
-/// <summary>Remembers which store the cluster's topics were copied to, and warns when the settings name another one: what only the old store has cannot be read any more.</summary>
-/// <remarks>An operator who has moved the records deletes the file that remembers, and starts the node again, which then reads what the new store has.</remarks>
+/// <summary>
+/// Remembers which store the cluster's topics were copied to, and warns when the settings name another one: what only the old store has cannot be
+/// read any more.
+/// </summary>
+/// <remarks>After moving the records, the operator deletes this service's file and restarts the node, which then reads the new store.</remarks>
 /// <param name="directory">Where the metadata log lies: the node does not run without it.</param>
 /// <param name="place">The store that the settings name, without credentials.</param>
 internal sealed class TierStoreService(IDisk disk, string directory, string place, MetadataStore metadata, ILogger log) : INodeService
@@ -25,7 +28,8 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
 
     /// <summary>What clients will notice, in a sentence without a full stop; null where there is nothing.</summary>
     public string? Warning => _left is not { } left ? null
-        : $"Old records of topics are in the tiered storage {left}, and cannot be read, since milena.tier.url names {place}: copy all objects from there into the new one without overwriting any, "
+        : $"Old records of topics are in the tiered storage {left}, and cannot be read, since milena.tier.url names {place}: "
+            + "copy all objects from there into the new one without overwriting any, "
             + $"delete {Path.Combine(directory, FileName)}, and start this node again";
 
     public Task StartAsync(CancellationToken stopping)
@@ -43,10 +47,15 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
         return Task.CompletedTask;
     }
 
-    /// <summary>The file has a line for each store that got records. An operator that sets the old store again leaves the records of the newer one behind, and is warned too.</summary>
+    /// <summary>
+    /// The file has a line for each store that got records. An operator that sets the old store again leaves the records of the newer one behind, and
+    /// is warned too.
+    /// </summary>
     private void Look(string path)
     {
-        string[] known = disk.FileExists(path) ? Encoding.UTF8.GetString(disk.ReadAll(path)).Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) : [];
+        string[] known = disk.FileExists(path)
+            ? Encoding.UTF8.GetString(disk.ReadAll(path)).Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            : [];
         string[] left = metadata.Current.Configs.Values.Any(IsTiered) ? [.. known.Where(one => one != place)] : [];
         if (left.Length > 0)
         {

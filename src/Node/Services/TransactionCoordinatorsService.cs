@@ -10,7 +10,8 @@ namespace Milena.Node.Services;
 
 /// <summary>The coordinators of transactions, one for each partition of the transactions topic that this broker leads.</summary>
 internal sealed class TransactionCoordinatorsService(
-    ActorSystem system, StaticSettings settings, ReplicaHost replicas, MetadataStore metadata, CoordinatorDirectory coordinators, ILeaderConnector connector) : INodeService
+    ActorSystem system, StaticSettings settings, ReplicaHost replicas, MetadataStore metadata, CoordinatorDirectory coordinators,
+    ILeaderConnector connector) : INodeService
 {
     public const string ServiceName = "transaction-coordinators";
 
@@ -26,7 +27,8 @@ internal sealed class TransactionCoordinatorsService(
         var transactionSettings = TransactionSettings.From(settings);
         var markers = new MarkerDelivery(replicas.BrokerId, metadata, new MarkerWriter(replicas, coordinators), _requests, replicas.Time);
         var kind = new CoordinatorActor.Kind(
-            TopicNames.TransactionState, () => new TransactionCoordinator(transactionSettings), CompressionCodec.None, replicas.Contact, replicas.RecordTime)
+            TopicNames.TransactionState, () => new TransactionCoordinator(transactionSettings), CompressionCodec.None, replicas.Contact,
+            replicas.RecordTime)
         { Calls = markers };
         system.ActorOf(CoordinatorManager.Props(kind, replicas.Directory, coordinators), ServiceName);
         return Task.CompletedTask;

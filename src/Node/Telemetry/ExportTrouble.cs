@@ -4,10 +4,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Node.Telemetry;
 
-/// <summary>Says in the node's log that a collector cannot be reached. OpenTelemetry itself says it only to listeners like this one.</summary>
+/// <summary>Logs that a collector cannot be reached. OpenTelemetry reports this only to event listeners.</summary>
 internal sealed class ExportTrouble : EventListener
 {
-    /// <summary>Every batch fails while a collector is away.</summary>
+    /// <summary>The shortest time between two log lines. Every batch fails while a collector is down.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMinutes(10);
 
     private readonly ILogger _log;
@@ -38,6 +38,7 @@ internal sealed class ExportTrouble : EventListener
             _toldAt = eventData.TimeStamp;
         }
 
-        NodeLog.NotExported(_log, string.Format(CultureInfo.InvariantCulture, eventData.Message ?? eventData.EventName ?? "", [.. eventData.Payload ?? []]));
+        NodeLog.NotExported(
+            _log, string.Format(CultureInfo.InvariantCulture, eventData.Message ?? eventData.EventName ?? "", [.. eventData.Payload ?? []]));
     }
 }

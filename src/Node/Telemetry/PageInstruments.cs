@@ -5,12 +5,14 @@ using Milena.Node.Metrics;
 
 namespace Milena.Node.Telemetry;
 
-/// <summary>The metrics of the node's page as instruments, by the same names. What reads them makes the page anew, once for all of them.</summary>
+/// <summary>
+/// Publishes the metrics of the node's page as instruments with the same names. A read refreshes the page once for all instruments.
+/// </summary>
 internal sealed class PageInstruments : IDisposable
 {
     public const string MeterName = "Milena.Node";
 
-    /// <summary>The instruments are read one after the other, within less than this.</summary>
+    /// <summary>How long a page is reused. Reading all instruments one after the other takes less than this.</summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(1);
 
     private readonly Meter _meter = new(MeterName);
@@ -63,7 +65,8 @@ internal sealed class PageInstruments : IDisposable
 
     private void Take(MetricsList list)
     {
-        _values = list.Metrics.ToDictionary(metric => metric.Name, metric => metric.Values.ConvertAll(value => new Measurement<double>(value.Value, value.Labels)));
+        _values = list.Metrics.ToDictionary(
+            metric => metric.Name, metric => metric.Values.ConvertAll(value => new Measurement<double>(value.Value, value.Labels)));
         _madeAt = Stopwatch.GetTimestamp();
         foreach (var metric in list.Metrics.Where(metric => _known.Add(metric.Name)))
         {

@@ -13,7 +13,9 @@ using OpenTelemetry.Trace;
 namespace Milena.Node.Telemetry;
 
 /// <summary>Sends the node's traces, metrics and logs to a collector, as the standard variables of OpenTelemetry say.</summary>
-/// <remarks>Its libraries are loaded by the first use of this class, which only these variables cause. The class outlives the nodes of its process.</remarks>
+/// <remarks>
+/// Its libraries are loaded by the first use of this class, which only these variables cause. The class outlives the nodes of its process.
+/// </remarks>
 internal sealed class TelemetryExport : IDisposable
 {
     private readonly PageInstruments _instruments = new();
@@ -30,8 +32,20 @@ internal sealed class TelemetryExport : IDisposable
             .AddService("milena", serviceInstanceId: configuration.NodeId.ToString(CultureInfo.InvariantCulture))
             .AddTelemetrySdk()
             .AddEnvironmentVariableDetector();
-        _traces = sent.Traces ? Sdk.CreateTracerProviderBuilder().SetResourceBuilder(resource).AddSource(HttpHost.Traces, TracedRequests.SourceName).AddOtlpExporter().Build() : null;
-        _metrics = sent.Metrics ? Sdk.CreateMeterProviderBuilder().SetResourceBuilder(resource).AddMeter(PageInstruments.MeterName, HttpHost.Meter, ConnectMetrics.Name).AddOtlpExporter().Build() : null;
+        _traces = sent.Traces
+            ? Sdk.CreateTracerProviderBuilder()
+                .SetResourceBuilder(resource)
+                .AddSource(HttpHost.Traces, TracedRequests.SourceName)
+                .AddOtlpExporter()
+                .Build()
+            : null;
+        _metrics = sent.Metrics
+            ? Sdk.CreateMeterProviderBuilder()
+                .SetResourceBuilder(resource)
+                .AddMeter(PageInstruments.MeterName, HttpHost.Meter, ConnectMetrics.Name)
+                .AddOtlpExporter()
+                .Build()
+            : null;
         Logs = sent.Logs
             ? LoggerFactory.Create(logging => logging.SetMinimumLevel(LogLevel.Trace).AddOpenTelemetry(options =>
             {
@@ -45,11 +59,13 @@ internal sealed class TelemetryExport : IDisposable
     public ILoggerFactory? Logs { get; }
 
     /// <returns>Null where nothing is to be sent.</returns>
-    public static TelemetryExport? Start(NodeConfiguration configuration) => configuration.Telemetry.AreSet ? new TelemetryExport(configuration) : null;
+    public static TelemetryExport? Start(NodeConfiguration configuration) =>
+        configuration.Telemetry.AreSet ? new TelemetryExport(configuration) : null;
 
     /// <inheritdoc cref="PageInstruments.MeasureAsync"/>
     /// <returns>Null where metrics are not sent.</returns>
-    public async Task<IDisposable?> MeasureAsync(MetricsPage? page) => _metrics is null || page is null ? null : await _instruments.MeasureAsync(page);
+    public async Task<IDisposable?> MeasureAsync(MetricsPage? page) =>
+        _metrics is null || page is null ? null : await _instruments.MeasureAsync(page);
 
     /// <summary>Sends what is left, for a few seconds at most.</summary>
     public void Dispose()

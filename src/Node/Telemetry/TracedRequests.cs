@@ -5,7 +5,10 @@ using Milena.Protocol;
 
 namespace Milena.Node.Telemetry;
 
-/// <summary>A span for each request of a Kafka client or broker. Kafka's protocol carries no trace, so each begins one, unless a service of this node asks within its own.</summary>
+/// <summary>
+/// Creates a span for each Kafka request. The protocol carries no trace context, so each request starts a trace, unless a service of this node sends
+/// it within its own trace.
+/// </summary>
 internal sealed class TracedRequests(IRequestDispatcher inner) : IRequestDispatcher
 {
     public const string SourceName = "Milena.Node";
@@ -27,12 +30,12 @@ internal sealed class TracedRequests(IRequestDispatcher inner) : IRequestDispatc
         span.SetTag("messaging.system", "kafka").SetTag("messaging.client.id", context.ClientId).SetTag("kafka.api.version", context.ApiVersion);
         try
         {
-            // Up to its first wait here and now, which fixes the order of requests.
+            // Dispatch synchronously up to the first await, which fixes the order of requests.
             return EndAsync(span, inner.DispatchAsync(context, request));
         }
         finally
         {
-            // The connection goes on to its next request, which is no part of this one.
+            // Restore the activity: the connection's next request is not part of this span.
             Activity.Current = around;
         }
     }

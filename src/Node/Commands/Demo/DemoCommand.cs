@@ -24,12 +24,15 @@ public sealed class DemoCommand : ICommand
     {
         BatchScheduling.Begin();
         var typed = CommandLine.Parse(arguments);
-        // Warnings alone: the log is not what a demo shows. What the user sets comes later, and counts.
+        // Log only warnings in a demo. The user's settings come later in the list, so they override this.
         typed = typed with { Settings = [KeyValuePair.Create(NodeKeys.LogLevel, "warning"), .. typed.Settings] };
-        var folder = typed.Settings.Any(setting => setting.Key is NodeKeys.Data or "log.dirs" or "log.dir") ? null : Directory.CreateTempSubdirectory("milena-demo-");
+        var folder = typed.Settings.Any(setting => setting.Key is NodeKeys.Data or "log.dirs" or "log.dir")
+            ? null
+            : Directory.CreateTempSubdirectory("milena-demo-");
         try
         {
-            var configuration = StartCommand.Configure(folder is null ? typed : typed with { Settings = [.. typed.Settings, KeyValuePair.Create(NodeKeys.Data, folder.FullName)] });
+            var configuration = StartCommand.Configure(
+                folder is null ? typed : typed with { Settings = [.. typed.Settings, KeyValuePair.Create(NodeKeys.Data, folder.FullName)] });
             RequireServices(configuration);
             return await NodeRun.RunAsync(configuration, terminal, (served, cancellation) => FillAsync(served, terminal, cancellation));
         }
@@ -54,7 +57,12 @@ public sealed class DemoCommand : ICommand
 
         var (listener, port) = node.Bound[0];
         var world = await DemoWorld.OpenAsync(
-            new DemoPlaces(listener.AdvertisedWith(port).ToString(), node.RegistryAddress!, node.ConnectAddress!, node.SqlAddress!, Path.GetFullPath(served.Configuration.DataDirectory.Split(',')[0])),
+            new DemoPlaces(
+                listener.AdvertisedWith(port).ToString(),
+                node.RegistryAddress!,
+                node.ConnectAddress!,
+                node.SqlAddress!,
+                Path.GetFullPath(served.Configuration.DataDirectory.Split(',')[0])),
             cancellation);
         if (served.IsFirst)
         {

@@ -6,14 +6,16 @@ using Milena.Client.Sql;
 namespace Milena.Node.Commands.Demo;
 
 /// <summary>Where the demo finds the node that it fills.</summary>
-/// <param name="Kafka">For clients.</param>
-/// <param name="Folder">For the file that a connector writes.</param>
+/// <param name="Kafka">The bootstrap address for Kafka clients.</param>
+/// <param name="Folder">The folder for the file that a connector writes.</param>
 internal sealed record DemoPlaces(string Kafka, Uri Registry, Uri Connect, Uri Sql, string Folder);
 
 /// <summary>The demo could not be filled. The message says why.</summary>
 internal sealed class DemoException(string message) : Exception(message);
 
-/// <summary>Sample data that flows, as users would set it up: by the client and the HTTP APIs. It can be opened again on the same folder.</summary>
+/// <summary>
+/// The demo's sample data, set up as users would do it: through the client and the HTTP APIs. It can be opened again on the same folder.
+/// </summary>
 internal sealed class DemoWorld : IAsyncDisposable
 {
     public const string SlowGroup = "billing";
@@ -23,7 +25,7 @@ internal sealed class DemoWorld : IAsyncDisposable
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
-    /// <summary>Longer than the shop takes for an order.</summary>
+    /// <summary>The billing time per order. It is longer than the shop needs to produce one, so the lag grows.</summary>
     private static readonly TimeSpan PerOrder = TimeSpan.FromMilliseconds(120);
 
     private readonly DemoPlaces _places;
@@ -31,7 +33,8 @@ internal sealed class DemoWorld : IAsyncDisposable
     private readonly CancellationTokenSource _ending = new();
     private Task _billing = Task.CompletedTask;
 
-    private DemoWorld(DemoPlaces places) => (_places, _client) = (places, MilenaClient.Connect(places.Kafka, new ClientOptions { ClientId = "demo" }));
+    private DemoWorld(DemoPlaces places) =>
+        (_places, _client) = (places, MilenaClient.Connect(places.Kafka, new ClientOptions { ClientId = "demo" }));
 
     public string Address => _places.Kafka;
 

@@ -10,7 +10,7 @@ internal sealed class ClusterCertificates : IDisposable
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
     private const string ClientAuthentication = "1.3.6.1.5.5.7.3.2";
 
-    /// <summary>Clients compare clocks with theirs, which may be behind.</summary>
+    /// <summary>Certificates are backdated by this time, because a client's clock may be behind.</summary>
     private static readonly TimeSpan Earlier = TimeSpan.FromHours(1);
 
     private readonly X509Certificate2 _authority;
@@ -20,29 +20,32 @@ internal sealed class ClusterCertificates : IDisposable
     /// <summary>What clients and nodes have to trust, in PEM.</summary>
     public string AuthorityPem => _authority.ExportCertificatePem() + "\n";
 
-    /// <summary>Whoever has it can make nodes, in PEM.</summary>
+    /// <summary>The authority's private key in PEM. It can issue certificates for new nodes.</summary>
     public string AuthorityKeyPem => _authority.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem() + "\n";
 
     public static ClusterCertificates Create(DateTimeOffset now)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=Milena cluster CA", key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
+        request.CertificateExtensions.Add(
+            new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         return new ClusterCertificates(request.CreateSelfSigned(now - Earlier, now.AddYears(20)));
     }
 
-    /// <exception cref="CryptographicException">The texts are no certificate with a key, or it is none that can issue others.</exception>
+    /// <exception cref="CryptographicException">The PEM texts are not a certificate with its key, or the certificate is not an authority.</exception>
     /// <exception cref="ArgumentException">The key is that of another certificate.</exception>
     public static ClusterCertificates Of(string authorityPem, string keyPem)
     {
         var authority = X509Certificate2.CreateFromPem(authorityPem, keyPem);
-        return IsAuthority(authority) ? new(authority) : throw new CryptographicException($"it is the certificate of {authority.Subject}, which cannot issue others.");
+        return IsAuthority(authority)
+            ? new(authority)
+            : throw new CryptographicException($"it is the certificate of {authority.Subject}, which cannot issue others.");
     }
 
     /// <summary>A key and a certificate for a node, in PEM, valid for two years.</summary>
-    /// <param name="host">Its name or address. Clients on the node's own machine may also call it localhost.</param>
+    /// <param name="host">The node's host name or address. The certificate is also valid for localhost.</param>
     public string Issue(string host, DateTimeOffset now)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -60,15 +63,18 @@ internal sealed class ClusterCertificates : IDisposable
         }
 
         request.CertificateExtensions.Add(names.Build());
-        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(ServerAuthentication), new Oid(ClientAuthentication)], critical: false));
-        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(_authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+        request.CertificateExtensions.Add(
+            new X509EnhancedKeyUsageExtension([new Oid(ServerAuthentication), new Oid(ClientAuthentication)], critical: false));
+        request.CertificateExtensions.Add(
+            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(_authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
         var end = now.AddYears(2);
-        using var issued = request.Create(_authority, now - Earlier, end < _authority.NotAfter ? end : _authority.NotAfter, RandomNumberGenerator.GetBytes(16));
+        using var issued = request.Create(
+            _authority, now - Earlier, end < _authority.NotAfter ? end : _authority.NotAfter, RandomNumberGenerator.GetBytes(16));
         return $"{key.ExportPkcs8PrivateKeyPem()}\n{issued.ExportCertificatePem()}\n{AuthorityPem}";
     }
 
     /// <summary>The host that a node's certificate was issued for.</summary>
-    /// <exception cref="CryptographicException">The text is no certificate of a node that this authority has issued.</exception>
+    /// <exception cref="CryptographicException">The text is not a node certificate that this authority has issued.</exception>
     public string HostOf(string pem)
     {
         using var certificate = X509Certificate2.CreateFromPem(pem);
@@ -77,14 +83,15 @@ internal sealed class ClusterCertificates : IDisposable
             : certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
     }
 
-    /// <summary>The authorities of all clusters have the same name. Their keys tell them apart.</summary>
+    /// <summary>Compares the key ids too, because the authorities of all clusters have the same name.</summary>
     private bool HasIssued(X509Certificate2 certificate) =>
         certificate.IssuerName.RawData.AsSpan().SequenceEqual(_authority.SubjectName.RawData)
         && certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault()?.KeyIdentifier is { } issuer
         && _authority.Extensions.OfType<X509SubjectKeyIdentifierExtension>().FirstOrDefault() is { } own
         && own.SubjectKeyIdentifierBytes.Span.SequenceEqual(issuer.Span);
 
-    private static bool IsAuthority(X509Certificate2 certificate) => certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(constraints => constraints.CertificateAuthority);
+    private static bool IsAuthority(X509Certificate2 certificate) =>
+        certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(constraints => constraints.CertificateAuthority);
 
     public void Dispose() => _authority.Dispose();
 }

@@ -3,11 +3,11 @@ namespace Milena.Node.Commands.Secure;
 /// <summary>Files that only their owner may read.</summary>
 internal static class SecretFile
 {
-    /// <summary>Writes the file at once or not at all: nodes may be reading it.</summary>
+    /// <summary>Replaces the file atomically, because nodes may be reading it.</summary>
     public static Task WriteAsync(string path, string text) => WriteAsync([KeyValuePair.Create(path, text)]);
 
-    /// <summary>Writes none of the files before all of them have room on the disk.</summary>
-    /// <param name="texts">By their paths.</param>
+    /// <summary>Writes all texts to temporary files first, so that a full disk replaces none of the files.</summary>
+    /// <param name="texts">The contents by path.</param>
     public static async Task WriteAsync(IReadOnlyCollection<KeyValuePair<string, string>> texts)
     {
         try

@@ -4,7 +4,7 @@ using Milena.Node.Configuration;
 
 namespace Milena.Node.Commands.Secure;
 
-/// <summary>Writes all that a cluster needs whose nodes and clients log in over TLS.</summary>
+/// <summary>Writes the certificates, passwords and settings of a cluster whose nodes and clients log in over TLS.</summary>
 public sealed class SecureInitCommand(TimeProvider time) : ICommand
 {
     internal const string AuthorityFile = "ca.pem";
@@ -32,12 +32,16 @@ public sealed class SecureInitCommand(TimeProvider time) : ICommand
     {
         var typed = new Arguments(arguments, Nodes, Admin);
         var folder = Path.GetFullPath(typed.TheWord("FOLDER"));
-        var hosts = (typed.Find(Nodes) ?? "127.0.0.1,127.0.0.1,127.0.0.1").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        // In an address with a port, IPv6 stands in brackets. Here it may.
-        hosts = [.. hosts.Select(host => IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 ? address.ToString() : host)];
-        if (hosts.Length == 0 || Array.Find(hosts, host => Uri.CheckHostName(host) is UriHostNameType.Unknown or UriHostNameType.Basic) is { } || Array.Exists(hosts, host => host is "0.0.0.0" or "::"))
+        var hosts = (typed.Find(Nodes) ?? "127.0.0.1,127.0.0.1,127.0.0.1")
+            .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        // Accept IPv6 addresses with or without brackets.
+        hosts = [.. hosts.Select(
+            host => IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6 ? address.ToString() : host)];
+        if (hosts.Length == 0 || Array.Find(hosts, host => Uri.CheckHostName(host) is UriHostNameType.Unknown or UriHostNameType.Basic) is { }
+            || Array.Exists(hosts, host => host is "0.0.0.0" or "::"))
         {
-            throw new StartupException($"{Nodes} takes names or addresses of hosts that clients can reach, with commas in between, not '{typed.Find(Nodes)}'.");
+            throw new StartupException(
+                $"{Nodes} takes names or addresses of hosts that clients can reach, with commas in between, not '{typed.Find(Nodes)}'.");
         }
 
         var admin = typed.Find(Admin) ?? "admin";

@@ -14,7 +14,7 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin)
 
     private string Bootstrap => string.Join(',', hosts.Select((host, index) => new HostPort(host, 9092 + Before(index))));
 
-    /// <param name="number">From 1 on.</param>
+    /// <param name="number">The node's number, starting at 1.</param>
     public string NodeProperties(int number)
     {
         var (host, before) = (hosts[number - 1], Before(number - 1));
@@ -73,7 +73,9 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin)
 
         """;
 
-    /// <summary>For librdkafka, upon which the clients of Confluent for .NET, Python and Go stand. Its SCRAM is refused before version 2.6.1.</summary>
+    /// <summary>
+    /// For librdkafka, on which Confluent's clients for .NET, Python and Go are built. Uses PLAIN, because its SCRAM is refused before version 2.6.1.
+    /// </summary>
     public string NativeProperties(string authority) => $"""
         bootstrap.servers={Bootstrap}
         security.protocol=SASL_SSL
@@ -87,6 +89,6 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin)
     /// <summary>How many nodes before this one are on the same host.</summary>
     private int Before(int index) => hosts.Take(index).Count(host => host == hosts[index]);
 
-    /// <summary>Letters and digits alone: settings and shells take them as they are.</summary>
+    /// <summary>Uses only letters and digits, which need no escaping in settings or shells.</summary>
     private static string NewPassword() => RandomNumberGenerator.GetString("ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789", 24);
 }
