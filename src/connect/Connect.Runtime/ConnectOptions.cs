@@ -3,14 +3,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>How a worker works. Names in parentheses are those of Kafka's settings.</summary>
+/// <summary>The settings of a worker. The names in parentheses are Kafka's.</summary>
 public sealed record ConnectOptions
 {
-    /// <summary>The options that a worker's settings in Kafka's words stand for, as in <c>connect-distributed.properties</c>.</summary>
+    /// <summary>Creates the options from Kafka's worker settings, as in <c>connect-distributed.properties</c>.</summary>
     public static ConnectOptions Of(IReadOnlyDictionary<string, string?> settings)
     {
         var options = new ConnectOptions();
-        // A converter that is named comes without the settings of the one that it replaces.
+        // A configured converter does not inherit the settings of the default converter that it replaces.
         var defaults = options.Settings.Where(one => !settings.Keys.Any(given => one.Key.StartsWith($"{given}.", StringComparison.Ordinal)));
         return options with
         {
@@ -22,7 +22,7 @@ public sealed record ConnectOptions
         };
     }
 
-    /// <summary>The workers that share connectors (<c>group.id</c>).</summary>
+    /// <summary>The group of workers that share connectors (<c>group.id</c>).</summary>
     public string Group { get; init; } = "connect-cluster";
 
     /// <summary>(<c>config.storage.topic</c>)</summary>
@@ -37,12 +37,12 @@ public sealed record ConnectOptions
     /// <summary>How long a REST request waits while the worker starts, or for another worker.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(90);
 
-    /// <summary>The first pause before a failed connector or task begins anew. It doubles up to <see cref="MaxRestartPause"/>.</summary>
+    /// <summary>The first pause before a failed connector or task is restarted. It doubles up to <see cref="MaxRestartPause"/>.</summary>
     public TimeSpan MinRestartPause { get; init; } = TimeSpan.FromSeconds(10);
 
     public TimeSpan MaxRestartPause { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>How often a worker looks whether secrets of its connectors have changed.</summary>
+    /// <summary>How often a worker checks whether secrets of its connectors have changed.</summary>
     public TimeSpan LookAtSecretsEvery { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>Defaults for connectors, by Kafka's names: <c>key.converter</c>, <c>offset.flush.interval.ms</c>.</summary>
@@ -55,15 +55,21 @@ public sealed record ConnectOptions
         ["header.converter"] = "org.apache.kafka.connect.storage.SimpleHeaderConverter",
     });
 
-    /// <summary>What is logged until <c>/admin/loggers</c> changes it; null for all that the logs take.</summary>
+    /// <summary>The log level until <c>/admin/loggers</c> changes it; null for the level of the logger factory.</summary>
     public LogLevel? LogLevel { get; init; }
 
-    /// <summary>Besides the plug-ins that every worker has. Asked for when the first request or connector needs them.</summary>
+    /// <summary>Assemblies with plug-ins, in addition to the built-in ones. Enumerated when a request or connector first needs them.</summary>
     public IEnumerable<System.Reflection.Assembly> Plugins { get; init; } = [];
 
-    /// <summary>Folders with further plug-ins, or of such folders (<c>plugin.path</c>). They are looked at while the worker runs, and need not exist yet.</summary>
+    /// <summary>
+    /// Folders that hold further plug-ins, or parents of such folders (<c>plugin.path</c>). They are scanned while the worker runs,
+    /// and need not exist yet.
+    /// </summary>
     public IReadOnlyList<string> PluginPath { get; init; } = [];
 
-    /// <summary>Lists packages with plug-ins for <c>/connector-packages</c>: those that are here, and where the argument is true those of package feeds too. Null where the host has no such list.</summary>
+    /// <summary>
+    /// Lists plug-in packages for <c>/connector-packages</c>: the local ones and, if the argument is true, those of package feeds. Null if the
+    /// host has no such list.
+    /// </summary>
     public Func<bool, CancellationToken, Task<ConnectorPackages>>? FindPackages { get; init; }
 }

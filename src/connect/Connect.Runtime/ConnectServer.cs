@@ -10,10 +10,10 @@ using Milena.Schemas;
 namespace Milena.Connect.Runtime;
 
 /// <summary>A worker for connectors on any Kafka-compatible cluster, with the REST interface of Kafka Connect.</summary>
-/// <remarks>Workers of one group share the connectors out among them.</remarks>
+/// <remarks>The workers of one group divide the connectors among themselves.</remarks>
 public sealed class ConnectServer : IAsyncDisposable
 {
-    /// <summary>For the last words of a worker to its cluster.</summary>
+    /// <summary>The time for a worker's last requests to its cluster when it leaves.</summary>
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(5);
 
     private readonly TaskCompletionSource<Worker> _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -28,22 +28,30 @@ public sealed class ConnectServer : IAsyncDisposable
     /// <inheritdoc cref="HttpHost.Routes"/>
     public IEnumerable<string> Routes => _host.Routes;
 
-    /// <summary>How long <see cref="LeaveAsync"/> needs at the most, where the cluster answers: plug-ins have <c>task.shutdown.graceful.timeout.ms</c>.</summary>
+    /// <summary>
+    /// The longest time that <see cref="LeaveAsync"/> needs if the cluster answers. It includes
+    /// <c>task.shutdown.graceful.timeout.ms</c> for the plug-ins.
+    /// </summary>
     public TimeSpan LeaveTimeout { get; private set; } = Farewell;
 
-    /// <summary>Takes the address. Requests wait until <see cref="Open"/>, for no longer than <see cref="ConnectOptions.RequestTimeout"/>.</summary>
+    /// <summary>Binds the address. Requests wait until <see cref="Open"/>, for no longer than <see cref="ConnectOptions.RequestTimeout"/>.</summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
-    public static async Task<ConnectServer> BindAsync(IPEndPoint listen, ConnectOptions? options = null, ILoggerFactory? logs = null, HttpSecurity? security = null)
+    public static async Task<ConnectServer> BindAsync(
+        IPEndPoint listen, ConnectOptions? options = null, ILoggerFactory? logs = null, HttpSecurity? security = null)
     {
         var server = new ConnectServer(options ?? new ConnectOptions(), logs ?? NullLoggerFactory.Instance);
         var requests = new ConnectRequests(server.WorkerAsync);
-        var api = new HttpApi("Connect", ["application/json"], routes => ConnectRoutes.Map(routes, requests, server._logs, server._options.FindPackages)) { NeedsClusterRights = true };
+        var api = new HttpApi(
+            "Connect", ["application/json"], routes => ConnectRoutes.Map(routes, requests, server._logs, server._options.FindPackages))
+        {
+            NeedsClusterRights = true
+        };
         server._host = await HttpHost.StartAsync(listen, api, server._logs, security: security);
         return server;
     }
 
-    /// <summary>Begins to work. Called once.</summary>
-    /// <param name="client">The way to the cluster. The caller disposes it after the worker.</param>
+    /// <summary>Starts the worker. Call it once.</summary>
+    /// <param name="client">The client for the cluster. The caller disposes it after the worker.</param>
     /// <param name="schemas">For converters that write records with a schema.</param>
     /// <param name="system">Its actors run connectors and tasks.</param>
     /// <exception cref="Api.ConfigException">The worker's settings are wrong.</exception>
@@ -56,8 +64,11 @@ public sealed class ConnectServer : IAsyncDisposable
         _opened.SetResult(worker);
     }
 
-    /// <summary>Ends its connectors and tasks, of which all is committed then. Other workers go on with them. Requests are answered until <see cref="DisposeAsync"/>.</summary>
-    /// <remarks>For one caller at a time.</remarks>
+    /// <summary>
+    /// Stops this worker's connectors and tasks and commits their progress. Other workers take them over. Requests are still answered until
+    /// <see cref="DisposeAsync"/>.
+    /// </summary>
+    /// <remarks>Not for concurrent calls.</remarks>
     public async Task LeaveAsync()
     {
         if (_opened.Task.IsCompletedSuccessfully)
@@ -66,7 +77,7 @@ public sealed class ConnectServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends its connectors and tasks. Other workers go on with them.</summary>
+    /// <summary>Stops this worker's connectors and tasks. Other workers take them over.</summary>
     public async ValueTask DisposeAsync()
     {
         await _host.DisposeAsync();

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Keeps what is dear to make. When it is full it begins anew, so that input with ever new keys costs no more memory.</summary>
+/// <summary>Caches values that are expensive to create. It is cleared when full, so that input with ever new keys cannot grow it.</summary>
 internal sealed class BoundedCache<TKey, TValue>(int max)
     where TKey : notnull
 {

@@ -26,6 +26,6 @@ public sealed class ByteArrayConverter : PlainConverter
     internal override SchemaAndValue Read(byte[]? bytes) => new(Bytes, bytes);
 }
 
-/// <summary>The same for headers.</summary>
+/// <summary>The byte array converter for header values.</summary>
 [Plugin("org.apache.kafka.connect.converters.ByteArrayConverter")]
 public sealed class ByteArrayHeaderConverter() : PlainHeaderConverter(new ByteArrayConverter());

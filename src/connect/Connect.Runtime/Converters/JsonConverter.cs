@@ -22,13 +22,16 @@ public sealed class JsonConverter : PlainConverter
     /// <summary>Deeper values are refused, because each level costs stack.</summary>
     private const int MaxDepth = 500;
 
-    /// <summary>Buffers that a large value has made larger are given up.</summary>
+    /// <summary>A larger buffer is not reused, so that one large value does not hold memory.</summary>
     private const int MostKept = 1 << 16;
 
     private static readonly JsonDocumentOptions Reading = new() { MaxDepth = MaxDepth };
-    private static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = MaxDepth, SkipValidation = true };
+    private static readonly JsonWriterOptions Writing =
+        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = MaxDepth, SkipValidation = true };
 
-    /// <summary>Spares two objects and their buffers for each value. Taken while it is in use: a value's schema is written within the value.</summary>
+    /// <summary>
+    /// Reused to save two objects and their buffers per value. Null while in use, because writing a value may write its schema in a nested call.
+    /// </summary>
     [ThreadStatic]
     private static (ArrayBufferWriter<byte> Buffer, Utf8JsonWriter Json)? _writer;
 
@@ -40,14 +43,28 @@ public sealed class JsonConverter : PlainConverter
 
     public override ConfigDefinition Config { get; } =
     [
-        new(WithSchemas, ConfigType.Boolean, "Whether each value is written with its schema, and read with it.") { Default = "true", Importance = ConfigImportance.High, Group = SchemaGroup, DisplayName = "Enable Schemas" },
-        new(CacheSize, ConfigType.Int, "How many schemas are remembered.") { Default = "1000", Importance = ConfigImportance.High, Group = SchemaGroup, DisplayName = "Schema Cache Size", FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null },
-        new(SchemaContent, ConfigType.String, "The schema of all values that are read, as JSON. Without it, it is read from each.") { Group = SchemaGroup, DisplayName = "Schema Content" },
+        new(WithSchemas, ConfigType.Boolean, "Whether each value is written with its schema, and read with it.")
+        {
+            Default = "true", Importance = ConfigImportance.High, Group = SchemaGroup, DisplayName = "Enable Schemas"
+        },
+        new(CacheSize, ConfigType.Int, "How many schemas are remembered.")
+        {
+            Default = "1000", Importance = ConfigImportance.High, Group = SchemaGroup, DisplayName = "Schema Cache Size",
+            FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null
+        },
+        new(SchemaContent, ConfigType.String, "The schema of all values that are read, as JSON. Without it, it is read from each.")
+        {
+            Group = SchemaGroup, DisplayName = "Schema Content"
+        },
         new(DecimalFormat, ConfigType.String, "Whether decimal numbers are written as BASE64 or as NUMERIC. Both are read.")
         {
-            Default = "BASE64", Importance = ConfigImportance.Low, Group = SerializationGroup, DisplayName = "Decimal Format", AllowedValues = ["BASE64", "NUMERIC"],
+            Default = "BASE64", Importance = ConfigImportance.Low, Group = SerializationGroup, DisplayName = "Decimal Format",
+            AllowedValues = ["BASE64", "NUMERIC"],
         },
-        new(ReplaceNull, ConfigType.Boolean, "Whether the default of a field is written in place of null.") { Default = "true", Importance = ConfigImportance.Low, Group = SchemaGroup, DisplayName = "Replace null with default" },
+        new(ReplaceNull, ConfigType.Boolean, "Whether the default of a field is written in place of null.")
+        {
+            Default = "true", Importance = ConfigImportance.Low, Group = SchemaGroup, DisplayName = "Replace null with default"
+        },
     ];
 
     public override void Start(ConfigValues config, bool isKey)
@@ -55,7 +72,8 @@ public sealed class JsonConverter : PlainConverter
         _withSchemas = config.GetBoolean(WithSchemas);
         _written = new BoundedCache<Schema, byte[]>(config.GetInt(CacheSize));
         _read = new BoundedCache<string, Schema?>(config.GetInt(CacheSize));
-        _values = new JsonValues(config.GetString(DecimalFormat).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase), config.GetBoolean(ReplaceNull));
+        _values = new JsonValues(
+            config.GetString(DecimalFormat).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase), config.GetBoolean(ReplaceNull));
         if (config.Find(SchemaContent) is { Length: > 0 } content)
         {
             try
@@ -87,7 +105,8 @@ public sealed class JsonConverter : PlainConverter
             json.WritePropertyName(SchemaProperty);
             if (data.Schema is { } schema)
             {
-                json.WriteRawValue(_written.GetOrAdd(schema, one => WriteJson(inner => JsonSchemas.Write(inner, one, _values))), skipInputValidation: true);
+                json.WriteRawValue(
+                    _written.GetOrAdd(schema, one => WriteJson(inner => JsonSchemas.Write(inner, one, _values))), skipInputValidation: true);
             }
             else
             {
@@ -121,7 +140,8 @@ public sealed class JsonConverter : PlainConverter
                 return new SchemaAndValue(_fixedSchema, _values.Read(_fixedSchema, root));
             }
 
-            if (root.ValueKind != JsonValueKind.Object || root.GetPropertyCount() != 2 || !root.TryGetProperty(SchemaProperty, out var written) || !root.TryGetProperty(PayloadProperty, out var payload))
+            if (root.ValueKind != JsonValueKind.Object || root.GetPropertyCount() != 2 || !root.TryGetProperty(SchemaProperty, out var written)
+                || !root.TryGetProperty(PayloadProperty, out var payload))
             {
                 throw new DataException(
                     "JsonConverter with schemas.enable requires \"schema\" and \"payload\" fields and may not contain additional fields. "
@@ -166,6 +186,6 @@ public sealed class JsonConverter : PlainConverter
     }
 }
 
-/// <summary>The same for headers.</summary>
+/// <summary>The JSON converter for header values.</summary>
 [Plugin("org.apache.kafka.connect.json.JsonConverter")]
 public sealed class JsonHeaderConverter() : PlainHeaderConverter(new JsonConverter());

@@ -4,7 +4,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Schemas as they stand in the JSON of Kafka's workers.</summary>
+/// <summary>Reads and writes schemas in the JSON form of Kafka's workers.</summary>
 internal static class JsonSchemas
 {
     private static readonly Dictionary<string, SchemaType> ByName = new()
@@ -25,7 +25,7 @@ internal static class JsonSchemas
 
     private static readonly Dictionary<SchemaType, string> Names = ByName.ToDictionary(one => one.Value, one => one.Key);
 
-    /// <param name="field">Its name, for the schema of a struct's field.</param>
+    /// <param name="field">The name of the field, if this is the schema of a struct's field.</param>
     public static void Write(Utf8JsonWriter json, Schema schema, JsonValues values, string? field = null)
     {
         json.WriteStartObject();
@@ -91,8 +91,8 @@ internal static class JsonSchemas
         json.WriteEndObject();
     }
 
-    /// <returns>Null for null.</returns>
-    /// <exception cref="DataException">It is no schema.</exception>
+    /// <returns>Null for JSON null.</returns>
+    /// <exception cref="DataException">The JSON is not a schema.</exception>
     public static Schema? Read(JsonElement json, JsonValues values)
     {
         if (json.ValueKind == JsonValueKind.Null)
@@ -109,20 +109,30 @@ internal static class JsonSchemas
         {
             IsOptional = json.TryGetProperty("optional", out var optional) && optional.ValueKind == JsonValueKind.True,
             Name = Text(json, "name"),
-            Version = json.TryGetProperty("version", out var version) && version.ValueKind == JsonValueKind.Number && version.TryGetInt32(out var number) ? number : null,
+            Version = json.TryGetProperty("version", out var version) && version.ValueKind == JsonValueKind.Number
+                    && version.TryGetInt32(out var number)
+                ? number
+                : null,
             Doc = Text(json, "doc"),
             Parameters = ReadParameters(json),
         };
         schema = schema.Type switch
         {
             SchemaType.Array => schema with { ValueSchema = Inner("items", "Array schema did not specify the element type") },
-            SchemaType.Map => schema with { KeySchema = Inner("keys", "Map schema did not specify the key type"), ValueSchema = Inner("values", "Map schema did not specify the value type") },
+            SchemaType.Map => schema with
+            {
+                KeySchema = Inner("keys", "Map schema did not specify the key type"),
+                ValueSchema = Inner("values", "Map schema did not specify the value type")
+            },
             SchemaType.Struct => schema with { Fields = ReadFields(json, values) },
             _ => schema,
         };
-        return json.TryGetProperty("default", out var otherwise) && otherwise.ValueKind != JsonValueKind.Null ? schema with { Default = values.Read(schema, otherwise) } : schema;
+        return json.TryGetProperty("default", out var otherwise) && otherwise.ValueKind != JsonValueKind.Null
+            ? schema with { Default = values.Read(schema, otherwise) }
+            : schema;
 
-        Schema Inner(string name, string problem) => (json.TryGetProperty(name, out var inner) ? Read(inner, values) : null) ?? throw new DataException(problem);
+        Schema Inner(string name, string problem) =>
+            (json.TryGetProperty(name, out var inner) ? Read(inner, values) : null) ?? throw new DataException(problem);
     }
 
     private static void WriteInner(Utf8JsonWriter json, string name, Schema? schema, JsonValues values)
@@ -148,15 +158,23 @@ internal static class JsonSchemas
         return
         [
             .. fields.EnumerateArray().Select(field => new Field(
-                (field.ValueKind == JsonValueKind.Object ? Text(field, "field") : null) ?? throw new DataException("Struct schema's field name not specified properly"),
+                (field.ValueKind == JsonValueKind.Object ? Text(field, "field") : null)
+                    ?? throw new DataException("Struct schema's field name not specified properly"),
                 Read(field, values)!)),
         ];
     }
 
     private static ReadOnlyDictionary<string, string> ReadParameters(JsonElement json) =>
         json.TryGetProperty("parameters", out var parameters) && parameters.ValueKind == JsonValueKind.Object
-            ? parameters.EnumerateObject().ToDictionary(one => one.Name, one => one.Value.ValueKind == JsonValueKind.String ? one.Value.GetString()! : throw new DataException("Schema parameters must have string values.")).AsReadOnly()
+            ? parameters.EnumerateObject()
+                .ToDictionary(
+                    one => one.Name,
+                    one => one.Value.ValueKind == JsonValueKind.String
+                        ? one.Value.GetString()!
+                        : throw new DataException("Schema parameters must have string values."))
+                .AsReadOnly()
             : ReadOnlyDictionary<string, string>.Empty;
 
-    private static string? Text(JsonElement json, string name) => json.TryGetProperty(name, out var text) && text.ValueKind == JsonValueKind.String ? text.GetString() : null;
+    private static string? Text(JsonElement json, string name) =>
+        json.TryGetProperty(name, out var text) && text.ValueKind == JsonValueKind.String ? text.GetString() : null;
 }

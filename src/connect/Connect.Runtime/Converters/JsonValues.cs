@@ -60,11 +60,15 @@ internal sealed class JsonValues(bool isDecimalNumber, bool replaceNull)
             : LogicalValues.ToLogical(schema, ReadPhysical(schema, value));
     }
 
-    private static DataException Misfit(Schema schema, JsonElement value) => new($"Expected a value of type {schema}, but found {value.ValueKind}: {Shortened(value.GetRawText())}");
+    private static DataException Misfit(Schema schema, JsonElement value) =>
+        new($"Expected a value of type {schema}, but found {value.ValueKind}: {Shortened(value.GetRawText())}");
 
     private static string Shortened(string text) => text.Length > 100 ? $"{text[..100]}…" : text;
 
-    private static BigDecimal ReadDecimal(JsonElement value) => BigDecimal.TryParse(value.GetRawText(), out var number) ? number : throw new DataException($"{Shortened(value.GetRawText())} has too many digits for a decimal number.");
+    private static BigDecimal ReadDecimal(JsonElement value) =>
+        BigDecimal.TryParse(value.GetRawText(), out var number)
+            ? number
+            : throw new DataException($"{Shortened(value.GetRawText())} has too many digits for a decimal number.");
 
     private void WritePhysical(Utf8JsonWriter json, Schema? schema, object value)
     {
@@ -117,7 +121,10 @@ internal sealed class JsonValues(bool isDecimalNumber, bool replaceNull)
                 json.WriteEndArray();
                 break;
             default:
-                throw new DataException(schema is null ? $"{value.GetType().Name} does not have a corresponding schema type." : $"Invalid type for {schema}: {value.GetType().Name}");
+                throw new DataException(
+                    schema is null
+                        ? $"{value.GetType().Name} does not have a corresponding schema type."
+                        : $"Invalid type for {schema}: {value.GetType().Name}");
         }
     }
 
@@ -139,7 +146,7 @@ internal sealed class JsonValues(bool isDecimalNumber, bool replaceNull)
         json.WriteEndObject();
     }
 
-    /// <summary>Maps whose keys are no texts are lists of pairs.</summary>
+    /// <summary>A map with non-string keys is written as a list of pairs.</summary>
     private void WriteMap(Utf8JsonWriter json, Schema? schema, IReadOnlyDictionary<object, object?> map)
     {
         if (schema is null ? map.Keys.All(key => key is string) : schema.KeySchema?.Type == SchemaType.String)
@@ -173,7 +180,9 @@ internal sealed class JsonValues(bool isDecimalNumber, bool replaceNull)
         JsonValueKind.False => false,
         JsonValueKind.String => value.GetString(),
         JsonValueKind.Number when value.GetRawText().AsSpan().IndexOfAny('.', 'e', 'E') >= 0 => value.GetDouble(),
-        JsonValueKind.Number => value.TryGetInt64(out var number) ? number : throw new DataException($"The number {Shortened(value.GetRawText())} is too large for int64."),
+        JsonValueKind.Number => value.TryGetInt64(out var number)
+            ? number
+            : throw new DataException($"The number {Shortened(value.GetRawText())} is too large for int64."),
         JsonValueKind.Array => ReadList(null, value),
         JsonValueKind.Object => ReadObject(null, value),
         _ => throw new DataException($"There is no value in {value.ValueKind}."),

@@ -6,18 +6,21 @@ namespace Milena.Connect.Runtime;
 /// <summary>Turns the values of logical types into what converters write, and back.</summary>
 internal static class LogicalValues
 {
-    /// <summary>Other values come back as they are.</summary>
+    /// <summary>Converts a logical value to its underlying type. Other values are returned unchanged.</summary>
     /// <exception cref="DataException">The value is not of the schema's logical type.</exception>
     public static object ToPhysical(Schema schema, object value) => schema.Name switch
     {
-        LogicalTypes.Decimal => value is BigDecimal number ? number.WithScale(LogicalTypes.ScaleOf(schema)).Unscaled.ToByteArray(isBigEndian: true) : throw Wrong(schema, value),
-        LogicalTypes.Date => value is DateOnly date ? date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber : throw Wrong(schema, value),
+        LogicalTypes.Decimal => value is BigDecimal number
+            ? number.WithScale(LogicalTypes.ScaleOf(schema)).Unscaled.ToByteArray(isBigEndian: true)
+            : throw Wrong(schema, value),
+        LogicalTypes.Date =>
+            value is DateOnly date ? date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber : throw Wrong(schema, value),
         LogicalTypes.Time => value is TimeOnly time ? (int)(time.Ticks / TimeSpan.TicksPerMillisecond) : throw Wrong(schema, value),
         LogicalTypes.Timestamp => value is DateTime moment ? MillisecondsOf(moment) : throw Wrong(schema, value),
         _ => value,
     };
 
-    /// <summary>Other values come back as they are.</summary>
+    /// <summary>Converts an underlying value to its logical type. Other values are returned unchanged.</summary>
     /// <exception cref="DataException">The value lies outside of what the type can hold.</exception>
     public static object ToLogical(Schema schema, object value)
     {
@@ -39,8 +42,11 @@ internal static class LogicalValues
         }
     }
 
-    /// <summary>Since 1970. Floating-point numbers have too few digits for the year 9999, which many tables use for "still valid".</summary>
-    public static long MillisecondsOf(DateTime moment) => (moment.Ticks / TimeSpan.TicksPerMillisecond) - (DateTime.UnixEpoch.Ticks / TimeSpan.TicksPerMillisecond);
+    /// <summary>
+    /// Milliseconds since 1970, in integer arithmetic: a double has too few digits for the year 9999, which many tables use for "still valid".
+    /// </summary>
+    public static long MillisecondsOf(DateTime moment) =>
+        (moment.Ticks / TimeSpan.TicksPerMillisecond) - (DateTime.UnixEpoch.Ticks / TimeSpan.TicksPerMillisecond);
 
     private static DataException Wrong(Schema schema, object value) => new($"Invalid type for {schema}: {value.GetType().Name}");
 }

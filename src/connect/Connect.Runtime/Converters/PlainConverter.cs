@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A converter that needs neither headers nor a server. Each of them converts the values of headers as well, as Kafka's do.</summary>
+/// <summary>A converter that needs neither headers nor a server. As in Kafka, each of them can also convert header values.</summary>
 public abstract class PlainConverter : Converter
 {
     public override ConfigDefinition Config { get; } = [];
@@ -11,9 +11,13 @@ public abstract class PlainConverter : Converter
     {
     }
 
-    public sealed override ValueTask<byte[]?> WriteAsync(string topic, IList<KeyValuePair<string, byte[]?>> headers, SchemaAndValue data, CancellationToken cancellation) => new(Write(data));
+    public sealed override ValueTask<byte[]?> WriteAsync(
+        string topic, IList<KeyValuePair<string, byte[]?>> headers, SchemaAndValue data, CancellationToken cancellation) =>
+        new(Write(data));
 
-    public sealed override ValueTask<SchemaAndValue> ReadAsync(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation) => new(Read(bytes));
+    public sealed override ValueTask<SchemaAndValue> ReadAsync(
+        string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation) =>
+        new(Read(bytes));
 
     /// <exception cref="DataException">The value does not fit.</exception>
     internal abstract byte[]? Write(SchemaAndValue data);
@@ -22,7 +26,7 @@ public abstract class PlainConverter : Converter
     internal abstract SchemaAndValue Read(byte[]? bytes);
 }
 
-/// <summary>Has a converter of keys and values convert the values of headers.</summary>
+/// <summary>Adapts a key or value converter for header values.</summary>
 public abstract class PlainHeaderConverter : HeaderConverter
 {
     private readonly PlainConverter _converter;

@@ -3,7 +3,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Values of one type, each in as many bytes as it has, the highest first.</summary>
+/// <summary>Converts values of one primitive type, with a fixed size and in big-endian order.</summary>
 public abstract class PrimitiveConverter<T> : PlainConverter
     where T : struct
 {
@@ -26,7 +26,9 @@ public abstract class PrimitiveConverter<T> : PlainConverter
 
     internal sealed override SchemaAndValue Read(byte[]? bytes) => new(
         _schema,
-        bytes is null ? null : bytes.Length == _size ? Read(bytes) : throw new DataException($"Failed to deserialize {TypeName}: it has {_size} bytes, and there are {bytes.Length}"));
+        bytes is null ? null
+            : bytes.Length == _size ? Read(bytes)
+            : throw new DataException($"Failed to deserialize {TypeName}: it has {_size} bytes, and there are {bytes.Length}"));
 
     private protected abstract void Write(Span<byte> bytes, T value);
 
@@ -94,7 +96,7 @@ public sealed class DoubleConverter() : PrimitiveConverter<double>(Schema.Float6
     private protected override double Read(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadDoubleBigEndian(bytes);
 }
 
-/// <summary>The same for headers.</summary>
+/// <summary>The same conversion for header values.</summary>
 [Plugin("org.apache.kafka.connect.converters.BooleanConverter")]
 public sealed class BooleanHeaderConverter() : PlainHeaderConverter(new BooleanConverter());
 

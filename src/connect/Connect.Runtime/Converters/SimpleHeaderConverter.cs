@@ -3,7 +3,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Header values as texts. What is read gets the type that its text looks like.</summary>
+/// <summary>Writes header values as strings. On reading, the type is inferred from the string.</summary>
 [Plugin("org.apache.kafka.connect.storage.SimpleHeaderConverter")]
 public sealed class SimpleHeaderConverter : HeaderConverter
 {
@@ -15,5 +15,6 @@ public sealed class SimpleHeaderConverter : HeaderConverter
 
     public override byte[]? Write(string topic, Header header) => header.Value is null ? null : Encoding.UTF8.GetBytes(ValueText.Write(header.Value));
 
-    public override SchemaAndValue Read(string topic, string name, byte[]? bytes) => bytes is null ? default : ValueText.Read(Encoding.UTF8.GetString(bytes));
+    public override SchemaAndValue Read(string topic, string name, byte[]? bytes) =>
+        bytes is null ? default : ValueText.Read(Encoding.UTF8.GetString(bytes));
 }

@@ -3,7 +3,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Texts. Other values are written as Java's texts of them.</summary>
+/// <summary>Converts strings. Other values are written as Java would format them.</summary>
 [Plugin("org.apache.kafka.connect.storage.StringConverter")]
 public sealed class StringConverter : PlainConverter
 {
@@ -17,7 +17,8 @@ public sealed class StringConverter : PlainConverter
     [
         new(EncodingName, ConfigType.String, "The name of the character set, such as UTF-8 or ISO-8859-1.")
         {
-            Default = "UTF-8", Importance = ConfigImportance.High, DisplayName = "Encoding", FindProblem = value => Find((string)value) is null ? "There is no such character set" : null,
+            Default = "UTF-8", Importance = ConfigImportance.High, DisplayName = "Encoding",
+            FindProblem = value => Find((string)value) is null ? "There is no such character set" : null,
         },
     ];
 
@@ -40,6 +41,6 @@ public sealed class StringConverter : PlainConverter
     }
 }
 
-/// <summary>The same for headers.</summary>
+/// <summary>The string converter for header values.</summary>
 [Plugin("org.apache.kafka.connect.storage.StringConverter")]
 public sealed class StringHeaderConverter() : PlainHeaderConverter(new StringConverter());

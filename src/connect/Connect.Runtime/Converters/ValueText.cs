@@ -3,7 +3,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Values as texts without a schema, as Kafka's workers write them: <c>12</c>, <c>2026-01-31</c>, <c>["a",1.5]</c>, <c>{"a":true}</c>.</summary>
+/// <summary>
+/// Values as strings without a schema, as Kafka's workers write them: <c>12</c>, <c>2026-01-31</c>, <c>["a",1.5]</c>, <c>{"a":true}</c>.
+/// </summary>
 internal static class ValueText
 {
     /// <exception cref="DataException">The value is of no type that schemas have.</exception>
@@ -14,7 +16,7 @@ internal static class ValueText
         return text.ToString();
     }
 
-    /// <summary>A text that looks like no other type stays a text.</summary>
+    /// <summary>Infers the type of a string. A string that matches no other type stays a string.</summary>
     public static SchemaAndValue Read(string text) => ValueTextReader.Read(text);
 
     private static void Append(StringBuilder text, object? value, bool isInner)
@@ -23,7 +25,8 @@ internal static class ValueText
         {
             case string or byte[]:
                 var plain = JavaText.Of(value);
-                text.Append(isInner ? $"\"{plain.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"" : plain);
+                text.Append(
+                    isInner ? $"\"{plain.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"" : plain);
                 break;
             case null or bool or sbyte or short or int or long or float or double or BigDecimal or DateOnly or TimeOnly or DateTime:
                 text.Append(JavaText.Of(value));

@@ -4,23 +4,40 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Finds the type that a text looks like, with the rules of Kafka's header converter: the smallest type that a number fits into, times in ISO 8601, lists and maps.</summary>
+/// <summary>
+/// Infers the type of a string by the rules of Kafka's header converter: the smallest type that holds a number, times in ISO 8601, lists and maps.
+/// </summary>
 internal sealed class ValueTextReader
 {
-    /// <summary>Deeper lists and maps stay texts, because each level costs stack.</summary>
+    /// <summary>Deeper lists and maps stay strings, because each level costs stack.</summary>
     private const int MaxDepth = 100;
 
-    /// <summary>Longer numbers stay texts, because each digit makes the others dearer.</summary>
+    /// <summary>Longer numbers stay strings, because the cost of parsing grows faster than their length.</summary>
     private const int MaxNumberLength = 1000;
 
     private static readonly (int Length, Func<string, SchemaAndValue?> Read)[] Times =
     [
-        (24, text => DateTime.TryParseExact(text, JavaText.TimestampFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var moment) ? new SchemaAndValue(LogicalTypes.TimestampSchema, moment) : null),
-        (13, text => TimeOnly.TryParseExact(text, JavaText.TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time) ? new SchemaAndValue(LogicalTypes.TimeSchema, time) : null),
-        (10, text => DateOnly.TryParseExact(text, JavaText.DateFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var date) ? new SchemaAndValue(LogicalTypes.DateSchema, date) : null),
+        (
+            24,
+            text => DateTime.TryParseExact(
+                    text, JavaText.TimestampFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal,
+                    out var moment)
+                ? new SchemaAndValue(LogicalTypes.TimestampSchema, moment)
+                : null),
+        (
+            13,
+            text => TimeOnly.TryParseExact(text, JavaText.TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time)
+                ? new SchemaAndValue(LogicalTypes.TimeSchema, time)
+                : null),
+        (
+            10,
+            text => DateOnly.TryParseExact(text, JavaText.DateFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var date)
+                ? new SchemaAndValue(LogicalTypes.DateSchema, date)
+                : null),
     ];
 
-    private static readonly SchemaType[] Widening = [SchemaType.Int8, SchemaType.Int16, SchemaType.Int32, SchemaType.Int64, SchemaType.Float32, SchemaType.Float64];
+    private static readonly SchemaType[] Widening =
+        [SchemaType.Int8, SchemaType.Int16, SchemaType.Int32, SchemaType.Int64, SchemaType.Float32, SchemaType.Float64];
 
     private readonly string _text;
     private int _at;
@@ -61,7 +78,8 @@ internal sealed class ValueTextReader
         return word.Length is > 0 and <= MaxNumberLength && (char.IsAsciiDigit(word[0]) || word[0] is '+' or '-') && TryReadNumber(word, out value);
     }
 
-    private static SchemaAndValue? ReadTime(string text) => Times.Where(one => one.Length == text.Length).Select(one => one.Read(text)).FirstOrDefault();
+    private static SchemaAndValue? ReadTime(string text) =>
+        Times.Where(one => one.Length == text.Length).Select(one => one.Read(text)).FirstOrDefault();
 
     private static bool TryReadNumber(string word, out SchemaAndValue value)
     {
@@ -72,7 +90,9 @@ internal sealed class ValueTextReader
         }
 
         // 5.0 and 5E1 are whole numbers as well.
-        var whole = number.Scale <= 0 || (number.Unscaled % System.Numerics.BigInteger.Pow(10, number.Scale)).IsZero ? number.WithScale(0).Unscaled : (System.Numerics.BigInteger?)null;
+        var whole = number.Scale <= 0 || (number.Unscaled % System.Numerics.BigInteger.Pow(10, number.Scale)).IsZero
+            ? number.WithScale(0).Unscaled
+            : (System.Numerics.BigInteger?)null;
         var (single, precise) = (float.Parse(word, CultureInfo.InvariantCulture), double.Parse(word, CultureInfo.InvariantCulture));
         value = whole switch
         {
@@ -87,7 +107,7 @@ internal sealed class ValueTextReader
         return true;
     }
 
-    /// <summary>The schema that values of both fit; null for none.</summary>
+    /// <summary>The schema that fits the values of both schemas; null if there is none.</summary>
     private static Schema? Merge(Schema left, Schema right)
     {
         if (left.Equals(right))
@@ -99,13 +119,17 @@ internal sealed class ValueTextReader
         return first < 0 || second < 0 || left.Name is not null || right.Name is not null ? null : first > second ? left : right;
     }
 
-    /// <summary>What the values of a list have in common, and the values in that type.</summary>
-    /// <returns>Null where they have nothing in common.</returns>
+    /// <summary>Finds the common schema of a list's items, and converts the items to it.</summary>
+    /// <returns>Null if they have no common schema.</returns>
     private static Schema? Align(IReadOnlyList<SchemaAndValue> items, out List<object?> values)
     {
         var known = items.Select(item => item.Schema).OfType<Schema>().ToList();
         var common = known.Count == 0 ? null : known.Aggregate((Schema?)known[0], (left, right) => left is null ? null : Merge(left, right));
-        values = [.. items.Select(item => common is null || item.Value is null || item.Schema!.Type == common.Type ? item.Value : Widen(item.Value, common.Type))];
+        values =
+        [
+            .. items.Select(
+                item => common is null || item.Value is null || item.Schema!.Type == common.Type ? item.Value : Widen(item.Value, common.Type))
+        ];
         return common is not null && known.Count < items.Count ? common.Optional() : common;
     }
 
@@ -180,7 +204,8 @@ internal sealed class ValueTextReader
         List<SchemaAndValue> items = [];
         for (_at++; !TryTake('}');)
         {
-            if (!TryReadNext(depth + 1, out var key) || key.Value is null || !TryTake(':') || !TryReadNext(depth + 1, out var item) || !(TryTake(',') || IsNext('}')))
+            if (!TryReadNext(depth + 1, out var key) || key.Value is null || !TryTake(':') || !TryReadNext(depth + 1, out var item)
+                || !(TryTake(',') || IsNext('}')))
             {
                 return false;
             }
@@ -201,7 +226,7 @@ internal sealed class ValueTextReader
         return true;
     }
 
-    /// <summary>Times have colons, which otherwise end a word.</summary>
+    /// <summary>Times are tried first, because they contain colons, which otherwise end a word.</summary>
     private bool TryReadTimeAhead(out SchemaAndValue value)
     {
         foreach (var (length, read) in Times)

@@ -3,8 +3,12 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Puts secrets into settings: <c>${file:/etc/shop.properties:password}</c>, <c>${directory:/run/secrets:password}</c>, <c>${env:PASSWORD}</c>.</summary>
-/// <remarks>As with Kafka's worker, each provider is named in <c>config.providers</c>. Otherwise any user of the REST interface could read files of this machine.</remarks>
+/// <summary>
+/// Puts secrets into settings: <c>${file:/etc/shop.properties:password}</c>, <c>${directory:/run/secrets:password}</c>, <c>${env:PASSWORD}</c>.
+/// </summary>
+/// <remarks>
+/// As in Kafka, a provider works only if <c>config.providers</c> names it. Otherwise any user of the REST interface could read files of this machine.
+/// </remarks>
 internal sealed partial class ConfigProviders
 {
     private const string Prefix = "config.providers";
@@ -12,7 +16,10 @@ internal sealed partial class ConfigProviders
     private static readonly Dictionary<string, Func<string, string, string?>> Kinds = new()
     {
         ["FileConfigProvider"] = ReadFile,
-        ["DirectoryConfigProvider"] = (path, key) => path.Length > 0 && key.IndexOfAny(['/', '\\']) < 0 && key is not (".." or ".") && File.Exists(Path.Combine(path, key)) ? File.ReadAllText(Path.Combine(path, key)) : null,
+        ["DirectoryConfigProvider"] = (path, key) =>
+            path.Length > 0 && key.IndexOfAny(['/', '\\']) < 0 && key is not (".." or ".") && File.Exists(Path.Combine(path, key))
+                ? File.ReadAllText(Path.Combine(path, key))
+                : null,
         ["EnvVarConfigProvider"] = (_, key) => Environment.GetEnvironmentVariable(key),
     };
 
@@ -21,11 +28,15 @@ internal sealed partial class ConfigProviders
     /// <exception cref="ConfigException">A provider's class is unknown.</exception>
     public ConfigProviders(IReadOnlyDictionary<string, string?> worker)
     {
-        foreach (var name in (worker.GetValueOrDefault(Prefix) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        foreach (var name in (worker.GetValueOrDefault(Prefix) ?? "")
+            .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
-            var type = worker.GetValueOrDefault($"{Prefix}.{name}.class") ?? throw new ConfigException($"{Prefix} names {name}, and {Prefix}.{name}.class is missing.");
-            var read = Kinds.GetValueOrDefault(type[(type.LastIndexOf('.') + 1)..]) ?? throw new ConfigException($"{Prefix}.{name}.class", type, $"it must be one of {string.Join(", ", Kinds.Keys)}");
-            var allowed = (worker.GetValueOrDefault($"{Prefix}.{name}.param.allowed.paths") ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(Path.GetFullPath).ToList();
+            var type = worker.GetValueOrDefault($"{Prefix}.{name}.class")
+                ?? throw new ConfigException($"{Prefix} names {name}, and {Prefix}.{name}.class is missing.");
+            var read = Kinds.GetValueOrDefault(type[(type.LastIndexOf('.') + 1)..])
+                ?? throw new ConfigException($"{Prefix}.{name}.class", type, $"it must be one of {string.Join(", ", Kinds.Keys)}");
+            var allowed = (worker.GetValueOrDefault($"{Prefix}.{name}.param.allowed.paths") ?? "")
+                .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(Path.GetFullPath).ToList();
             _byName[name] = (path, key) => allowed.Count == 0 || path.Length == 0 || allowed.Exists(one => IsWithin(Path.GetFullPath(path), one))
                 ? read(path, key)
                 : throw new ConfigException($"The path {path} is not among those that {Prefix}.{name}.param.allowed.paths allows.");
@@ -35,9 +46,14 @@ internal sealed partial class ConfigProviders
     /// <summary>The settings with the secrets that they refer to. References to unknown providers stay as they are.</summary>
     /// <exception cref="ConfigException">A secret is missing, or cannot be read.</exception>
     public IReadOnlyDictionary<string, string?> Resolve(IReadOnlyDictionary<string, string?> settings) =>
-        _byName.Count == 0 ? settings : settings.ToDictionary(one => one.Key, one => one.Value is { } value && value.Contains("${", StringComparison.Ordinal) ? Reference().Replace(value, Find) : one.Value);
+        _byName.Count == 0
+            ? settings
+            : settings.ToDictionary(
+                one => one.Key,
+                one => one.Value is { } value && value.Contains("${", StringComparison.Ordinal) ? Reference().Replace(value, Find) : one.Value);
 
-    private static bool IsWithin(string path, string allowed) => path == allowed || path.StartsWith(allowed.TrimEnd('/') + '/', StringComparison.Ordinal);
+    private static bool IsWithin(string path, string allowed) =>
+        path == allowed || path.StartsWith(allowed.TrimEnd('/') + '/', StringComparison.Ordinal);
 
     private static string? ReadFile(string path, string key)
     {

@@ -12,9 +12,9 @@ public enum PackageState
 
     Installed,
 
-    /// <summary>A feed has it.</summary>
+    /// <summary>Available from a package feed.</summary>
     Available,
 }
 
-/// <param name="Problems">What feeds that could not be asked have said.</param>
+/// <param name="Problems">The errors of feeds that could not be queried.</param>
 public sealed record ConnectorPackages(IReadOnlyList<ConnectorPackage> Packages, IReadOnlyList<string> Problems);

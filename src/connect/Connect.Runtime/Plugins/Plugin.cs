@@ -3,15 +3,15 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A class that configurations name.</summary>
-/// <param name="ClassName">By which lists show it: the first of its <see cref="PluginAttribute"/>s, or the full name of its class.</param>
-/// <param name="Names">All by which it is found.</param>
+/// <summary>A plug-in class that configurations can name.</summary>
+/// <param name="ClassName">The name shown in lists: its first <see cref="PluginAttribute"/>, or the full name of its class.</param>
+/// <param name="Names">All names by which it can be found.</param>
 public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<string> Names, string Version, Type Type)
 {
-    /// <summary>Java's classes with these ends are also found without them.</summary>
+    /// <summary>A Java class name with one of these suffixes is also found without it.</summary>
     private static readonly string[] Ends = ["Connector", "Converter"];
 
-    /// <exception cref="ConfigException">The class cannot be made: its own fault, or something that it needs is missing.</exception>
+    /// <exception cref="ConfigException">The class cannot be instantiated: its constructor fails, or a dependency is missing.</exception>
     public T Create<T>()
         where T : class
     {
@@ -19,14 +19,16 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
         {
             return (T)Activator.CreateInstance(Type)!;
         }
-        catch (Exception e) when (e is TargetInvocationException or TypeInitializationException or TypeLoadException or MissingMethodException or IOException or BadImageFormatException)
+        catch (Exception e)
+            when (e is TargetInvocationException or TypeInitializationException or TypeLoadException or MissingMethodException or IOException
+                or BadImageFormatException)
         {
             var cause = e is TargetInvocationException { InnerException: { } inner } ? inner : e;
             throw new ConfigException($"The plug-in {ClassName} {Version} cannot be used: {cause.Message}", cause);
         }
     }
 
-    /// <summary>Null for a class that is no plug-in.</summary>
+    /// <summary>Null if the class is not a plug-in.</summary>
     internal static Plugin? Of(Type type)
     {
         if (type.IsAbstract || !type.IsPublic || PluginKinds.Of(type) is not { } kind || type.GetConstructor(Type.EmptyTypes) is null)
@@ -38,9 +40,10 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
         return new Plugin(kind, names[0], [.. names.SelectMany(WithShortForms).Distinct()], VersionOf(type.Assembly), type);
     }
 
-    /// <summary>That of its package, which may name a preview. The build's commit behind it is left out.</summary>
+    /// <summary>The package version, which may be a prerelease, without the commit suffix.</summary>
     private static string VersionOf(Assembly assembly) =>
-        assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? assembly.GetName().Version?.ToString(3) ?? "0";
+        assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0]
+            ?? assembly.GetName().Version?.ToString(3) ?? "0";
 
     /// <summary>As Kafka's worker does: <c>org.example.FileSourceConnector</c> is also <c>FileSourceConnector</c> and <c>FileSource</c>.</summary>
     private static IEnumerable<string> WithShortForms(string name)

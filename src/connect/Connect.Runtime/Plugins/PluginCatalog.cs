@@ -6,9 +6,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The plug-ins that a worker has: those of its program, and those of its folders. Safe for several threads.</summary>
+/// <summary>The plug-ins of a worker: those built into its program, and those in its folders. Thread-safe.</summary>
 /// <remarks>
-/// The folders are looked at again when plug-ins are asked for, so that a worker sees a new one without a restart. What runs keeps its version until it begins anew.
+/// The folders are scanned again on look-up, so that a worker finds a new plug-in without a restart. A running connector or task keeps its version
+/// until it is restarted.
 /// </remarks>
 public sealed partial class PluginCatalog
 {
@@ -22,24 +23,28 @@ public sealed partial class PluginCatalog
     private long _lastLook;
     private volatile Content _now;
 
-    /// <param name="assemblies">Besides the plug-ins that every worker has.</param>
+    /// <param name="assemblies">Assemblies with plug-ins, in addition to the built-in ones.</param>
     public PluginCatalog(params IReadOnlyList<Assembly> assemblies)
         : this(assemblies, [])
     {
     }
 
-    /// <param name="paths">Folders with plug-ins, or of such folders (<c>plugin.path</c>). They need not exist yet.</param>
+    /// <param name="paths">Folders with plug-ins, or parents of such folders (<c>plugin.path</c>). They need not exist yet.</param>
     public PluginCatalog(IReadOnlyList<Assembly> assemblies, IReadOnlyList<string> paths, ILogger? logger = null)
     {
         (_paths, _logger) = (paths, logger ?? NullLogger.Instance);
-        _builtIn = [.. assemblies.Prepend(typeof(PluginCatalog).Assembly).SelectMany(assembly => assembly.GetExportedTypes()).Select(Plugin.Of).OfType<Plugin>()];
+        _builtIn =
+        [
+            .. assemblies.Prepend(typeof(PluginCatalog).Assembly).SelectMany(assembly => assembly.GetExportedTypes()).Select(Plugin.Of)
+                .OfType<Plugin>()
+        ];
         _now = new Content(_builtIn, []);
         Look(atOnce: true);
     }
 
     public IReadOnlyList<Plugin> All => Look(atOnce: true).Plugins;
 
-    /// <summary>What lies in the folders, also what cannot be used.</summary>
+    /// <summary>The plug-in folders, including those that cannot be used.</summary>
     public IReadOnlyList<PluginFolder> Folders => Look(atOnce: true).Folders;
 
     /// <param name="version">As <c>connector.plugin.version</c> has it: a version, a range, or null for the newest.</param>
@@ -47,18 +52,20 @@ public sealed partial class PluginCatalog
     /// <exception cref="ConfigException">The version cannot be read.</exception>
     public Plugin? Find(PluginKind kind, string name, string? version = null) => Find([kind], name, version);
 
-    /// <summary>A connector of either direction.</summary>
+    /// <summary>Finds a source or sink connector.</summary>
     /// <inheritdoc cref="Find"/>
     public Plugin? FindConnector(string name, string? version = null) => Find([PluginKind.Source, PluginKind.Sink], name, version);
 
-    /// <exception cref="ConfigException">There is no such plug-in, and the message lists those that there are; or it cannot be used.</exception>
+    /// <exception cref="ConfigException">
+    /// The plug-in cannot be used, or does not exist. In that case the message lists the available ones.
+    /// </exception>
     public T Create<T>(PluginKind kind, string name, string? version = null)
         where T : class =>
         Find(kind, name, version) is { } plugin ? plugin.Create<T>() : throw Missing(
             name, version, [kind], $"Failed to find any class that is a {PluginKinds.NameOf(kind)} and whose name matches {name}. Available are: ");
 
-    /// <summary>Why a plug-in was not found: there is no such class, or not in this version.</summary>
-    /// <param name="noClass">The beginning of a message, which the names of those follow that there are.</param>
+    /// <summary>Creates the error for a plug-in that was not found: there is no such class, or not in this version.</summary>
+    /// <param name="noClass">The start of the message for an unknown class. The available names are appended.</param>
     internal ConfigException Missing(string name, string? version, IReadOnlyList<PluginKind> kinds, string noClass)
     {
         var all = All.Where(one => kinds.Contains(one.Kind)).ToList();
@@ -68,7 +75,7 @@ public sealed partial class PluginCatalog
             : noClass + string.Join(", ", all.Select(one => one.ClassName).Distinct().Order(StringComparer.Ordinal)));
     }
 
-    /// <summary>One that was installed a moment ago is found too.</summary>
+    /// <summary>Scans the folders again after a miss, so that a plug-in that was just installed is found.</summary>
     private Plugin? Find(PluginKind[] kinds, string name, string? version)
     {
         var versions = PluginVersions.Parse(version);
@@ -77,7 +84,7 @@ public sealed partial class PluginCatalog
         Plugin? In(Content content) => kinds.Select(kind => content.Find(kind, name.Trim(), versions)).FirstOrDefault(plugin => plugin is not null);
     }
 
-    /// <param name="atOnce">False where what was found within the last second will do.</param>
+    /// <param name="atOnce">False if a scan from the last second is good enough.</param>
     private Content Look(bool atOnce)
     {
         if (_paths.Count == 0 || (!atOnce && TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastLook)) < LookEvery))
@@ -127,7 +134,7 @@ public sealed partial class PluginCatalog
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // Of a folder that was removed in between, or that this user may not read.
+                // The folder was removed during the scan, or this user may not read it.
                 NotRead(_logger, path, e.Message);
             }
         }
@@ -157,7 +164,7 @@ public sealed partial class PluginCatalog
     [LoggerMessage(Level = LogLevel.Warning, Message = "The folder of plug-ins {Folder} cannot be read: {Reason}")]
     private static partial void NotRead(ILogger log, string folder, string reason);
 
-    /// <summary>What there is at one time.</summary>
+    /// <summary>An immutable snapshot of the catalog.</summary>
     private sealed class Content(List<Plugin> plugins, List<PluginFolder> folders)
     {
         private readonly FrozenDictionary<(PluginKind Kind, string Name), List<Plugin>> _byName = plugins
@@ -168,7 +175,7 @@ public sealed partial class PluginCatalog
 
         public List<PluginFolder> Folders => folders;
 
-        /// <summary>Of classes that share a short name, the first one counts. Those of the program come first.</summary>
+        /// <summary>If several classes share a short name, the first one wins. Built-in classes come first.</summary>
         public Plugin? Find(PluginKind kind, string name, PluginVersions versions) => !_byName.TryGetValue((kind, name), out var all) ? null
             : all.Where(one => one.ClassName == all[0].ClassName && versions.Allow(one.Version)).MaxBy(one => PluginVersions.Of(one.Version));
     }

@@ -25,9 +25,10 @@ internal static class PluginKinds
         (PluginKind.Predicate, typeof(Predicate), "predicate"),
     ];
 
-    /// <summary>Null for a class that is no plug-in.</summary>
-    public static PluginKind? Of(Type type) => All.Where(one => one.Type.IsAssignableFrom(type)).Select(one => (PluginKind?)one.Kind).FirstOrDefault();
+    /// <summary>Null if the class is not a plug-in.</summary>
+    public static PluginKind? Of(Type type) =>
+        All.Where(one => one.Type.IsAssignableFrom(type)).Select(one => (PluginKind?)one.Kind).FirstOrDefault();
 
-    /// <summary>As the REST API says it.</summary>
+    /// <summary>The name that the REST API uses.</summary>
     public static string NameOf(PluginKind kind) => All[(int)kind].Name;
 }

@@ -7,10 +7,10 @@ using Milena.Connect.Api;
 namespace Milena.Connect.Runtime;
 
 /// <summary>Loads what one plug-in needs from its own folder, so that plug-ins may need different versions of the same package.</summary>
-/// <param name="main">The assembly that holds the plug-in. A file <c>.deps.json</c> beside it, where there is one, tells where the others lie.</param>
+/// <param name="main">The assembly that holds the plug-in. Its <c>.deps.json</c> file, if there is one, locates the other assemblies.</param>
 internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.GetFileName(Path.GetDirectoryName(main)))
 {
-    /// <summary>Plug-in and worker pass each other objects of these, which must be the same classes for both.</summary>
+    /// <summary>Plug-in and worker exchange objects from these assemblies, so both must see the same types.</summary>
     private static readonly Assembly[] Shared = [typeof(Connector).Assembly, typeof(ILogger).Assembly];
 
     private static readonly Dictionary<string, string> Framework = FindFramework();
@@ -18,7 +18,7 @@ internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.
     private readonly string _folder = Path.GetDirectoryName(main)!;
     private readonly AssemblyDependencyResolver _resolver = new(main);
 
-    /// <summary>The assembly that the worker gives to plug-ins, in place of one of theirs. Null for every other.</summary>
+    /// <summary>The worker's assembly that replaces a plug-in's own copy; null if the assembly is not shared.</summary>
     public static Assembly? FindShared(string? name) => Array.Find(Shared, one => one.GetName().Name == name);
 
     protected override Assembly? Load(AssemblyName assemblyName)
@@ -29,18 +29,21 @@ internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.
         }
 
         var own = _resolver.ResolveAssemblyToPath(assemblyName) ?? InFolder($"{assemblyName.Name}.dll");
-        // Null has the worker's context look, which knows the framework.
+        // Null falls back to the worker's load context, which knows the framework.
         return own is null || IsInFramework(assemblyName.Name!, own) ? null : LoadFromAssemblyPath(own);
     }
 
     protected override nint LoadUnmanagedDll(string unmanagedDllName)
     {
         var extension = OperatingSystem.IsWindows() ? ".dll" : OperatingSystem.IsMacOS() ? ".dylib" : ".so";
-        var path = _resolver.ResolveUnmanagedDllToPath(unmanagedDllName) ?? InFolder(unmanagedDllName) ?? InFolder(unmanagedDllName + extension) ?? InFolder($"lib{unmanagedDllName}{extension}");
+        var path = _resolver.ResolveUnmanagedDllToPath(unmanagedDllName) ?? InFolder(unmanagedDllName) ?? InFolder(unmanagedDllName + extension)
+            ?? InFolder($"lib{unmanagedDllName}{extension}");
         return path is null ? 0 : LoadUnmanagedDllFromPath(path);
     }
 
-    /// <summary>Packages for older frameworks bring assemblies that have become part of the framework. The newer one counts, as in every .NET program.</summary>
+    /// <summary>
+    /// Packages for older frameworks bring assemblies that are now part of the framework. The newer one wins, as in every .NET program.
+    /// </summary>
     private static bool IsInFramework(string name, string own) =>
         Framework.TryGetValue(name, out var path) && AssemblyName.GetAssemblyName(path).Version >= AssemblyName.GetAssemblyName(own).Version;
 
@@ -50,7 +53,9 @@ internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.
         // The frameworks lie side by side: shared/Microsoft.NETCore.App/10.0.0, shared/Microsoft.AspNetCore.App/10.0.0.
         var shared = Path.GetDirectoryName(runtime)!;
         return ((AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES") as string) ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
-            .Where(path => path.StartsWith(shared + Path.DirectorySeparatorChar, StringComparison.Ordinal) && !path.StartsWith(AppContext.BaseDirectory, StringComparison.Ordinal))
+            .Where(
+                path => path.StartsWith(shared + Path.DirectorySeparatorChar, StringComparison.Ordinal)
+                    && !path.StartsWith(AppContext.BaseDirectory, StringComparison.Ordinal))
             .GroupBy(path => Path.GetFileNameWithoutExtension(path), StringComparer.OrdinalIgnoreCase)
             .ToDictionary(group => group.Key, group => group.First(), StringComparer.OrdinalIgnoreCase);
     }

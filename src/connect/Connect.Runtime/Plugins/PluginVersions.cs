@@ -5,7 +5,10 @@ using NuGet.Versioning;
 namespace Milena.Connect.Runtime;
 
 /// <summary>The versions that a setting such as <c>connector.plugin.version</c> allows.</summary>
-/// <remarks>As with Kafka's worker: <c>1.2</c> is that version alone, <c>[1.2,2.0)</c> a range with or without its ends, <c>(,1.0],[1.2,)</c> one of several. Nothing, or <c>latest</c>, is every one.</remarks>
+/// <remarks>
+/// As in Kafka: <c>1.2</c> is exactly that version, <c>[1.2,2.0)</c> is a range with inclusive or exclusive ends, and <c>(,1.0],[1.2,)</c> is a list
+/// of ranges. An empty value or <c>latest</c> allows every version.
+/// </remarks>
 internal sealed partial class PluginVersions
 {
     private const string Latest = "latest";
@@ -18,7 +21,7 @@ internal sealed partial class PluginVersions
 
     public static PluginVersions Any { get; } = new();
 
-    /// <exception cref="ConfigException">It is no version, and no range of versions.</exception>
+    /// <exception cref="ConfigException">The string is neither a version nor a range of versions.</exception>
     public static PluginVersions Parse(string? text)
     {
         var given = text?.Trim() ?? "";
@@ -38,10 +41,11 @@ internal sealed partial class PluginVersions
 
     public bool Allow(string version) => _ranges.Count == 0 || _ranges.Exists(range => range.Satisfies(Of(version)));
 
-    /// <summary>For comparisons. What is no version comes before all others.</summary>
+    /// <summary>Parses a version for comparisons. An invalid version sorts before all others.</summary>
     public static NuGetVersion Of(string version) => NuGetVersion.TryParse(version, out var parsed) ? parsed : new NuGetVersion(0, 0, 0, "0");
 
-    private static ConfigException Wrong(string text) => new($"'{text}' is no version of a plug-in, such as 1.2.0, and no range of them, such as [1.2,2.0).");
+    private static ConfigException Wrong(string text) =>
+        new($"'{text}' is no version of a plug-in, such as 1.2.0, and no range of them, such as [1.2,2.0).");
 
     [GeneratedRegex(@"^(?<range>[\[(][^\[\]()]*[\])])(?:\s*,\s*(?<range>[\[(][^\[\]()]*[\])]))*$")]
     private static partial Regex Ranges();

@@ -11,7 +11,8 @@ public sealed class HasHeaderKey : Predicate
 
     private string _name = "";
 
-    public override ConfigDefinition Config { get; } = [new(Name, ConfigType.String, "The header name.") { IsRequired = true, FindProblem = NonEmpty.FindProblem }];
+    public override ConfigDefinition Config { get; } =
+        [new(Name, ConfigType.String, "The header name.") { IsRequired = true, FindProblem = NonEmpty.FindProblem }];
 
     public override void Start(ConfigValues config) => _name = config.GetString(Name);
 
@@ -40,7 +41,13 @@ public sealed class TopicNameMatches : Predicate
     private JavaPattern _pattern = new("");
 
     public override ConfigDefinition Config { get; } =
-        [new(Pattern, ConfigType.String, "A Java regular expression for matching against the name of a record's topic.") { IsRequired = true, FindProblem = value => NonEmpty.FindProblem(value) ?? JavaPattern.FindProblem(value) }];
+        [
+            new(Pattern, ConfigType.String, "A Java regular expression for matching against the name of a record's topic.")
+            {
+                IsRequired = true,
+                FindProblem = value => NonEmpty.FindProblem(value) ?? JavaPattern.FindProblem(value)
+            }
+        ];
 
     public override void Start(ConfigValues config) => _pattern = new JavaPattern(config.GetString(Pattern));
 

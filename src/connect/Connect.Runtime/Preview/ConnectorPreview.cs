@@ -9,12 +9,12 @@ using Milena.Http;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Tries a connector's configuration without a cluster: nothing is stored, and no source is told that its records have arrived.</summary>
+/// <summary>Tries a connector's configuration without a cluster. Nothing is stored, and no records are acknowledged to the source.</summary>
 public sealed class ConnectorPreview : IAsyncDisposable
 {
     private const string Unnamed = "preview";
 
-    /// <summary>Schemas are kept in memory, whatever registry the configuration names, and none of that registry is needed.</summary>
+    /// <summary>Registry settings that a preview ignores. It keeps schemas in memory, whatever registry the configuration names.</summary>
     private static readonly string[] RegistryOnly = ["schema.registry.url", "auto.register.schemas", "use.latest.version"];
 
     private readonly WorkerParts _parts;
@@ -23,15 +23,17 @@ public sealed class ConnectorPreview : IAsyncDisposable
     private readonly IReadOnlyDictionary<string, string?> _settings;
     private readonly Plugin _plugin;
 
-    /// <param name="json">As a request that creates the connector: <c>{"name": …, "config": {…}}</c>, or its settings alone.</param>
-    /// <param name="tell">Takes sentences about what the connector does, such as defaults that it has chosen.</param>
-    /// <exception cref="ConfigException">It cannot be read, or names no connector that there is.</exception>
+    /// <param name="json">The body of a request that creates the connector, <c>{"name": …, "config": {…}}</c>, or only its settings.</param>
+    /// <param name="tell">Receives notes about what the connector does, such as defaults that it has chosen.</param>
+    /// <exception cref="ConfigException">The JSON cannot be read, or names an unknown connector.</exception>
     public ConnectorPreview(string json, PluginCatalog plugins, Action<string> tell, ILoggerFactory logs)
         : this(json, plugins, OfUser, new ConfigProviders(OfUser).Resolve, tell, logs)
     {
     }
 
-    /// <summary>Tries a configuration as a worker would run it: with its settings, and with no other secrets than those that it gives to connectors.</summary>
+    /// <summary>
+    /// Tries a configuration as a worker would run it: with the worker's settings, and only with the secrets that it gives to connectors.
+    /// </summary>
     /// <inheritdoc cref="ConnectorPreview(string, PluginCatalog, Action{string}, ILoggerFactory)"/>
     internal ConnectorPreview(string json, WorkerParts worker, Action<string> tell)
         : this(json, worker.Plugins, worker.WorkerSettings, worker.Resolve, tell, worker.Logs)
@@ -63,7 +65,9 @@ public sealed class ConnectorPreview : IAsyncDisposable
         _plugin = ConnectorSettings.PluginOf(_name, _settings, plugins);
     }
 
-    /// <summary>The settings are those of the user who runs the preview, and so are the files and variables.</summary>
+    /// <summary>
+    /// Worker settings with all config providers enabled: the configuration, files and variables all belong to the user who runs the preview.
+    /// </summary>
     private static Dictionary<string, string?> OfUser { get; } = new(new ConnectOptions().Settings)
     {
         ["config.providers"] = "file,directory,env",
@@ -88,13 +92,15 @@ public sealed class ConnectorPreview : IAsyncDisposable
         }
     }
 
-    /// <summary>Says what a sink would do.</summary>
+    /// <summary>Describes what a sink would do.</summary>
     public IEnumerable<string> Describe()
     {
         var (names, pattern) = RunnerSettings.ReadTopics(_settings);
         var tasks = ConnectorSettings.Common.Parse(_settings).GetInt(ConnectorSettings.MaxTasks);
         using var converters = new RecordConverters(_parts.Plugins, _parts.Schemas, _settings, _parts.WorkerSettings);
-        yield return $"{_name} would read {(pattern is null ? string.Join(", ", names) : $"each topic that matches {_settings[RunnerSettings.TopicPattern]}")}, as the group {SinkGroup.Of(_name, _settings)}";
+        yield return $"{_name} would read "
+            + $"{(pattern is null ? string.Join(", ", names) : $"each topic that matches {_settings[RunnerSettings.TopicPattern]}")}, "
+            + $"as the group {SinkGroup.Of(_name, _settings)}";
         yield return $"with {converters.KeyClass} for keys and {converters.ValueClass} for values";
         if (_settings.ListOf(ConnectorSettings.Transforms) is { Length: > 0 } transforms)
         {
@@ -104,13 +110,13 @@ public sealed class ConnectorPreview : IAsyncDisposable
         yield return $"into {_plugin.ClassName} {_plugin.Version}, in {(tasks == 1 ? "one task" : $"up to {tasks} tasks")}";
     }
 
-    /// <summary>Runs a source, with transforms and converters, until it has given so many records.</summary>
-    /// <param name="patience">For each record. Then the records end.</param>
-    /// <exception cref="Exception">The connector has failed, in its own way.</exception>
+    /// <summary>Runs a source, with transforms and converters, until it has returned the given number of records.</summary>
+    /// <param name="patience">How long to wait for each record. After that the sequence ends.</param>
+    /// <exception cref="Exception">Whatever the connector has thrown.</exception>
     public async IAsyncEnumerable<PreviewRecord> ReadAsync(int count, TimeSpan patience, [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        // A task goes on only when its record was taken, so that a source is not read further than it is shown.
+        // A task continues only when its record was taken, so that the source is not read further than it is shown.
         var records = Channel.CreateBounded<PreviewRecord>(1);
         var running = Task.Run(() => RunAsync(records.Writer, ending.Token), CancellationToken.None);
         try
@@ -140,7 +146,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
         finally
         {
             await ending.CancelAsync();
-            // A plug-in that does not end is not waited for any longer: the program ends with it.
+            // Do not wait longer for a plug-in that does not stop: it ends with the program.
             await running.WaitAsync(patience, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -151,10 +157,12 @@ public sealed class ConnectorPreview : IAsyncDisposable
     {
         try
         {
-            using var document = JsonDocument.Parse(json, new JsonDocumentOptions { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip });
+            using var document = JsonDocument.Parse(
+                json, new JsonDocumentOptions { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip });
             var hasConfig = document.RootElement is { ValueKind: JsonValueKind.Object } root && root.TryGetProperty("config", out _);
             var settings = ConnectRequests.SettingsOf(hasConfig ? document.RootElement.GetProperty("config") : document.RootElement);
-            var name = settings.GetValueOrDefault(ConnectorSettings.Name) ?? (hasConfig && document.RootElement.TryGetProperty("name", out var given) ? given.ToString() : Unnamed);
+            var name = settings.GetValueOrDefault(ConnectorSettings.Name)
+                ?? (hasConfig && document.RootElement.TryGetProperty("name", out var given) ? given.ToString() : Unnamed);
             settings[ConnectorSettings.Name] = name;
             foreach (var setting in RegistryOnly)
             {
@@ -185,7 +193,10 @@ public sealed class ConnectorPreview : IAsyncDisposable
             }
 
             using var failing = CancellationTokenSource.CreateLinkedTokenSource(ending);
-            var running = tasks.Select(own => Task.Run(() => new PreviewTask(_plugin, _settings, own, context, _parts).RunAsync(records, failing.Token), CancellationToken.None)).ToList();
+            var running = tasks.Select(
+                own => Task.Run(
+                    () => new PreviewTask(_plugin, _settings, own, context, _parts).RunAsync(records, failing.Token),
+                    CancellationToken.None)).ToList();
             var first = await Task.WhenAny([.. running, context.Failed]);
             await failing.CancelAsync();
             await Task.WhenAll(running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -207,14 +218,21 @@ public sealed class ConnectorPreview : IAsyncDisposable
 
     private sealed class NoOffsets : ISourceOffsets
     {
-        public ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => new((IReadOnlyDictionary<string, object?>?)null);
+        public ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(
+            string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
+            new((IReadOnlyDictionary<string, object?>?)null);
 
-        public Task WriteAsync(string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets, CancellationToken cancellation) => Task.CompletedTask;
+        public Task WriteAsync(
+            string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+            CancellationToken cancellation) =>
+            Task.CompletedTask;
 
-        public Task<IReadOnlyList<SourceOffset>> ListAsync(string connector, CancellationToken cancellation) => Task.FromResult<IReadOnlyList<SourceOffset>>([]);
+        public Task<IReadOnlyList<SourceOffset>> ListAsync(string connector, CancellationToken cancellation) =>
+            Task.FromResult<IReadOnlyList<SourceOffset>>([]);
 
         public ValueTask<OffsetRecords> RecordsOfAsync(
-            string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets, CancellationToken cancellation) =>
+            string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+            CancellationToken cancellation) =>
             throw new NotSupportedException("A preview stores no offsets.");
     }
 }

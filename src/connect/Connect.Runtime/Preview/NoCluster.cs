@@ -2,7 +2,7 @@ using Milena.Wire;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A preview has no cluster: what needs one says so.</summary>
+/// <summary>The transport of a preview, which has no cluster: every connection fails with that message.</summary>
 internal sealed class NoCluster : ICarrier
 {
     public bool AnswersInOrder => true;

@@ -3,7 +3,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>What surrounds the plug-ins of a preview: every source begins at its beginning.</summary>
+/// <summary>The context of the plug-ins in a preview. It has no offsets, so every source starts from the beginning.</summary>
 internal sealed class PreviewContext(string name, WorkerParts parts) : IConnectorContext, ISourceTaskContext, IDisposable
 {
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -15,7 +15,7 @@ internal sealed class PreviewContext(string name, WorkerParts parts) : IConnecto
 
     public ILogger Logger { get; } = parts.Logs.CreateLogger($"Milena.Connect.{name}");
 
-    /// <summary>Faults when the connector says that it has failed; never completes otherwise.</summary>
+    /// <summary>Faults when the connector reports a failure; never completes otherwise.</summary>
     public Task Failed => _failed.Task;
 
     public void Tell(string subject, string? sentence) => parts.Tell(name, null, subject, sentence);
@@ -24,9 +24,11 @@ internal sealed class PreviewContext(string name, WorkerParts parts) : IConnecto
 
     public void Fail(Exception cause) => _failed.TrySetException(cause);
 
-    public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => parts.Offsets.FindAsync(name, partition, cancellation);
+    public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
+        IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
+        parts.Offsets.FindAsync(name, partition, cancellation);
 
-    /// <summary>Completes when the connector has something to divide.</summary>
+    /// <summary>Completes when the connector requests new tasks.</summary>
     public async Task WhenNewTasksAsync(CancellationToken cancellation) => await await Task.WhenAny(_newTasks.WaitAsync(cancellation), _failed.Task);
 
     public void Dispose() => _newTasks.Dispose();

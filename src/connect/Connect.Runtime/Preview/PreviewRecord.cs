@@ -5,13 +5,13 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A record as it would stand in its topic. Bytes that are no text are shown as what a reader with the same converter gets.</summary>
+/// <summary>A record as it would be written to its topic. Binary data is shown as a consumer with the same converter would read it.</summary>
 public sealed record PreviewRecord(string Topic, string? Key, string? Value, IReadOnlyList<KeyValuePair<string, string?>> Headers)
 {
     private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
     private static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>A line of JSON: keys and values stand in it as they are where they are JSON themselves.</summary>
+    /// <summary>One line of JSON. Keys and values that are JSON themselves are embedded unquoted.</summary>
     public override string ToString()
     {
         using var line = new MemoryStream();
@@ -38,8 +38,9 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
         return Encoding.UTF8.GetString(line.ToArray());
     }
 
-    /// <param name="place">Told which converter has the record.</param>
-    internal static async Task<PreviewRecord> ConvertAsync(ConnectRecord record, RecordConverters converters, RecordPlace place, CancellationToken cancellation)
+    /// <param name="place">Updated with the converter that is working on the record.</param>
+    internal static async Task<PreviewRecord> ConvertAsync(
+        ConnectRecord record, RecordConverters converters, RecordPlace place, CancellationToken cancellation)
     {
         place.Set(ErrorStage.HeaderConverter, converters.HeaderClass);
         var headers = record.Headers.Select(header => KeyValuePair.Create(header.Name, converters.Header.Write(record.Topic, header))).ToList();
@@ -49,10 +50,18 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
         place.Set(ErrorStage.ValueConverter, converters.ValueClass);
         var value = await converters.Value.WriteAsync(record.Topic, headers, new SchemaAndValue(record.ValueSchema, record.Value), cancellation);
         var valueText = await TextOfAsync(converters.Value, record.Topic, headers, value, cancellation);
-        return new PreviewRecord(record.Topic, keyText, valueText, [.. headers.Select(header => KeyValuePair.Create(header.Key, header.Value is { } bytes ? TextOf(bytes) ?? Convert.ToBase64String(bytes) : null))]);
+        return new PreviewRecord(
+            record.Topic,
+            keyText,
+            valueText,
+            [
+                .. headers.Select(
+                    header => KeyValuePair.Create(header.Key, header.Value is { } bytes ? TextOf(bytes) ?? Convert.ToBase64String(bytes) : null))
+            ]);
     }
 
-    private static async Task<string?> TextOfAsync(Converter converter, string topic, List<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation)
+    private static async Task<string?> TextOfAsync(
+        Converter converter, string topic, List<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation)
     {
         if (bytes is null || TextOf(bytes) is { } text)
         {
@@ -61,15 +70,19 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
 
         using var json = new JsonConverter();
         json.Start(json.Config.Parse(new Dictionary<string, string?> { ["schemas.enable"] = "false", ["decimal.format"] = "NUMERIC" }), isKey: false);
-        return await json.WriteAsync(topic, [], await converter.ReadAsync(topic, headers, bytes, cancellation), cancellation) is { } read ? Strict.GetString(read) : null;
+        return await json.WriteAsync(topic, [], await converter.ReadAsync(topic, headers, bytes, cancellation), cancellation) is { } read
+            ? Strict.GetString(read)
+            : null;
     }
 
-    /// <summary>Null for bytes that are no text.</summary>
+    /// <summary>Null if the bytes are not printable UTF-8.</summary>
     private static string? TextOf(byte[] bytes)
     {
         try
         {
-            return Strict.GetString(bytes) is var text && !text.Any(letter => char.IsControl(letter) && letter is not ('\t' or '\r' or '\n')) ? text : null;
+            return Strict.GetString(bytes) is var text && !text.Any(letter => char.IsControl(letter) && letter is not ('\t' or '\r' or '\n'))
+                ? text
+                : null;
         }
         catch (DecoderFallbackException)
         {

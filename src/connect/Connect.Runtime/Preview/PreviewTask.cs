@@ -5,20 +5,24 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>One task of a source whose records are shown and not sent.</summary>
 /// <param name="connector">The settings of the connector.</param>
-/// <param name="own">Those that it gave to this task, which count before them.</param>
-internal sealed class PreviewTask(Plugin plugin, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> own, PreviewContext context, WorkerParts parts)
+/// <param name="own">The settings of this task, which override the connector's.</param>
+internal sealed class PreviewTask(
+    Plugin plugin, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> own, PreviewContext context,
+    WorkerParts parts)
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
-    private readonly Dictionary<string, string?> _settings = connector.Concat(own).GroupBy(one => one.Key).ToDictionary(group => group.Key, group => group.Last().Value);
+    private readonly Dictionary<string, string?> _settings =
+        connector.Concat(own).GroupBy(one => one.Key).ToDictionary(group => group.Key, group => group.Last().Value);
 
-    /// <exception cref="Exception">The task has failed, or is ended.</exception>
+    /// <exception cref="Exception">The task has failed or was stopped.</exception>
     public async Task RunAsync(ChannelWriter<PreviewRecord> records, CancellationToken ending)
     {
         await using var source = plugin.Create<SourceConnector>();
         using var converters = new RecordConverters(parts.Plugins, parts.Schemas, _settings, parts.WorkerSettings);
         using var transforms = new TransformChain(parts.Plugins, _settings);
-        var isTolerant = ConnectorSettings.Common.Parse(_settings).GetString(ConnectorSettings.Tolerance).Equals("all", StringComparison.OrdinalIgnoreCase);
+        var isTolerant = ConnectorSettings.Common.Parse(_settings).GetString(ConnectorSettings.Tolerance)
+            .Equals("all", StringComparison.OrdinalIgnoreCase);
         await using var task = source.CreateTask();
         await task.StartAsync(context, source.Config.Parse(_settings), ending);
         while (true)
@@ -29,7 +33,9 @@ internal sealed class PreviewTask(Plugin plugin, IReadOnlyDictionary<string, str
                 PreviewRecord? shown;
                 try
                 {
-                    shown = transforms.Apply(record, place) is { } changed ? await PreviewRecord.ConvertAsync(changed, converters, place, ending) : null;
+                    shown = transforms.Apply(record, place) is { } changed
+                        ? await PreviewRecord.ConvertAsync(changed, converters, place, ending)
+                        : null;
                 }
                 catch (Exception e) when (!ending.IsCancellationRequested)
                 {

@@ -4,10 +4,10 @@ using Milena.Http;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>What all paths need: the worker, the connector of the path, settings from JSON.</summary>
+/// <summary>What all endpoints share: the worker, the connector named in the path, and settings parsed from JSON.</summary>
 internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> worker)
 {
-    /// <summary>The worker, with all that others have changed before this request.</summary>
+    /// <summary>The worker, after it has read all changes that other workers made before this request.</summary>
     public async Task<Worker> WorkerAsync(HttpContext context)
     {
         var found = await worker(context.RequestAborted);
@@ -15,16 +15,19 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
         return found;
     }
 
-    /// <param name="unknown">What Kafka's worker says here of a connector that is not there.</param>
+    /// <param name="unknown">Creates the message that Kafka's worker gives on this path for an unknown connector.</param>
     /// <exception cref="RefusedException">There is no connector of the path's name.</exception>
     public async Task<(Worker Worker, ConnectorConfig Connector)> ConnectorAsync(HttpContext context, Func<string, string>? unknown = null)
     {
         var found = await WorkerAsync(context);
         var name = context.PathValue("connector")!;
-        return (found, found.Store.Connectors.GetValueOrDefault(name) ?? throw (unknown is null ? NotFound(name) : new RefusedException(StatusCodes.Status404NotFound, unknown(name))));
+        return (
+            found,
+            found.Store.Connectors.GetValueOrDefault(name)
+                ?? throw (unknown is null ? NotFound(name) : new RefusedException(StatusCodes.Status404NotFound, unknown(name))));
     }
 
-    /// <exception cref="RefusedException">The cluster has not created them in time.</exception>
+    /// <exception cref="RefusedException">The cluster has not created the topics in time.</exception>
     public static async Task CreateTopicsAsync(Worker worker, CancellationToken cancellation)
     {
         try
@@ -33,7 +36,8 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
         }
         catch (TimeoutException e)
         {
-            throw new RefusedException(StatusCodes.Status503ServiceUnavailable, "The topics for connectors could not be created. The log of this worker has the reason.", e);
+            throw new RefusedException(
+                StatusCodes.Status503ServiceUnavailable, "The topics for connectors could not be created. The log of this worker has the reason.", e);
         }
     }
 
@@ -42,13 +46,15 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
     public static RefusedException BadRequest(string reason, Exception? cause = null) => new(StatusCodes.Status400BadRequest, reason, cause);
 
     /// <summary>The body as JSON.</summary>
-    /// <exception cref="RefusedException">It is none, or no object.</exception>
+    /// <exception cref="RefusedException">The body is not a JSON object.</exception>
     public static async Task<JsonElement> BodyAsync(HttpContext context)
     {
         try
         {
             using var document = await JsonDocument.ParseAsync(context.Request.Body, cancellationToken: context.RequestAborted);
-            return document.RootElement.ValueKind == JsonValueKind.Object ? document.RootElement.Clone() : throw BadRequest("The request's body must be a JSON object.");
+            return document.RootElement.ValueKind == JsonValueKind.Object
+                ? document.RootElement.Clone()
+                : throw BadRequest("The request's body must be a JSON object.");
         }
         catch (JsonException e)
         {
@@ -56,8 +62,8 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
         }
     }
 
-    /// <summary>Settings as texts: numbers and booleans may be written without quotes.</summary>
-    /// <exception cref="RefusedException">One is an object or a list.</exception>
+    /// <summary>Reads settings as strings. Numbers and booleans may be written without quotes.</summary>
+    /// <exception cref="RefusedException">A setting is an object or a list.</exception>
     public static Dictionary<string, string?> SettingsOf(JsonElement json)
     {
         if (json.ValueKind != JsonValueKind.Object)
@@ -76,9 +82,11 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
         });
     }
 
-    public static bool Flag(HttpContext context, string name, bool otherwise = false) => context.Request.Query.TryGetValue(name, out var values) ? bool.TryParse(values, out var flag) && flag : otherwise;
+    public static bool Flag(HttpContext context, string name, bool otherwise = false) =>
+        context.Request.Query.TryGetValue(name, out var values) ? bool.TryParse(values, out var flag) && flag : otherwise;
 
-    public static Task AnswerAsync(HttpContext context, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) => context.WriteAsync(StateJson.WriteValue(write), status);
+    public static Task AnswerAsync(HttpContext context, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) =>
+        context.WriteAsync(StateJson.WriteValue(write), status);
 
     /// <summary>An answer without a body.</summary>
     public static Task AnswerAsync(HttpContext context, int status)
@@ -98,7 +106,9 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
         json.WriteEndObject();
     }
 
-    /// <summary>Of a connector whose class is known here; otherwise <c>unknown</c>.</summary>
+    /// <summary>The connector's type, source or sink; <c>unknown</c> if this worker does not have its class.</summary>
     public static string TypeOf(Worker worker, IReadOnlyDictionary<string, string?> settings) =>
-        settings.GetValueOrDefault(ConnectorSettings.Class) is { } name && worker.Plugins.FindConnector(name) is { } plugin ? PluginKinds.NameOf(plugin.Kind) : "unknown";
+        settings.GetValueOrDefault(ConnectorSettings.Class) is { } name && worker.Plugins.FindConnector(name) is { } plugin
+            ? PluginKinds.NameOf(plugin.Kind)
+            : "unknown";
 }

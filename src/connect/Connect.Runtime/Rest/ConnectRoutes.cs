@@ -8,7 +8,8 @@ namespace Milena.Connect.Runtime.Rest;
 /// <summary>The paths of Kafka Connect's REST interface.</summary>
 internal static class ConnectRoutes
 {
-    public static void Map(IEndpointRouteBuilder routes, ConnectRequests requests, LogLevels levels, Func<bool, CancellationToken, Task<ConnectorPackages>>? packages)
+    public static void Map(
+        IEndpointRouteBuilder routes, ConnectRequests requests, LogLevels levels, Func<bool, CancellationToken, Task<ConnectorPackages>>? packages)
     {
         var connectors = new ConnectorEndpoints(requests);
         var states = new StateEndpoints(requests);

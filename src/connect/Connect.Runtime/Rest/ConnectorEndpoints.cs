@@ -8,7 +8,7 @@ namespace Milena.Connect.Runtime.Rest;
 /// <summary>Connectors and their settings.</summary>
 internal sealed class ConnectorEndpoints(ConnectRequests requests)
 {
-    /// <summary>That of the Kafka release whose interface this is: tools compare it.</summary>
+    /// <summary>The Kafka release whose REST interface is implemented. Tools check this version.</summary>
     private const string KafkaVersion = "4.3.0";
 
     private readonly SemaphoreSlim _changing = new(1);
@@ -83,8 +83,11 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     public async Task CreateAsync(HttpContext context)
     {
         var body = await ConnectRequests.BodyAsync(context);
-        var settings = body.TryGetProperty("config", out var config) ? ConnectRequests.SettingsOf(config) : throw ConnectRequests.BadRequest("The request has no 'config'.");
-        var name = (body.TryGetProperty("name", out var given) ? given.GetString() : settings.GetValueOrDefault(ConnectorSettings.Name))?.Trim() ?? "";
+        var settings = body.TryGetProperty("config", out var config)
+            ? ConnectRequests.SettingsOf(config)
+            : throw ConnectRequests.BadRequest("The request has no 'config'.");
+        var name = (body.TryGetProperty("name", out var given) ? given.GetString() : settings.GetValueOrDefault(ConnectorSettings.Name))?.Trim()
+            ?? "";
         var state = body.TryGetProperty("initial_state", out var initial) && initial.GetString() is { } text
             ? text.ToUpperInvariant() switch
             {
@@ -106,7 +109,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     public async Task GetConfigAsync(HttpContext context)
     {
         var (worker, connector) = await requests.ConnectorAsync(context);
-        await ConnectRequests.AnswerAsync(context, json => ConnectRequests.WriteSettings(json, new ShownSettings(context, worker).Of(connector.Settings)));
+        await ConnectRequests.AnswerAsync(
+            context, json => ConnectRequests.WriteSettings(json, new ShownSettings(context, worker).Of(connector.Settings)));
     }
 
     public async Task PutConfigAsync(HttpContext context)
@@ -115,7 +119,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         await PutAsync(context, context.PathValue("connector")!, _ => settings, initial: null, mayExist: true);
     }
 
-    /// <summary>Changes some settings; null takes one away.</summary>
+    /// <summary>Changes some settings; null removes a setting.</summary>
     public async Task PatchConfigAsync(HttpContext context)
     {
         var changes = ConnectRequests.SettingsOf(await ConnectRequests.BodyAsync(context));
@@ -159,11 +163,12 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         });
     }
 
-    /// <summary>Its offsets stay: one made again under that name goes on.</summary>
+    /// <summary>Deletes a connector but keeps its offsets: a new connector with the same name continues from them.</summary>
     public async Task DeleteAsync(HttpContext context)
     {
         var (worker, connector) = await requests.ConnectorAsync(context);
-        await worker.Store.WriteConfigsAsync([ConfigReplay.Connector(connector.Name, null), ConfigReplay.Target(connector.Name, null)], context.RequestAborted);
+        await worker.Store.WriteConfigsAsync(
+            [ConfigReplay.Connector(connector.Name, null), ConfigReplay.Target(connector.Name, null)], context.RequestAborted);
         await StateEndpoints.ForgetTopicsAsync(worker, connector.Name, context.RequestAborted);
         await ConnectRequests.AnswerAsync(context, StatusCodes.Status204NoContent);
     }
@@ -193,9 +198,10 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         json.WriteEndObject();
     }
 
-    /// <param name="change">Gets the connector as it is, or null.</param>
-    /// <param name="initial">Of a new connector; null for one that runs at once.</param>
-    private async Task PutAsync(HttpContext context, string name, Func<ConnectorConfig?, Dictionary<string, string?>> change, TargetState? initial, bool mayExist)
+    /// <param name="change">Gets the current connector, or null, and returns the new settings.</param>
+    /// <param name="initial">The state of a new connector; null to start it at once.</param>
+    private async Task PutAsync(
+        HttpContext context, string name, Func<ConnectorConfig?, Dictionary<string, string?>> change, TargetState? initial, bool mayExist)
     {
         while (true)
         {
@@ -213,7 +219,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             }
 
             settings[ConnectorSettings.Name] = name;
-            // A connector may ask a server that does not answer: changes of others do not wait for that.
+            // Validate outside the lock: a connector may call a server that does not answer, and changes to other connectors must not wait for that.
             await Validation.ThrowIfInvalidAsync(worker, name, settings, context.RequestAborted);
             await ConnectRequests.CreateTopicsAsync(worker, context.RequestAborted);
             if (await TryWriteAsync(worker, name, settings, initial, old, context.RequestAborted) is not { } written)
@@ -228,7 +234,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
             // A new connector divides its work after this answer.
             await ConnectRequests.AnswerAsync(
-                context, json => WriteInfo(json, worker, old is null ? written with { Tasks = [] } : written, new ShownSettings(context, worker)), old is null ? StatusCodes.Status201Created : StatusCodes.Status200OK);
+                context, json => WriteInfo(json, worker, old is null ? written with { Tasks = [] } : written, new ShownSettings(context, worker)),
+                old is null ? StatusCodes.Status201Created : StatusCodes.Status200OK);
             return;
         }
     }
@@ -249,7 +256,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             List<KeyValuePair<string, byte[]?>> records = [ConfigReplay.Connector(name, settings)];
             if (old is null)
             {
-                // Before the settings: no task may run that is to be stopped.
+                // Write the target state before the settings, so that a connector that is created as stopped runs no task.
                 records.Insert(0, ConfigReplay.Target(name, initial ?? TargetState.Started));
             }
 
@@ -257,8 +264,9 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             var written = worker.Store.Connectors.GetValueOrDefault(name) ?? throw ConnectRequests.NotFound(name);
             if (old is null && offset >= 0 && written.AsCreated is { } first && first.Version != offset)
             {
-                // Another worker has created it in the same moment, and told its user so: what was asked for there stays.
-                await worker.Store.WriteConfigsAsync([ConfigReplay.Target(name, first.Target), ConfigReplay.Connector(name, first.Settings)], cancellation);
+                // Another worker has created the connector at the same time and confirmed that to its user. Restore its configuration.
+                await worker.Store.WriteConfigsAsync(
+                    [ConfigReplay.Target(name, first.Target), ConfigReplay.Connector(name, first.Settings)], cancellation);
                 return null;
             }
 

@@ -5,7 +5,7 @@ using Milena.Http;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>What is logged, changed while workers run.</summary>
+/// <summary>Shows and changes log levels while workers run.</summary>
 internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels)
 {
     public Task ListAsync(HttpContext context) => ConnectRequests.AnswerAsync(context, json =>
@@ -27,7 +27,9 @@ internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels
         return ConnectRequests.AnswerAsync(context, json => Write(json, level));
     }
 
-    /// <summary>With <c>scope=cluster</c> for all workers. Then there is nothing to answer: this one does not know the loggers of the others.</summary>
+    /// <summary>
+    /// Sets a level; with <c>scope=cluster</c> on all workers. That answer has no body, because this worker does not know the loggers of the others.
+    /// </summary>
     public async Task SetAsync(HttpContext context)
     {
         var logger = context.PathValue("logger")!;

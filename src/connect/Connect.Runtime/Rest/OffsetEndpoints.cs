@@ -8,14 +8,19 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>How far connectors have come. A source's offsets lie in the workers' topic, a sink's are those of its consumer group.</summary>
+/// <summary>
+/// Shows and changes the offsets of connectors. A source's offsets are in the offsets topic; a sink's are those of its consumer group.
+/// </summary>
 internal sealed class OffsetEndpoints(ConnectRequests requests)
 {
     private const string Topic = "kafka_topic";
     private const string Partition = "kafka_partition";
     private const string Offset = "kafka_offset";
 
-    /// <summary>Begins the keys that connectors add to offsets of Kafka's form. They do not fit a position that a user sets.</summary>
+    /// <summary>
+    /// The prefix of keys that connectors add to offsets in Kafka's form. They are not shown, because they would not match a
+    /// position that a user sets.
+    /// </summary>
     private const string Hidden = "milena_";
 
     private static readonly TimeSpan EndOfTasks = TimeSpan.FromSeconds(30);
@@ -25,7 +30,9 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     {
         var (worker, connector) = await requests.ConnectorAsync(context);
         var offsets = IsSink(worker, connector)
-            ? (await CommittedAsync(worker, connector, context.RequestAborted)).Select(one => (MapOf(one.Key), (IReadOnlyDictionary<string, object?>)new Dictionary<string, object?> { [Offset] = one.Value.Offset }))
+            ? (await CommittedAsync(worker, connector, context.RequestAborted))
+                .Select(
+                    one => (MapOf(one.Key), (IReadOnlyDictionary<string, object?>)new Dictionary<string, object?> { [Offset] = one.Value.Offset }))
             : (await ListSourceAsync(worker, connector, context.RequestAborted)).Select(one => (one.Partition, one.Offset));
         await ConnectRequests.AnswerAsync(context, json =>
         {
@@ -80,29 +87,35 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         else
         {
             var offsets = await ListSourceAsync(worker, connector, context.RequestAborted);
-            await WriteSourceAsync(worker, connector, [.. offsets.Select(one => KeyValuePair.Create(one.Partition, (IReadOnlyDictionary<string, object?>?)null))], context.RequestAborted);
+            await WriteSourceAsync(
+                worker, connector, [.. offsets.Select(one => KeyValuePair.Create(one.Partition, (IReadOnlyDictionary<string, object?>?)null))],
+                context.RequestAborted);
         }
 
         await SayAsync(context, "The offsets for this connector have been reset successfully");
     }
 
-    private static bool IsSink(Worker worker, ConnectorConfig connector) => ConnectRequests.TypeOf(worker, connector.Settings) == PluginKinds.NameOf(PluginKind.Sink);
+    private static bool IsSink(Worker worker, ConnectorConfig connector) =>
+        ConnectRequests.TypeOf(worker, connector.Settings) == PluginKinds.NameOf(PluginKind.Sink);
 
-    private static async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> CommittedAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation) =>
+    private static async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> CommittedAsync(
+        Worker worker, ConnectorConfig connector, CancellationToken cancellation) =>
         await worker.Parts.Client.Admin.ListGroupOffsetsAsync(SinkGroup.Of(connector), cancellation);
 
-    private static IReadOnlyDictionary<string, object?> MapOf(TopicPartition partition) => new Dictionary<string, object?> { [Topic] = partition.Topic, [Partition] = partition.Partition };
+    private static IReadOnlyDictionary<string, object?> MapOf(TopicPartition partition) =>
+        new Dictionary<string, object?> { [Topic] = partition.Topic, [Partition] = partition.Partition };
 
     private static void ThrowIfNotStopped(ConnectorConfig connector)
     {
         if (connector.Target != TargetState.Stopped)
         {
             throw ConnectRequests.BadRequest(
-                $"Connectors must be in the STOPPED state before their offsets can be modified. This can be done for the specified connector by issuing a 'PUT' request to the '/connectors/{connector.Name}/stop' endpoint");
+                "Connectors must be in the STOPPED state before their offsets can be modified. This can be done for the specified connector by "
+                + $"issuing a 'PUT' request to the '/connectors/{connector.Name}/stop' endpoint");
         }
     }
 
-    /// <summary>A task that is still ending stores its own offsets, and would take back the user's.</summary>
+    /// <summary>Waits until the tasks have stopped. A task that is still stopping stores its own offsets, which would overwrite the user's.</summary>
     private static async Task WaitForTasksAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -130,7 +143,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             return
             [
                 .. offsets.EnumerateArray().Select(one => (
-                    (one.TryGetProperty("partition", out var partition) ? SourceMap.Read(partition) : null) ?? throw new FormatException("Partition objects cannot be null"),
+                    (one.TryGetProperty("partition", out var partition) ? SourceMap.Read(partition) : null)
+                        ?? throw new FormatException("Partition objects cannot be null"),
                     one.TryGetProperty("offset", out var offset) ? SourceMap.Read(offset) : null)),
             ];
         }
@@ -141,7 +155,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     }
 
     private static async Task ChangeSourceAsync(
-        Worker worker, ConnectorConfig connector, List<(IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?>? Offset)> changes, CancellationToken cancellation)
+        Worker worker, ConnectorConfig connector,
+        List<(IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?>? Offset)> changes, CancellationToken cancellation)
     {
         var plugin = ConnectorSettings.PluginOf(connector.Name, connector.Settings, worker.Plugins);
         await using var source = plugin.Create<SourceConnector>();
@@ -164,11 +179,14 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     }
 
     private static async Task WriteSourceAsync(
-        Worker worker, ConnectorConfig connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> changes, CancellationToken cancellation)
+        Worker worker,
+        ConnectorConfig connector,
+        IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> changes,
+        CancellationToken cancellation)
     {
         if (ExactlyOnce.IsEnabled(worker.Parts.WorkerSettings))
         {
-            // A task that does not know yet that it is stopped would commit its own.
+            // Fence first: a task that has not yet learned that it is stopped would commit its own offsets.
             await worker.Parts.Fence!.FenceAsync(connector.Name, always: true, cancellation);
         }
 
@@ -176,9 +194,10 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         await offsets.WriteAsync(connector.Name, changes, cancellation);
     }
 
-    /// <remarks>An offset of null has its partition begin as if it were new.</remarks>
+    /// <remarks>A null offset resets its partition, as if it had never been read.</remarks>
     private static async Task ChangeSinkAsync(
-        Worker worker, ConnectorConfig connector, List<(IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?>? Offset)> changes, CancellationToken cancellation)
+        Worker worker, ConnectorConfig connector,
+        List<(IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?>? Offset)> changes, CancellationToken cancellation)
     {
         var offsets = new Dictionary<TopicPartition, CommittedOffset>();
         var forgotten = new List<TopicPartition>();
@@ -197,7 +216,10 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             else
             {
                 offsets[place] = new CommittedOffset(Number(
-                    offset.GetValueOrDefault(Offset) ?? throw ConnectRequests.BadRequest($"The offset for a sink connector should either be null or contain the key '{Offset}'"), long.MaxValue, "offset"));
+                    offset.GetValueOrDefault(Offset)
+                        ?? throw ConnectRequests.BadRequest($"The offset for a sink connector should either be null or contain the key '{Offset}'"),
+                    long.MaxValue,
+                    "offset"));
             }
         }
 
@@ -209,7 +231,9 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
                 (await admin.AlterGroupOffsetsAsync(group, offsets, cancellation)).ThrowIfFailed();
             }
 
-            var committed = forgotten.Count > 0 ? await CommittedAsync(worker, connector, cancellation) : new Dictionary<TopicPartition, CommittedOffset>();
+            var committed = forgotten.Count > 0
+                ? await CommittedAsync(worker, connector, cancellation)
+                : new Dictionary<TopicPartition, CommittedOffset>();
             if (forgotten.Where(committed.ContainsKey).ToList() is { Count: > 0 } known)
             {
                 (await admin.DeleteGroupOffsetsAsync(group, known, cancellation)).ThrowIfFailed();
@@ -221,15 +245,19 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         }
         catch (ClientException e)
         {
-            throw new RefusedException(StatusCodes.Status500InternalServerError, $"Failed to alter consumer group offsets for connector {connector.Name}: {e.Message}", e);
+            throw new RefusedException(
+                StatusCodes.Status500InternalServerError, $"Failed to alter consumer group offsets for connector {connector.Name}: {e.Message}", e);
         }
     }
 
-    /// <summary>Numbers may be written as texts.</summary>
+    /// <summary>Numbers may be written as strings.</summary>
     private static long Number(object value, long most, string what) =>
-        long.TryParse(Convert.ToString(value, CultureInfo.InvariantCulture), NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number <= most
+        long.TryParse(Convert.ToString(value, CultureInfo.InvariantCulture), NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            && number <= most
             ? number
-            : throw ConnectRequests.BadRequest($"Failed to parse the following Kafka {what} value in the provided offsets: '{value}'. {(what == "offset" ? "Offset" : "Partition")} values for sink connectors need to be integers.");
+            : throw ConnectRequests.BadRequest(
+                $"Failed to parse the following Kafka {what} value in the provided offsets: '{value}'. "
+                + $"{(what == "offset" ? "Offset" : "Partition")} values for sink connectors need to be integers.");
 
     private static Task SayAsync(HttpContext context, string message) => ConnectRequests.AnswerAsync(context, json =>
     {

@@ -29,7 +29,8 @@ internal sealed class PackageEndpoint(Func<bool, CancellationToken, Task<Connect
                 }
 
                 json.WriteEndArray();
-                json.WriteString("state", package.State switch { PackageState.BuiltIn => "BUILT_IN", PackageState.Installed => "INSTALLED", _ => "AVAILABLE" });
+                json.WriteString(
+                    "state", package.State switch { PackageState.BuiltIn => "BUILT_IN", PackageState.Installed => "INSTALLED", _ => "AVAILABLE" });
                 json.WriteEndObject();
             }
 

@@ -15,7 +15,9 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         await ConnectRequests.AnswerAsync(context, json =>
         {
             json.WriteStartArray();
-            foreach (var plugin in worker.Plugins.All.Where(plugin => !connectorsOnly || plugin.Kind is PluginKind.Source or PluginKind.Sink).OrderBy(plugin => plugin.Kind).ThenBy(plugin => plugin.ClassName, StringComparer.Ordinal).ThenBy(plugin => PluginVersions.Of(plugin.Version)))
+            foreach (var plugin in worker.Plugins.All.Where(plugin => !connectorsOnly || plugin.Kind is PluginKind.Source or PluginKind.Sink)
+                .OrderBy(plugin => plugin.Kind).ThenBy(plugin => plugin.ClassName, StringComparer.Ordinal)
+                .ThenBy(plugin => PluginVersions.Of(plugin.Version)))
             {
                 json.WriteStartObject();
                 json.WriteString("class", plugin.ClassName);
@@ -33,7 +35,9 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         var worker = await requests.WorkerAsync(context);
         var (name, version) = (context.PathValue("plugin")!, context.Request.Query["version"].FirstOrDefault());
         var (plugin, config) = Find(worker.Plugins, name, version);
-        var keys = plugin.Kind is PluginKind.Source or PluginKind.Sink ? config.Concat(ConnectorSettings.Common).Concat(RunnerSettings.Of(plugin.Kind)) : config;
+        var keys = plugin.Kind is PluginKind.Source or PluginKind.Sink
+            ? config.Concat(ConnectorSettings.Common).Concat(RunnerSettings.Of(plugin.Kind))
+            : config;
         await ConnectRequests.AnswerAsync(context, json =>
         {
             json.WriteStartArray();
@@ -52,7 +56,8 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         var worker = await requests.WorkerAsync(context);
         var settings = ConnectRequests.SettingsOf(await ConnectRequests.BodyAsync(context));
         var name = context.PathValue("plugin")!;
-        if (settings.GetValueOrDefault(ConnectorSettings.Class) is { } given && worker.Plugins.FindConnector(given)?.ClassName is var known && known != worker.Plugins.FindConnector(name)?.ClassName)
+        if (settings.GetValueOrDefault(ConnectorSettings.Class) is { } given && worker.Plugins.FindConnector(given)?.ClassName is var known
+            && known != worker.Plugins.FindConnector(name)?.ClassName)
         {
             throw ConnectRequests.BadRequest($"Included connector type {given} does not match request type {name}");
         }
@@ -93,7 +98,8 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         {
             return Enum.GetValues<PluginKind>().Select(kind => plugins.Find(kind, name, version)).OfType<Plugin>().FirstOrDefault() is { } plugin
                 ? (plugin, Validation.ConfigOf(plugin))
-                : throw new RefusedException(StatusCodes.Status404NotFound, $"Unknown plugin {name}{(version is null ? "" : $" in a version that fits {version}")}.");
+                : throw new RefusedException(
+                    StatusCodes.Status404NotFound, $"Unknown plugin {name}{(version is null ? "" : $" in a version that fits {version}")}.");
         }
         catch (ConfigException e)
         {

@@ -7,14 +7,14 @@ using Milena.Http;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>Runs a source until it has given some records, which are shown and not sent. Kafka's worker has no such path.</summary>
+/// <summary>Runs a source until it has returned some records, which are shown and not sent. Kafka's worker has no such path.</summary>
 internal sealed class PreviewEndpoint(ConnectRequests requests)
 {
     private const int DefaultCount = 10;
     private const int MaxCount = 100;
     private const int MaxNotes = 20;
 
-    /// <summary>For each record. Servers of others may need some time for the first.</summary>
+    /// <summary>How long to wait for each record. External servers may be slow to deliver the first one.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan PatienceForAll = TimeSpan.FromSeconds(30);
@@ -66,7 +66,8 @@ internal sealed class PreviewEndpoint(ConnectRequests requests)
         });
     }
 
-    private static async Task ReadAsync(ConnectorPreview preview, int count, List<PreviewRecord> records, ConcurrentQueue<string> notes, CancellationToken aborted)
+    private static async Task ReadAsync(
+        ConnectorPreview preview, int count, List<PreviewRecord> records, ConcurrentQueue<string> notes, CancellationToken aborted)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         patience.CancelAfter(PatienceForAll);
@@ -83,7 +84,7 @@ internal sealed class PreviewEndpoint(ConnectRequests requests)
         }
         catch (Exception e) when (!aborted.IsCancellationRequested)
         {
-            // Code of strangers fails in any way. Its own words are what helps.
+            // Third-party code may fail in any way. Its own message helps the user most.
             throw ConnectRequests.BadRequest($"The connector has failed: {e.Message}", e);
         }
     }

@@ -6,10 +6,10 @@ using Milena.Security;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>The settings of connectors as a client is shown them: passwords only where it may also change them.</summary>
+/// <summary>The settings of connectors as a client sees them. Passwords are shown only to a client that may also change them.</summary>
 internal sealed partial class ShownSettings(HttpContext context, Worker worker)
 {
-    /// <summary>Parts of names that tell of a secret, also in settings of plug-ins that are not installed here.</summary>
+    /// <summary>Parts of setting names that indicate a secret. They also work for plug-ins that are not installed here.</summary>
     private static readonly string[] Telling = ["password", "secret", "credential", "user.info", "jaas", "token", "private.key", "keystore.key"];
 
     private readonly bool _showsAll = context.Features.Get<HttpCaller>()?.WouldAllow(Operation.Alter, Resource.Cluster) ?? true;
@@ -24,23 +24,29 @@ internal sealed partial class ShownSettings(HttpContext context, Worker worker)
         var secrets = SecretsOf(settings.GetValueOrDefault(ConnectorSettings.Class));
         return settings.ToDictionary(
             one => one.Key,
-            one => one.Value is { } value && (secrets.Contains(one.Key) || Telling.Any(part => one.Key.Contains(part, StringComparison.OrdinalIgnoreCase)) || HasPassword().IsMatch(value)) ? Password.Hidden : one.Value);
+            one => one.Value is { } value
+                    && (secrets.Contains(one.Key) || Telling.Any(part => one.Key.Contains(part, StringComparison.OrdinalIgnoreCase))
+                        || HasPassword().IsMatch(value))
+                ? Password.Hidden
+                : one.Value);
     }
 
     private HashSet<string> SecretsOf(string? connector)
     {
         try
         {
-            return connector is not null && worker.Plugins.FindConnector(connector) is { } plugin ? [.. Validation.ConfigOf(plugin).Where(key => key.Type == ConfigType.Password).Select(key => key.Name)] : [];
+            return connector is not null && worker.Plugins.FindConnector(connector) is { } plugin
+                ? [.. Validation.ConfigOf(plugin).Where(key => key.Type == ConfigType.Password).Select(key => key.Name)]
+                : [];
         }
         catch (ConfigException)
         {
-            // It cannot be used here, and the settings of all connectors are asked for at once.
+            // The plug-in cannot be used on this worker. That must not fail a request for the settings of all connectors.
             return [];
         }
     }
 
-    /// <summary>Within a value: <c>jdbc:postgresql://host/shop?user=me&amp;password=…</c>, or <c>mqtt://me:…@host</c>.</summary>
+    /// <summary>A password inside a value: <c>jdbc:postgresql://host/shop?user=me&amp;password=…</c>, or <c>mqtt://me:…@host</c>.</summary>
     [GeneratedRegex(@"(password|passwd|pwd|secret|token)=|//[^/?\s]*:[^/?\s]*@", RegexOptions.IgnoreCase)]
     private static partial Regex HasPassword();
 }

@@ -4,7 +4,7 @@ using Milena.Http;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>How connectors and tasks are, and what they are to be.</summary>
+/// <summary>Shows the status of connectors and tasks, and changes their target state.</summary>
 internal sealed class StateEndpoints(ConnectRequests requests)
 {
     public async Task GetAsync(HttpContext context)
@@ -28,7 +28,9 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         await ConnectRequests.AnswerAsync(context, target == TargetState.Stopped ? StatusCodes.Status204NoContent : StatusCodes.Status202Accepted);
     }
 
-    /// <summary>Workers do this by themselves when a source's work is divided anew. Asked once more, it changes nothing.</summary>
+    /// <summary>
+    /// Fences a source's earlier tasks. Workers do this themselves when the work is divided again; a repeated request changes nothing.
+    /// </summary>
     public async Task FenceAsync(HttpContext context)
     {
         var (worker, connector) = await requests.ConnectorAsync(context, UnknownConnector);
@@ -45,30 +47,40 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         await ConnectRequests.AnswerAsync(context, StatusCodes.Status204NoContent);
     }
 
-    /// <summary>Without parameters, the connector alone begins anew, and nothing is answered, as it was before there were any.</summary>
+    /// <summary>
+    /// Without parameters, only the connector is restarted and the answer has no body, as in Kafka versions without these parameters.
+    /// </summary>
     public async Task RestartAsync(HttpContext context)
     {
         var (worker, connector) = await requests.ConnectorAsync(context, UnknownConnector);
         var (includeTasks, onlyFailed) = (ConnectRequests.Flag(context, "includeTasks"), ConnectRequests.Flag(context, "onlyFailed"));
-        await worker.Store.WriteConfigsAsync([ConfigReplay.Restart(new RestartRequest(connector.Name, includeTasks, onlyFailed))], context.RequestAborted);
+        await worker.Store.WriteConfigsAsync(
+            [ConfigReplay.Restart(new RestartRequest(connector.Name, includeTasks, onlyFailed))], context.RequestAborted);
         if (!includeTasks && !onlyFailed)
         {
             await ConnectRequests.AnswerAsync(context, StatusCodes.Status204NoContent);
             return;
         }
 
-        await ConnectRequests.AnswerAsync(context, json => Write(json, worker, connector, job => (!onlyFailed || job.State == PluginStatus.Failed) ? job with { State = PluginStatus.Restarting } : job, includeTasks), StatusCodes.Status202Accepted);
+        await ConnectRequests.AnswerAsync(
+            context,
+            json => Write(
+                json, worker, connector,
+                job => (!onlyFailed || job.State == PluginStatus.Failed) ? job with { State = PluginStatus.Restarting } : job, includeTasks),
+            StatusCodes.Status202Accepted);
     }
 
     public async Task RestartTaskAsync(HttpContext context)
     {
         var (worker, connector) = await requests.ConnectorAsync(context, UnknownConnector);
         var task = TaskOf(context, connector, name => $"Unknown task: {name}-{context.PathValue("task")}");
-        await worker.Store.WriteConfigsAsync([ConfigReplay.Restart(new RestartRequest(connector.Name, IncludeTasks: true, OnlyFailed: false) { Task = task })], context.RequestAborted);
+        await worker.Store.WriteConfigsAsync(
+            [ConfigReplay.Restart(new RestartRequest(connector.Name, IncludeTasks: true, OnlyFailed: false) { Task = task })],
+            context.RequestAborted);
         await ConnectRequests.AnswerAsync(context, StatusCodes.Status204NoContent);
     }
 
-    /// <summary>Kafka's worker answers for connectors that it does not know, too.</summary>
+    /// <summary>Also answers for an unknown connector, as Kafka's worker does.</summary>
     public async Task ListTopicsAsync(HttpContext context)
     {
         var worker = await requests.WorkerAsync(context);
@@ -98,14 +110,16 @@ internal sealed class StateEndpoints(ConnectRequests requests)
 
     public static async Task ForgetTopicsAsync(Worker worker, string connector, CancellationToken cancellation)
     {
-        var records = worker.Store.Statuses.TopicsOf(connector).Select(topic => StatusReplay.Topic(connector, topic, 0, default, isUsed: false)).ToList();
+        var records = worker.Store.Statuses.TopicsOf(connector).Select(topic => StatusReplay.Topic(connector, topic, 0, default, isUsed: false))
+            .ToList();
         worker.Board.ForgetTopics(connector);
         await worker.Store.WriteStatusesAsync(records, cancellation);
     }
 
-    /// <param name="change">What to show in place of what is known; null for that.</param>
+    /// <param name="change">Maps a known status to the one to show; null shows it unchanged.</param>
     /// <param name="changeTasks">Whether <paramref name="change"/> is for the tasks too.</param>
-    public static void Write(Utf8JsonWriter json, Worker worker, ConnectorConfig connector, Func<PluginStatus, PluginStatus>? change = null, bool changeTasks = true)
+    public static void Write(
+        Utf8JsonWriter json, Worker worker, ConnectorConfig connector, Func<PluginStatus, PluginStatus>? change = null, bool changeTasks = true)
     {
         var statuses = worker.Store.Statuses;
         json.WriteStartObject();
@@ -123,7 +137,8 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         json.WriteEndObject();
     }
 
-    private static PluginStatus? Changed(PluginStatus? status, Func<PluginStatus, PluginStatus>? change) => status is null || change is null ? status : change(status);
+    private static PluginStatus? Changed(PluginStatus? status, Func<PluginStatus, PluginStatus>? change) =>
+        status is null || change is null ? status : change(status);
 
     private static void WriteStatus(Utf8JsonWriter json, int? task, PluginStatus? status)
     {

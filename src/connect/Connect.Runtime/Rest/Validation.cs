@@ -3,17 +3,20 @@ using Milena.Http;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>Checks all settings of a connector: those that every connector has, its own, and those of its converters, transforms and predicates.</summary>
+/// <summary>
+/// Checks all settings of a connector: those that every connector has, its own, and those of its converters, transforms and predicates.
+/// </summary>
 internal static class Validation
 {
     private const string TransformsGroup = "Transforms";
     private const string PredicatesGroup = "Predicates";
 
-    /// <summary>For a connector that asks a server.</summary>
+    /// <summary>The time limit for a connector whose validation calls a server.</summary>
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(90);
 
-    /// <exception cref="RefusedException">Something is wrong. The message names all of it.</exception>
-    public static async Task ThrowIfInvalidAsync(Worker worker, string name, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
+    /// <exception cref="RefusedException">The settings are invalid. The message lists all errors.</exception>
+    public static async Task ThrowIfInvalidAsync(
+        Worker worker, string name, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
     {
         if (name.Length == 0 || name.Any(char.IsControl))
         {
@@ -29,8 +32,9 @@ internal static class Validation
         }
     }
 
-    /// <exception cref="RefusedException">The settings name no connector that there is.</exception>
-    public static async Task<IReadOnlyList<ConfigResult>> CheckAsync(WorkerParts parts, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
+    /// <exception cref="RefusedException">The settings name an unknown connector.</exception>
+    public static async Task<IReadOnlyList<ConfigResult>> CheckAsync(
+        WorkerParts parts, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
     {
         try
         {
@@ -45,9 +49,10 @@ internal static class Validation
                 .. StepsOf(PluginKind.Predicate, ConnectorSettings.Predicates, PredicatesGroup, resolved, parts.Plugins),
                 .. connector.Config.Validate(resolved),
             ];
-            // What a setting says alone comes first: the others would only repeat it.
+            // Errors of a single setting come first. Checks across settings would only repeat them, and are skipped for these settings.
             var wrong = results.Where(result => result.Errors.Count > 0).Select(result => result.Key.Name).ToHashSet();
-            var problems = RunnerSettings.FindProblems(plugin.Kind, resolved, parts).Where(problem => !wrong.Any(name => name == problem.Name || name.StartsWith($"{problem.Name}.", StringComparison.Ordinal))).ToList();
+            var problems = RunnerSettings.FindProblems(plugin.Kind, resolved, parts)
+                .Where(problem => !wrong.Any(name => name == problem.Name || name.StartsWith($"{problem.Name}.", StringComparison.Ordinal))).ToList();
             if (connector is SourceConnector source && connector.Config.Validate(resolved).All(result => result.Errors.Count == 0))
             {
                 problems.AddRange(ExactlyOnce.FindProblems(source, resolved, parts.WorkerSettings).Where(problem => !wrong.Contains(problem.Name)));
@@ -67,16 +72,20 @@ internal static class Validation
         }
     }
 
-    /// <summary>The connector may ask a server, and may block while it does.</summary>
-    private static async Task<IReadOnlyList<ConfigProblem>> AskAsync(Connector connector, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
+    /// <summary>Runs the connector's own validation on another thread, because it may call a server and block.</summary>
+    private static async Task<IReadOnlyList<ConfigProblem>> AskAsync(
+        Connector connector, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
     {
         try
         {
-            return await Task.Run(() => connector.FindProblemsAsync(connector.Config.Parse(settings), cancellation).AsTask(), cancellation).WaitAsync(AskTimeout, cancellation);
+            return await Task.Run(() => connector.FindProblemsAsync(connector.Config.Parse(settings), cancellation).AsTask(), cancellation)
+                .WaitAsync(AskTimeout, cancellation);
         }
         catch (TimeoutException e)
         {
-            throw new RefusedException(Microsoft.AspNetCore.Http.StatusCodes.Status500InternalServerError, "Request timed out. The connector has not come back from the check of its settings.", e);
+            throw new RefusedException(
+                Microsoft.AspNetCore.Http.StatusCodes.Status500InternalServerError,
+                "Request timed out. The connector has not come back from the check of its settings.", e);
         }
     }
 
@@ -89,32 +98,40 @@ internal static class Validation
         }
         else
         {
-            results.Add(new ConfigResult(new ConfigKey(problem.Name, ConfigType.String, ""), settings.GetValueOrDefault(problem.Name), [problem.Message], [], true));
+            results.Add(
+                new ConfigResult(
+                    new ConfigKey(problem.Name, ConfigType.String, ""), settings.GetValueOrDefault(problem.Name), [problem.Message], [], true));
         }
     }
 
-    /// <summary>What a form offers where the worker knows the answers.</summary>
+    /// <summary>Adds the defaults and choices that only the worker knows, for use in forms.</summary>
     private static ConfigResult WithChoices(ConfigResult result, Plugin connector, WorkerParts parts)
     {
         var (otherwise, choices) = result.Key.Name switch
         {
-            ConnectorSettings.KeyConverter or ConnectorSettings.ValueConverter => (parts.WorkerSettings.GetValueOrDefault(result.Key.Name), NamesOf(PluginKind.Converter)),
+            ConnectorSettings.KeyConverter or ConnectorSettings.ValueConverter =>
+                (parts.WorkerSettings.GetValueOrDefault(result.Key.Name), NamesOf(PluginKind.Converter)),
             ConnectorSettings.HeaderConverter => (parts.WorkerSettings.GetValueOrDefault(result.Key.Name), NamesOf(PluginKind.HeaderConverter)),
             ConnectorSettings.PluginVersion => (connector.Version, [connector.Version]),
             _ => (result.Key.Default, result.Recommended),
         };
         return result with { Key = result.Key with { Default = otherwise }, Value = result.Value ?? otherwise, Recommended = choices };
 
-        IReadOnlyList<string> NamesOf(PluginKind kind) => [.. parts.Plugins.All.Where(one => one.Kind == kind).Select(one => one.ClassName).Order(StringComparer.Ordinal)];
+        IReadOnlyList<string> NamesOf(PluginKind kind) =>
+            [.. parts.Plugins.All.Where(one => one.Kind == kind).Select(one => one.ClassName).Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>The settings of each transform or predicate that the connector names, under their whole names: forms show them in groups of their own.</summary>
-    private static IEnumerable<ConfigResult> StepsOf(PluginKind kind, string list, string group, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
+    /// <summary>
+    /// Validates the settings of each transform or predicate of the connector, under their full names. Forms show them in separate groups.
+    /// </summary>
+    private static IEnumerable<ConfigResult> StepsOf(
+        PluginKind kind, string list, string group, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
     {
         foreach (var alias in settings.ListOf(list).Distinct())
         {
             var prefix = $"{list}.{alias}.";
-            IReadOnlyList<string> classes = [.. plugins.All.Where(one => one.Kind == kind).Select(one => one.ClassName).Order(StringComparer.Ordinal)];
+            IReadOnlyList<string> classes =
+                [.. plugins.All.Where(one => one.Kind == kind).Select(one => one.ClassName).Order(StringComparer.Ordinal)];
             var type = new ConfigKey(prefix + TransformChain.Type, ConfigType.Class, $"Class for the '{alias}' {PluginKinds.NameOf(kind)}.")
             {
                 IsRequired = true,
@@ -124,16 +141,37 @@ internal static class Validation
                 Recommend = _ => classes,
             };
             ConfigDefinition keys = [type];
-            if (settings.GetValueOrDefault(type.Name) is { } given && plugins.Find(kind, given, settings.GetValueOrDefault(prefix + ConnectorSettings.VersionOfPlugin)) is { } plugin)
+            if (settings.GetValueOrDefault(type.Name) is { } given
+                && plugins.Find(kind, given, settings.GetValueOrDefault(prefix + ConnectorSettings.VersionOfPlugin)) is { } plugin)
             {
-                // What depends on other settings is checked where these have their own names.
-                keys.AddRange(ConfigOf(plugin).Where(key => key.Name is not (TransformChain.Type or TransformChain.Negate or TransformChain.PredicateName)).Select(key => key with { Name = prefix + key.Name, DisplayName = key.DisplayName ?? key.Name, Recommend = null, IsVisible = null }));
+                // Drop the callbacks that depend on other settings: they look these up by their names without the prefix.
+                keys.AddRange(
+                    ConfigOf(plugin).Where(key => key.Name is not (TransformChain.Type or TransformChain.Negate or TransformChain.PredicateName))
+                        .Select(
+                            key => key with
+                            {
+                                Name = prefix + key.Name,
+                                DisplayName = key.DisplayName ?? key.Name,
+                                Recommend = null,
+                                IsVisible = null
+                            }));
             }
 
             if (kind == PluginKind.Transformation)
             {
-                keys.Add(new ConfigKey(prefix + TransformChain.Negate, ConfigType.Boolean, "Whether the transform is for records that its predicate does not match.") { Default = "false", DisplayName = TransformChain.Negate });
-                keys.Add(new ConfigKey(prefix + TransformChain.PredicateName, ConfigType.String, "The predicate that chooses the records of this transform.") { DisplayName = TransformChain.PredicateName });
+                keys.Add(
+                    new ConfigKey(
+                        prefix + TransformChain.Negate, ConfigType.Boolean, "Whether the transform is for records that its predicate does not match.")
+                    {
+                        Default = "false",
+                        DisplayName = TransformChain.Negate
+                    });
+                keys.Add(
+                    new ConfigKey(
+                        prefix + TransformChain.PredicateName, ConfigType.String, "The predicate that chooses the records of this transform.")
+                    {
+                        DisplayName = TransformChain.PredicateName
+                    });
             }
 
             foreach (var result in keys.Validate(settings))
@@ -154,13 +192,18 @@ internal static class Validation
     };
 
     /// <summary>Shows a setting as the user gave it, and not the secret that it refers to.</summary>
-    private static ConfigResult WithoutSecrets(ConfigResult result, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, string?> resolved)
+    private static ConfigResult WithoutSecrets(
+        ConfigResult result, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, string?> resolved)
     {
         var secrets = resolved.Where(one => !string.IsNullOrEmpty(one.Value) && settings[one.Key] != one.Value).ToList();
         return secrets.Count == 0 ? result : result with
         {
             Value = settings.GetValueOrDefault(result.Key.Name) ?? result.Value,
-            Errors = [.. result.Errors.Select(error => secrets.Aggregate(error, (text, secret) => text.Replace(secret.Value!, settings[secret.Key], StringComparison.Ordinal)))],
+            Errors =
+            [
+                .. result.Errors.Select(
+                    error => secrets.Aggregate(error, (text, secret) => text.Replace(secret.Value!, settings[secret.Key], StringComparison.Ordinal)))
+            ],
         };
     }
 }

@@ -6,7 +6,10 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Reads the settings of the Java client that Milena's has as well: <c>producer.*</c> and <c>consumer.*</c> of a worker, and <c>.override.*</c> of a connector.</summary>
+/// <summary>
+/// Reads the Java client's settings that Milena's client also has: <c>producer.*</c> and <c>consumer.*</c> of a worker, and
+/// <c>.override.*</c> of a connector.
+/// </summary>
 internal static class ClientSettings
 {
     public const string ProducerPrefix = "producer.override.";
@@ -17,14 +20,18 @@ internal static class ClientSettings
 
     private const int MostInFlight = 5;
 
-    /// <summary>Kafka's consumers have 45 s: for so long, the partitions of a task that was killed would wait for another one.</summary>
+    /// <summary>Shorter than Kafka's 45 s, because the partitions of a killed task wait this long for another task.</summary>
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly Dictionary<string, Func<ProducerOptions, string, ProducerOptions>> OfProducer = new()
     {
-        ["acks"] = (options, text) => (text == "all" ? (short)-1 : short.Parse(text, CultureInfo.InvariantCulture)) is var acks ? options with { Acks = acks, Idempotent = options.Idempotent && acks == -1 } : options,
+        ["acks"] = (options, text) =>
+            (text == "all" ? (short)-1 : short.Parse(text, CultureInfo.InvariantCulture)) is var acks
+                ? options with { Acks = acks, Idempotent = options.Idempotent && acks == -1 }
+                : options,
         ["enable.idempotence"] = (options, text) => options with { Idempotent = bool.Parse(text) },
-        ["max.in.flight.requests.per.connection"] = (options, text) => Number(text) is var most ? options with { MaxInFlight = most, Idempotent = options.Idempotent && most <= MostInFlight } : options,
+        ["max.in.flight.requests.per.connection"] = (options, text) =>
+            Number(text) is var most ? options with { MaxInFlight = most, Idempotent = options.Idempotent && most <= MostInFlight } : options,
         ["linger.ms"] = (options, text) => options with { Linger = Time(text) },
         ["batch.size"] = (options, text) => options with { BatchBytes = Number(text) },
         ["buffer.memory"] = (options, text) => options with { BufferBytes = long.Parse(text, CultureInfo.InvariantCulture) },
@@ -32,9 +39,12 @@ internal static class ClientSettings
         ["delivery.timeout.ms"] = (options, text) => options with { DeliveryTimeout = Time(text) },
         ["transaction.timeout.ms"] = (options, text) => options with { TransactionTimeout = Time(text) },
         ["compression.type"] = (options, text) => options with { Compression = Name<CompressionCodec>(text) },
-        ["compression.gzip.level"] = (options, text) => options.Compression == CompressionCodec.Gzip ? options with { CompressionLevel = Number(text) } : options,
-        ["compression.lz4.level"] = (options, text) => options.Compression == CompressionCodec.Lz4 ? options with { CompressionLevel = Number(text) } : options,
-        ["compression.zstd.level"] = (options, text) => options.Compression == CompressionCodec.Zstd ? options with { CompressionLevel = Number(text) } : options,
+        ["compression.gzip.level"] = (options, text) =>
+            options.Compression == CompressionCodec.Gzip ? options with { CompressionLevel = Number(text) } : options,
+        ["compression.lz4.level"] = (options, text) =>
+            options.Compression == CompressionCodec.Lz4 ? options with { CompressionLevel = Number(text) } : options,
+        ["compression.zstd.level"] = (options, text) =>
+            options.Compression == CompressionCodec.Zstd ? options with { CompressionLevel = Number(text) } : options,
         ["partitioner.ignore.keys"] = (options, text) => bool.Parse(text) ? options with { Partitioner = Partitioners.Random } : options,
     };
 
@@ -45,7 +55,8 @@ internal static class ClientSettings
         ["auto.offset.reset"] = (options, text) => options with { OffsetReset = Reset(text) },
         ["isolation.level"] = (options, text) => options with { ReadCommitted = Choice(text, "read_uncommitted", "read_committed") == 1 },
         ["group.protocol"] = (options, text) => options with { GroupProtocol = Name<GroupProtocol>(text) },
-        ["partition.assignment.strategy"] = (options, text) => options with { Assignors = [.. text.Split(',', StringSplitOptions.TrimEntries).Select(AssignorOf)] },
+        ["partition.assignment.strategy"] = (options, text) =>
+            options with { Assignors = [.. text.Split(',', StringSplitOptions.TrimEntries).Select(AssignorOf)] },
         ["session.timeout.ms"] = (options, text) => options with { SessionTimeout = Time(text) },
         ["heartbeat.interval.ms"] = (options, text) => options with { HeartbeatInterval = Time(text) },
         ["max.poll.interval.ms"] = (options, text) => options with { MaxPollInterval = Time(text) },
@@ -59,24 +70,27 @@ internal static class ClientSettings
         ["check.crcs"] = (options, text) => options with { CheckCrcs = bool.Parse(text) },
     };
 
-    /// <param name="worker">Counts where the connector says nothing.</param>
+    /// <param name="worker">Applies where the connector has no override.</param>
     /// <exception cref="ConfigException">A setting is wrong, or Milena's client has none like it.</exception>
     public static ProducerOptions ProducerOf(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker) =>
         Read(connector, ProducerPrefix, OfProducer, Read(worker, WorkersProducer, OfProducer, new ProducerOptions()));
 
     /// <inheritdoc cref="ProducerOf"/>
     public static ConsumerOptions ConsumerOf(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker) =>
-        Read(connector, ConsumerPrefix, OfConsumer, Read(worker, WorkersConsumer, OfConsumer, new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero, SessionTimeout = SessionTimeout }));
+        Read(
+            connector, ConsumerPrefix, OfConsumer,
+            Read(worker, WorkersConsumer, OfConsumer, new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero, SessionTimeout = SessionTimeout }));
 
     private static T Read<T>(IReadOnlyDictionary<string, string?> settings, string prefix, Dictionary<string, Func<T, string, T>> known, T options)
     {
         var given = settings.Under(prefix);
         if (given.Keys.FirstOrDefault(name => !known.ContainsKey(name)) is { } unknown)
         {
-            throw new ConfigException($"{prefix}{unknown} cannot be set here. Known are: {string.Join(", ", known.Keys.Order(StringComparer.Ordinal))}.");
+            throw new ConfigException(
+                $"{prefix}{unknown} cannot be set here. Known are: {string.Join(", ", known.Keys.Order(StringComparer.Ordinal))}.");
         }
 
-        // In the order above: some depend on others.
+        // Apply the settings in the order of their table, because some depend on earlier ones.
         foreach (var (name, read) in known)
         {
             if (given.GetValueOrDefault(name) is { } text)
@@ -101,10 +115,14 @@ internal static class ClientSettings
 
     private static T Name<T>(string text)
         where T : struct, Enum =>
-        Enum.GetNames<T>().Contains(text, StringComparer.OrdinalIgnoreCase) ? Enum.Parse<T>(text, ignoreCase: true) : throw new FormatException($"It must be one of {string.Join(", ", Enum.GetNames<T>()).ToLowerInvariant()}.");
+        Enum.GetNames<T>().Contains(text, StringComparer.OrdinalIgnoreCase)
+            ? Enum.Parse<T>(text, ignoreCase: true)
+            : throw new FormatException($"It must be one of {string.Join(", ", Enum.GetNames<T>()).ToLowerInvariant()}.");
 
     private static int Choice(string text, params string[] choices) =>
-        Array.FindIndex(choices, choice => choice.Equals(text, StringComparison.OrdinalIgnoreCase)) is var index and >= 0 ? index : throw new FormatException($"It must be one of {string.Join(", ", choices)}.");
+        Array.FindIndex(choices, choice => choice.Equals(text, StringComparison.OrdinalIgnoreCase)) is var index and >= 0
+            ? index
+            : throw new FormatException($"It must be one of {string.Join(", ", choices)}.");
 
     private static OffsetReset Reset(string text)
     {
@@ -119,7 +137,10 @@ internal static class ClientSettings
     {
         Assignor[] all = [Assignor.Range, Assignor.RoundRobin, Assignor.Sticky, Assignor.CooperativeSticky];
         var name = text[(text.LastIndexOf('.') + 1)..].Replace("Assignor", "", StringComparison.Ordinal);
-        return Array.Find(all, one => one.Name.Replace("-", "", StringComparison.Ordinal).Equals(name.Replace("-", "", StringComparison.Ordinal), StringComparison.OrdinalIgnoreCase))
+        return Array.Find(
+            all,
+            one => one.Name.Replace("-", "", StringComparison.Ordinal)
+                .Equals(name.Replace("-", "", StringComparison.Ordinal), StringComparison.OrdinalIgnoreCase))
             ?? throw new FormatException($"It must be one of {string.Join(", ", all.Select(one => one.Name))}.");
     }
 }

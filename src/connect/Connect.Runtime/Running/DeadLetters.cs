@@ -7,7 +7,9 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Writes the records that a sink passes over into the topic that <c>errors.deadletterqueue.topic.name</c> names, with their key, value and headers as they came.</summary>
+/// <summary>
+/// Writes the records that a sink skips to the topic in <c>errors.deadletterqueue.topic.name</c>, with their original key, value and headers.
+/// </summary>
 internal sealed class DeadLetters : IAsyncDisposable
 {
     public const string TopicName = "errors.deadletterqueue.topic.name";
@@ -24,7 +26,9 @@ internal sealed class DeadLetters : IAsyncDisposable
     private readonly Producer _producer;
     private bool _isOpen;
 
-    /// <summary>What a sink may reject long after it got it. An entry goes with its record.</summary>
+    /// <summary>
+    /// The original of each record, because a sink may reject a record long after it got it. An entry is collected with its record.
+    /// </summary>
     private readonly ConditionalWeakTable<SinkRecord, ConsumedRecord<byte[], byte[]>> _originals = [];
 
     private DeadLetters(TaskSetup setup, ConfigValues config, string topic, ProducerOptions options)
@@ -39,14 +43,16 @@ internal sealed class DeadLetters : IAsyncDisposable
     public static DeadLetters? Create(TaskSetup setup, ConfigValues config, ProducerOptions options) =>
         config.Find(TopicName) is { Length: > 0 } topic ? new DeadLetters(setup, config, topic, options) : null;
 
-    /// <summary>Remembers what a record was made of, for as long as the record is in use.</summary>
+    /// <summary>Remembers the original of a record for as long as the record is in use.</summary>
     public void Note(SinkRecord record, ConsumedRecord<byte[], byte[]> original) => _originals.AddOrUpdate(record, original);
 
-    /// <exception cref="ConnectException">The record is none of those that the sink was given.</exception>
+    /// <exception cref="ConnectException">The record is not one that the sink was given.</exception>
     public ConsumedRecord<byte[], byte[]> OriginalOf(SinkRecord record) =>
-        _originals.TryGetValue(record, out var original) ? original : throw new ConnectException($"The record at {record.Origin} cannot be rejected: it must be the same object that the task was given.");
+        _originals.TryGetValue(record, out var original)
+            ? original
+            : throw new ConnectException($"The record at {record.Origin} cannot be rejected: it must be the same object that the task was given.");
 
-    /// <summary>Has a record written. <see cref="FlushAsync"/> tells whether it was.</summary>
+    /// <summary>Queues a record for writing. <see cref="FlushAsync"/> reports whether it was written.</summary>
     /// <exception cref="ClientException">The topic is missing and cannot be created.</exception>
     public async ValueTask AddAsync(ConsumedRecord<byte[], byte[]> record, RecordFailure failure, CancellationToken cancellation)
     {
@@ -57,11 +63,13 @@ internal sealed class DeadLetters : IAsyncDisposable
         }
 
         ConnectMetrics.NoteDeadLetter(_setup);
-        await _producer.PostAsync(_topic, record.Key, record.Value, _hasContext ? [.. record.Headers, .. ContextOf(record, failure)] : record.Headers, timestamp: record.Timestamp, cancellation: cancellation);
+        await _producer.PostAsync(
+            _topic, record.Key, record.Value, _hasContext ? [.. record.Headers, .. ContextOf(record, failure)] : record.Headers,
+            timestamp: record.Timestamp, cancellation: cancellation);
     }
 
-    /// <summary>Completes when all are written. No offset behind them may be committed before.</summary>
-    /// <exception cref="ClientException">One could not be written.</exception>
+    /// <summary>Completes when all queued records are written. Offsets past them must not be committed earlier.</summary>
+    /// <exception cref="ClientException">A record could not be written.</exception>
     public async Task FlushAsync(CancellationToken cancellation)
     {
         try

@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The steps of a record's way, in the words of Kafka's workers.</summary>
+/// <summary>The stages of processing a record, with Kafka's names.</summary>
 internal static class ErrorStage
 {
     public const string KeyConverter = "KEY_CONVERTER";
@@ -15,7 +15,7 @@ internal static class ErrorStage
     public const string Produce = "KAFKA_PRODUCE";
 }
 
-/// <summary>Where a record is on its way: what is to blame when the next step fails.</summary>
+/// <summary>The stage and class that are processing a record, so that a failure can be attributed to them.</summary>
 internal sealed class RecordPlace
 {
     public string Stage { get; private set; } = "";
@@ -25,13 +25,13 @@ internal sealed class RecordPlace
     public void Set(string stage, string className) => (Stage, ClassName) = (stage, className);
 }
 
-/// <summary>Why a record is passed over.</summary>
+/// <summary>Why a record is skipped.</summary>
 internal sealed record RecordFailure(string Stage, string ClassName, Exception Cause);
 
-/// <param name="Result">Of a record that was not passed over.</param>
+/// <param name="Result">The result, if the record was not skipped.</param>
 internal readonly record struct Attempt<T>(T? Result, RecordFailure? Failure);
 
-/// <summary>What becomes of records that cannot be handled, as a connector's <c>errors.*</c> settings say.</summary>
+/// <summary>Decides what happens to records that cannot be handled, according to a connector's <c>errors.*</c> settings.</summary>
 internal sealed partial class ErrorPolicy
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(300);
@@ -54,20 +54,21 @@ internal sealed partial class ErrorPolicy
         IsTolerant = config.GetString(ConnectorSettings.Tolerance).Equals("all", StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>Whether bad records are passed over.</summary>
+    /// <summary>Whether bad records are skipped.</summary>
     public bool IsTolerant { get; }
 
     /// <summary>The time before a failed call is repeated.</summary>
-    /// <param name="failures">In a row, 1 or more.</param>
+    /// <param name="failures">The number of consecutive failures, 1 or more.</param>
     public TimeSpan PauseAfter(int failures) => TimeSpan.FromTicks((long)Math.Min(_maxPause.Ticks, FirstPause.Ticks * Math.Pow(2, failures - 1)));
 
-    /// <summary>Whether a call of a source or a sink that fails is not worth another try. Without <c>errors.retry.timeout</c>, it is.</summary>
+    /// <summary>Whether to stop retrying a failing call of a source or sink. Always false without <c>errors.retry.timeout</c>.</summary>
     public bool HasTriedLongEnough(TimeSpan elapsed) => _retryTimeout > TimeSpan.Zero && elapsed >= _retryTimeout;
 
-    /// <summary>Takes a record through its converters and transforms. What may work later is tried again for <c>errors.retry.timeout</c>.</summary>
-    /// <returns>With a failure where the record is to be passed over.</returns>
-    /// <exception cref="ConnectException">The record cannot be handled, and the user wants the task to end.</exception>
-    public async ValueTask<Attempt<T>> TryAsync<TRecord, T>(TRecord record, Func<TRecord, RecordPlace, ValueTask<T?>> work, CancellationToken cancellation)
+    /// <summary>Runs a record through its converters and transforms. Retriable errors are retried for <c>errors.retry.timeout</c>.</summary>
+    /// <returns>An attempt with a failure if the record must be skipped.</returns>
+    /// <exception cref="ConnectException">The record cannot be handled, and the settings do not tolerate that.</exception>
+    public async ValueTask<Attempt<T>> TryAsync<TRecord, T>(
+        TRecord record, Func<TRecord, RecordPlace, ValueTask<T?>> work, CancellationToken cancellation)
     {
         var place = new RecordPlace();
         var start = 0L;
@@ -91,8 +92,11 @@ internal sealed partial class ErrorPolicy
         }
     }
 
-    /// <param name="mayPass">False where the record is not to blame, as when a schema registry does not answer, and the user has not said how long to wait: it is read again later.</param>
-    /// <exception cref="ConnectException">The user wants the task to end, or memory has run out.</exception>
+    /// <param name="mayPass">
+    /// False if the record is not at fault, as when a schema registry does not answer, and no retry timeout is set. The task then fails and reads
+    /// the record again later.
+    /// </param>
+    /// <exception cref="ConnectException">The settings do not tolerate the failure, or memory has run out.</exception>
     public void ThrowIfNotTolerated(RecordFailure failure, bool mayPass = true)
     {
         if (Causes.IsLackOfMemory(failure.Cause))
@@ -103,18 +107,22 @@ internal sealed partial class ErrorPolicy
         ConnectMetrics.NoteFailed(_task.Setup, IsTolerant && mayPass);
         if (!IsTolerant || !mayPass)
         {
-            throw new ConnectException($"Tolerance exceeded in error handler: stage '{failure.Stage}' with class '{failure.ClassName}': {failure.Cause.Message}", failure.Cause);
+            throw new ConnectException(
+                $"Tolerance exceeded in error handler: stage '{failure.Stage}' with class '{failure.ClassName}': {failure.Cause.Message}",
+                failure.Cause);
         }
     }
 
-    /// <summary>Logs a record that is passed over, if the user wants that.</summary>
-    /// <param name="describe">The record's place and time.</param>
+    /// <summary>Logs a skipped record, if the settings ask for that.</summary>
+    /// <param name="describe">Describes the record's position and timestamp.</param>
     public void Log(RecordFailure failure, Func<string> describe)
     {
         if (_isLogging)
         {
             ConnectMetrics.NoteLogged(_task.Setup);
-            PassedOver(_task.Logger, failure.Cause, $"{_task.Setup.Connector}-{_task.Setup.Index}", failure.Stage, failure.ClassName, _isLoggingRecords ? $", where the record is {{{describe()}}}" : "");
+            PassedOver(
+                _task.Logger, failure.Cause, $"{_task.Setup.Connector}-{_task.Setup.Index}", failure.Stage, failure.ClassName,
+                _isLoggingRecords ? $", where the record is {{{describe()}}}" : "");
         }
     }
 

@@ -5,17 +5,17 @@ namespace Milena.Connect.Runtime;
 /// <summary>Where a source's transactions end.</summary>
 internal enum TransactionBoundary
 {
-    /// <summary>After the records of each call of the plug-in.</summary>
+    /// <summary>After the records of each poll.</summary>
     Poll,
 
-    /// <summary>After a time.</summary>
+    /// <summary>After a time interval.</summary>
     Interval,
 
-    /// <summary>Where the plug-in says.</summary>
+    /// <summary>Where the plug-in decides.</summary>
     Connector,
 }
 
-/// <summary>The settings by which sources deliver each record once: of the worker, and of each connector (KIP-618).</summary>
+/// <summary>The worker's and the connector's settings for exactly-once sources (KIP-618).</summary>
 /// <param name="Interval">For <see cref="TransactionBoundary.Interval"/>.</param>
 internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interval)
 {
@@ -32,32 +32,47 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
 
     public static IReadOnlyList<ConfigKey> Keys { get; } =
     [
-        new(Support, ConfigType.String, "Whether the connector has to deliver each record exactly once: 'required' refuses settings with which it does not say that it can, 'requested' does without that check.")
+        new(
+            Support,
+            ConfigType.String,
+            "Whether the connector has to deliver each record exactly once: 'required' refuses settings with which it does not say that it can, "
+            + "'requested' does without that check.")
         {
-            Default = "requested", Group = Group, DisplayName = "Exactly once support", Width = ConfigWidth.Short, FindProblem = OneOf("REQUIRED", "REQUESTED"),
+            Default = "requested", Group = Group, DisplayName = "Exactly once support", Width = ConfigWidth.Short,
+            FindProblem = OneOf("REQUIRED", "REQUESTED"),
         },
-        new(BoundaryName, ConfigType.String, "Where transactions end: after the records of each call of a task (poll), after a time (interval), or where the connector says (connector).")
+        new(
+            BoundaryName,
+            ConfigType.String,
+            "Where transactions end: after the records of each call of a task (poll), after a time (interval), "
+            + "or where the connector says (connector).")
         {
-            Default = "poll", Group = Group, DisplayName = "Transaction Boundary", Width = ConfigWidth.Short, FindProblem = OneOf("INTERVAL", "POLL", "CONNECTOR"),
+            Default = "poll", Group = Group, DisplayName = "Transaction Boundary", Width = ConfigWidth.Short,
+            FindProblem = OneOf("INTERVAL", "POLL", "CONNECTOR"),
         },
-        new(IntervalName, ConfigType.Long, $"The time between two transactions, in ms, with {BoundaryName}=interval. Without it, the worker's offset.flush.interval.ms.")
+        new(
+            IntervalName, ConfigType.Long,
+            $"The time between two transactions, in ms, with {BoundaryName}=interval. Without it, the worker's offset.flush.interval.ms.")
         {
-            Importance = ConfigImportance.Low, Group = Group, DisplayName = "Transaction boundary interval", Width = ConfigWidth.Short, FindProblem = value => (long)value < 0 ? "Value must be at least 0" : null,
+            Importance = ConfigImportance.Low, Group = Group, DisplayName = "Transaction boundary interval", Width = ConfigWidth.Short,
+            FindProblem = value => (long)value < 0 ? "Value must be at least 0" : null,
         },
         new(OffsetsTopic, ConfigType.String, "A topic for the offsets of this connector alone. Without it, they are in the topic of the workers.")
         {
-            Importance = ConfigImportance.Low, Group = "offsets.topic", DisplayName = "Offsets topic", Width = ConfigWidth.Long, FindProblem = value => string.IsNullOrWhiteSpace((string)value) ? "String must be non-empty" : null,
+            Importance = ConfigImportance.Low, Group = "offsets.topic", DisplayName = "Offsets topic", Width = ConfigWidth.Long,
+            FindProblem = value => string.IsNullOrWhiteSpace((string)value) ? "String must be non-empty" : null,
         },
     ];
 
     /// <summary>Whether the worker writes the records of all sources, and their offsets, in transactions.</summary>
-    /// <exception cref="ConfigException">The worker's setting is none that there is.</exception>
+    /// <exception cref="ConfigException">The worker's setting has an unknown value.</exception>
     public static bool IsEnabled(IReadOnlyDictionary<string, string?> worker)
     {
         var mode = worker.GetValueOrDefault(WorkerSupport) ?? WorkerModes[0];
         return WorkerModes.Contains(mode, StringComparer.OrdinalIgnoreCase)
             ? mode.Equals(WorkerModes[^1], StringComparison.OrdinalIgnoreCase)
-            : throw new ConfigException(WorkerSupport, mode, $"String must be one of (case insensitive): {string.Join(", ", WorkerModes).ToUpperInvariant()}");
+            : throw new ConfigException(
+                WorkerSupport, mode, $"String must be one of (case insensitive): {string.Join(", ", WorkerModes).ToUpperInvariant()}");
     }
 
     /// <exception cref="ConfigException">A setting is wrong.</exception>
@@ -71,8 +86,9 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
             connector.GetValueOrDefault(IntervalName) is null ? WorkerTimes.FlushIntervalOf(worker) : values.GetMs(IntervalName));
     }
 
-    /// <summary>Asks a connector whether it can do what its settings want. They are right, each for itself.</summary>
-    public static IEnumerable<ConfigProblem> FindProblems(SourceConnector connector, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, string?> worker)
+    /// <summary>Checks whether the connector supports what its settings require. Each setting must already be valid by itself.</summary>
+    public static IEnumerable<ConfigProblem> FindProblems(
+        SourceConnector connector, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, string?> worker)
     {
         if (Required.Equals(settings.GetValueOrDefault(Support), StringComparison.OrdinalIgnoreCase))
         {
@@ -85,8 +101,10 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
             {
                 yield return new ConfigProblem(
                     Support,
-                    "The connector does not implement the API required for preflight validation of exactly-once source support. Please consult the documentation for the connector to determine whether it "
-                    + "supports exactly-once semantics, and then consider reconfiguring the connector to use the value \"requested\" for this property (which will disable this preflight check and allow the connector to be created).");
+                    "The connector does not implement the API required for preflight validation of exactly-once source support. "
+                    + "Please consult the documentation for the connector to determine whether it "
+                    + "supports exactly-once semantics, and then consider reconfiguring the connector to use the value \"requested\" for this "
+                    + "property (which will disable this preflight check and allow the connector to be created).");
             }
             else if (!can)
             {
@@ -94,13 +112,18 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
             }
         }
 
-        if (nameof(TransactionBoundary.Connector).Equals(settings.GetValueOrDefault(BoundaryName), StringComparison.OrdinalIgnoreCase) && !connector.DefinesTransactions(connector.Config.Parse(settings)))
+        if (nameof(TransactionBoundary.Connector).Equals(settings.GetValueOrDefault(BoundaryName), StringComparison.OrdinalIgnoreCase)
+            && !connector.DefinesTransactions(connector.Config.Parse(settings)))
         {
             yield return new ConfigProblem(
-                BoundaryName, "The connector does not support connector-defined transaction boundaries with the given configuration. Please reconfigure it to use a different transaction boundary definition.");
+                BoundaryName,
+                "The connector does not support connector-defined transaction boundaries with the given configuration. "
+                + "Please reconfigure it to use a different transaction boundary definition.");
         }
     }
 
     private static Func<object, string?> OneOf(params string[] values) =>
-        value => values.Contains((string)value, StringComparer.OrdinalIgnoreCase) ? null : $"String must be one of (case insensitive): {string.Join(", ", values)}";
+        value => values.Contains((string)value, StringComparer.OrdinalIgnoreCase)
+            ? null
+            : $"String must be one of (case insensitive): {string.Join(", ", values)}";
 }

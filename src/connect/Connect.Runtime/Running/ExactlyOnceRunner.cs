@@ -5,14 +5,14 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Brings the records of a source into their topics, each exactly once: a transaction holds records and the offsets behind them.</summary>
+/// <summary>Writes the records of a source to their topics exactly once: each transaction holds records together with their source offsets.</summary>
 /// <remarks>
-/// A run begins by taking over its transactional id. What an earlier run has left open is aborted then, and the offsets that count are those of its last commit: the source goes on from there.
-/// Any failure ends the run, because the next one knows what was committed, also where this one was not told.
+/// A run first takes over its transactional id. That aborts what an earlier run left open, and the source continues from the offsets of the last
+/// commit. Any failure ends the run, because the next run can read what was committed even if this one never got the answer.
 /// </remarks>
 internal sealed class ExactlyOnceRunner : SourceRunner
 {
-    /// <summary>Records of one transaction, where the worker decides about its end: all are kept until then.</summary>
+    /// <summary>Ends an interval's transaction early at this many records, because all of them are held in memory until the commit.</summary>
     private const int MostRecords = 100_000;
 
     private readonly ExactlyOnce _settings;
@@ -68,17 +68,22 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     /// <summary>Transactions need an idempotent producer, whatever a connector's settings say.</summary>
     private static ProducerOptions ForTransactions(TaskSetup setup, ProducerOptions options)
     {
-        var (ending, offsetTopic, partitioner) = (ExactlyOnce.Of(setup.AllSettings, setup.Parts.WorkerSettings), ConnectorOffsets.TopicOf(setup.Parts, setup.AllSettings), options.Partitioner);
+        var (ending, offsetTopic, partitioner) = (
+            ExactlyOnce.Of(setup.AllSettings, setup.Parts.WorkerSettings), ConnectorOffsets.TopicOf(setup.Parts, setup.AllSettings),
+            options.Partitioner);
         return options with
         {
             TransactionalId = setup.Parts.Fence!.IdOf(setup.Connector, setup.Index),
             Idempotent = true,
             Acks = -1,
             MaxInFlight = Math.Min(options.MaxInFlight, new ProducerOptions().MaxInFlight),
-            // One that is to last for an interval must not time out before.
-            TransactionTimeout = ending.Boundary == TransactionBoundary.Interval && options.TransactionTimeout <= ending.Interval ? ending.Interval + options.TransactionTimeout : options.TransactionTimeout,
+            // A transaction that must last for the interval must not time out earlier.
+            TransactionTimeout = ending.Boundary == TransactionBoundary.Interval && options.TransactionTimeout <= ending.Interval
+                ? ending.Interval + options.TransactionTimeout
+                : options.TransactionTimeout,
             // Compaction keeps the newest offset only if all of a key are in one partition.
-            Partitioner = (topic, key, hasKey, partitions) => (topic == offsetTopic ? Partitioners.Murmur2Random : partitioner)(topic, key, hasKey, partitions),
+            Partitioner = (topic, key, hasKey, partitions) =>
+                (topic == offsetTopic ? Partitioners.Murmur2Random : partitioner)(topic, key, hasKey, partitions),
         };
     }
 
@@ -88,9 +93,10 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         {
             if (Gate.IsClosed)
             {
-                // An open transaction would time out, and keep readers waiting.
+                // End the transaction before pausing: it would time out, and block consumers until then.
                 await EndOpenAsync();
-                // The plug-in goes on behind what it has not ended: that is sent once more after the pause.
+                // The plug-in will continue after the records whose transaction it has not ended. So abort them now, and send them
+                // again after the pause.
                 var again = _open;
                 if (again.Count > 0)
                 {
@@ -108,10 +114,12 @@ internal sealed class ExactlyOnceRunner : SourceRunner
 
             stopping.ThrowIfCancellationRequested();
             await TellArrivedAsync();
-            var records = _settings.Boundary == TransactionBoundary.Interval && _open.Count > 0 ? await PollUntilDueAsync(stopping) : await PollAsync(stopping);
+            var records = _settings.Boundary == TransactionBoundary.Interval && _open.Count > 0
+                ? await PollUntilDueAsync(stopping)
+                : await PollAsync(stopping);
             foreach (var record in records)
             {
-                // What was read is sent whole, also when the task is stopped meanwhile: not every source can give it again.
+                // Send all polled records, even if the task is stopped meanwhile: not every source can deliver them again.
                 await SendAsync(record);
                 await EndAsync(_wishes?.Take(record) ?? SourceTransactions.End.None);
             }
@@ -129,7 +137,9 @@ internal sealed class ExactlyOnceRunner : SourceRunner
 
     private bool IsDue() => _open.Count >= MostRecords || TimeLeft() <= TimeSpan.Zero;
 
-    /// <summary>Waits for the plug-in, and commits meanwhile what is due: a source without new records must not keep the last ones back.</summary>
+    /// <summary>
+    /// Polls the plug-in, and commits meanwhile when the interval ends, so that an idle source does not hold back its last records.
+    /// </summary>
     private async Task<IReadOnlyList<SourceRecord>> PollUntilDueAsync(CancellationToken stopping)
     {
         using var polling = CancellationTokenSource.CreateLinkedTokenSource(stopping);
@@ -138,7 +148,8 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         {
             using var waiting = CancellationTokenSource.CreateLinkedTokenSource(stopping);
             var left = TimeLeft();
-            if (await Task.WhenAny(polled, Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero, Setup.Parts.Time, waiting.Token)) != polled && !stopping.IsCancellationRequested)
+            if (await Task.WhenAny(polled, Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero, Setup.Parts.Time, waiting.Token)) != polled
+                && !stopping.IsCancellationRequested)
             {
                 await CommitAsync();
             }
@@ -147,7 +158,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         }
         catch
         {
-            // The plug-in is not called again before this call has come back.
+            // Wait for the poll, because the plug-in must not be called again before it has returned.
             BeginToEnd();
             await polling.CancelAsync();
             await ((Task)polled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -163,18 +174,20 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         {
             if (outgoing.Topic == _offsetTopic)
             {
-                throw new ConnectException($"A source that delivers exactly once cannot write to {_offsetTopic}, where its offsets are: it would wait for itself.");
+                throw new ConnectException(
+                    $"A source that delivers exactly once cannot write to {_offsetTopic}, where its offsets are: it would wait for itself.");
             }
 
             _transaction ??= await Producer.BeginTransactionAsync(Abandoned);
             try
             {
-                await Producer.PostAsync(outgoing.Topic, outgoing.Key, outgoing.Value, outgoing.Headers, outgoing.Partition, outgoing.Timestamp, Abandoned);
+                await Producer.PostAsync(
+                    outgoing.Topic, outgoing.Key, outgoing.Value, outgoing.Headers, outgoing.Partition, outgoing.Timestamp, Abandoned);
                 ConnectMetrics.NoteWritten(Setup);
             }
             catch (ClientException e) when (Errors.IsTolerant && e.Code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge)
             {
-                // It has not left, so that the transaction can do without it.
+                // The record was never sent, so the transaction can continue without it.
                 Errors.Log(new RecordFailure(ErrorStage.Produce, JavaNames.Of(e), e), () => Describe(record));
             }
         }
@@ -193,12 +206,15 @@ internal sealed class ExactlyOnceRunner : SourceRunner
 
         if (end != SourceTransactions.End.None)
         {
-            // After an abort too: the source goes on behind what it has given up.
+            // Commit the offsets after an abort too: the source continues after the records that it has aborted.
             await CommitAsync();
         }
     }
 
-    /// <summary>Before a pause or the end. What the plug-in has not ended itself is given up and read again.</summary>
+    /// <summary>
+    /// Ends the transaction before a pause or a stop. If the plug-in defines the boundaries, records that it has not committed are
+    /// aborted and delivered again.
+    /// </summary>
     private Task EndOpenAsync() => _wishes is null ? CommitAsync() : EndAsync(_wishes.Take());
 
     private async Task CommitAsync()
@@ -212,7 +228,8 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         try
         {
             _transaction ??= await Producer.BeginTransactionAsync(Abandoned);
-            var offsets = _offsets.Values.Select(record => KeyValuePair.Create(record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset)).ToList();
+            var offsets = _offsets.Values.Select(
+                record => KeyValuePair.Create(record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset)).ToList();
             var stored = await Offsets.RecordsOfAsync(Setup.Connector, offsets, Abandoned);
             foreach (var (key, value) in stored.Records)
             {
@@ -220,7 +237,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
             }
 
             await _transaction.CommitAsync(Abandoned);
-            // One after the other, and awaited before the next ones: an older offset must not take the place of a newer one.
+            // Wait for the previous copy first, so that an older offset cannot overwrite a newer one.
             await _copied;
             _copied = Offsets.CopyAsync(Setup.Connector, offsets, Abandoned);
         }
@@ -237,7 +254,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         _open = [];
     }
 
-    /// <summary>Most sources use the same object for all records of a partition.</summary>
+    /// <summary>Caches the last result, because most sources use the same object for all records of a partition.</summary>
     private string TextOf(IReadOnlyDictionary<string, object?> partition)
     {
         if (_last is not { } last || !ReferenceEquals(last.Partition, partition))

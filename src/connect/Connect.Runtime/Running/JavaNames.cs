@@ -7,9 +7,11 @@ internal static class JavaNames
 {
     public const string SinkTask = "org.apache.kafka.connect.sink.SinkTask";
 
-    /// <param name="given">By which the configuration has named it, perhaps without its package.</param>
+    /// <param name="given">The name used in the configuration, possibly without its package.</param>
     public static string Of(Plugin plugin, string given) =>
-        plugin.Names.FirstOrDefault(name => name.Contains('.', StringComparison.Ordinal) && (name == given || name.EndsWith($".{given}", StringComparison.Ordinal))) ?? plugin.ClassName;
+        plugin.Names.FirstOrDefault(
+                name => name.Contains('.', StringComparison.Ordinal) && (name == given || name.EndsWith($".{given}", StringComparison.Ordinal)))
+            ?? plugin.ClassName;
 
     public static string Of(Exception error) => error switch
     {

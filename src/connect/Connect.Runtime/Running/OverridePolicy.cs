@@ -2,14 +2,14 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Which settings of the client connectors may have of their own, as the worker's <c>connector.client.config.override.policy</c> says.</summary>
+/// <summary>Which client settings a connector may override, according to the worker's <c>connector.client.config.override.policy</c>.</summary>
 internal sealed class OverridePolicy
 {
     private const string Setting = "connector.client.config.override.policy";
     private const string ListSetting = "connector.client.config.override.allowlist";
     private const string All = "All";
 
-    /// <summary>Java's class names end so.</summary>
+    /// <summary>The suffix of the Java class names.</summary>
     private const string ClassEnd = "ConnectorClientConfigOverridePolicy";
 
     private static readonly string[] Prefixes = [ClientSettings.ProducerPrefix, ClientSettings.ConsumerPrefix, "admin.override."];

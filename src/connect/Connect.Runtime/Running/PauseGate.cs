@@ -1,6 +1,6 @@
 namespace Milena.Connect.Runtime;
 
-/// <summary>Where a paused task waits. Safe for several threads.</summary>
+/// <summary>Where a paused task waits. Thread-safe.</summary>
 internal sealed class PauseGate
 {
     private readonly Lock _lock = new();

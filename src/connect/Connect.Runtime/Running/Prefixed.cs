@@ -4,11 +4,13 @@ internal static class Prefixed
 {
     extension(IReadOnlyDictionary<string, string?> settings)
     {
-        /// <summary>The settings whose names begin so, without that beginning: <c>value.converter.</c> gives <c>schemas.enable</c>.</summary>
+        /// <summary>The settings that start with the prefix, with the prefix removed: <c>value.converter.</c> gives <c>schemas.enable</c>.</summary>
         public Dictionary<string, string?> Under(string prefix) =>
-            settings.Where(one => one.Key.StartsWith(prefix, StringComparison.Ordinal) && one.Key.Length > prefix.Length).ToDictionary(one => one.Key[prefix.Length..], one => one.Value);
+            settings.Where(one => one.Key.StartsWith(prefix, StringComparison.Ordinal) && one.Key.Length > prefix.Length)
+                .ToDictionary(one => one.Key[prefix.Length..], one => one.Value);
 
-        /// <summary>The items of a list with commas.</summary>
-        public string[] ListOf(string name) => (settings.GetValueOrDefault(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        /// <summary>The items of a comma-separated list.</summary>
+        public string[] ListOf(string name) =>
+            (settings.GetValueOrDefault(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
     }
 }

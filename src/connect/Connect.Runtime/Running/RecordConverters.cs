@@ -11,12 +11,14 @@ internal sealed class RecordConverters : IDisposable
 
     /// <exception cref="ConfigException">A converter is unknown, or a setting of it is wrong.</exception>
     /// <param name="schemas">For converters that write records with a schema.</param>
-    public RecordConverters(PluginCatalog plugins, ISchemaRegistry schemas, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
+    public RecordConverters(
+        PluginCatalog plugins, ISchemaRegistry schemas, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
     {
         (KeyClass, Key) = Create(ConnectorSettings.KeyConverter, isKey: true);
         (ValueClass, Value) = Create(ConnectorSettings.ValueConverter, isKey: false);
         (HeaderClass, var settings) = Find(ConnectorSettings.HeaderConverter, Simple, connector, worker);
-        Header = plugins.Create<HeaderConverter>(PluginKind.HeaderConverter, HeaderClass, settings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
+        Header = plugins.Create<HeaderConverter>(
+            PluginKind.HeaderConverter, HeaderClass, settings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
         Header.Start(Header.Config.Parse(settings));
 
         (string Class, Converter Converter) Create(string name, bool isKey)
@@ -45,7 +47,7 @@ internal sealed class RecordConverters : IDisposable
 
     public string HeaderClass { get; }
 
-    /// <summary>Settings of a connector that names no converter itself are put on top of the worker's.</summary>
+    /// <summary>Finds a converter's class and settings. If the connector names no class, its settings are merged over the worker's.</summary>
     public static (string Class, IReadOnlyDictionary<string, string?> Settings) Find(
         string name, string otherwise, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
     {

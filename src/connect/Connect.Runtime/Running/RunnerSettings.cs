@@ -14,41 +14,60 @@ internal static class RunnerSettings
 
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Where sources say which topic they write to.</summary>
+    /// <summary>The settings in which sources name the topic that they write to.</summary>
     private static readonly string[] WrittenTopics = ["topic", "kafka.topic"];
 
     public static ConfigDefinition Sink { get; } =
     [
-        new(Topics, ConfigType.List, "The topics that are read, with commas in between.") { Default = "", Importance = ConfigImportance.High, Group = "Common", DisplayName = "Topics", Width = ConfigWidth.Long },
+        new(Topics, ConfigType.List, "The topics that are read, with commas in between.")
+        {
+            Default = "", Importance = ConfigImportance.High, Group = "Common", DisplayName = "Topics", Width = ConfigWidth.Long
+        },
         new(TopicPattern, ConfigType.String, "In place of names: the topics are read whose whole name matches.")
         {
-            Default = "", Importance = ConfigImportance.High, Group = "Common", DisplayName = "Topics regex", Width = ConfigWidth.Long, FindProblem = value => ProblemOf((string)value),
+            Default = "", Importance = ConfigImportance.High, Group = "Common", DisplayName = "Topics regex", Width = ConfigWidth.Long,
+            FindProblem = value => ProblemOf((string)value),
         },
-        new(DeadLetters.TopicName, ConfigType.String, "The topic for records that are passed over. None without it.") { Default = "", Group = ErrorGroup, DisplayName = "Dead Letter Queue Topic Name" },
-        new(DeadLetters.Replicas, ConfigType.Short, "The replicas of that topic when it is created. Without it, 3 or as many as there are brokers.") { Group = ErrorGroup, DisplayName = "Dead Letter Queue Topic Replication Factor" },
-        new(DeadLetters.WithContext, ConfigType.Boolean, "Whether headers tell where such a record comes from, and why it was passed over.") { Default = "false", Group = ErrorGroup, DisplayName = "Enable Error Context Headers" },
+        new(DeadLetters.TopicName, ConfigType.String, "The topic for records that are passed over. None without it.")
+        {
+            Default = "", Group = ErrorGroup, DisplayName = "Dead Letter Queue Topic Name"
+        },
+        new(DeadLetters.Replicas, ConfigType.Short, "The replicas of that topic when it is created. Without it, 3 or as many as there are brokers.")
+        {
+            Group = ErrorGroup, DisplayName = "Dead Letter Queue Topic Replication Factor"
+        },
+        new(DeadLetters.WithContext, ConfigType.Boolean, "Whether headers tell where such a record comes from, and why it was passed over.")
+        {
+            Default = "false", Group = ErrorGroup, DisplayName = "Enable Error Context Headers"
+        },
     ];
 
     public static ConfigDefinition Source { get; } =
     [
-        new($"{TopicCreation.Prefix}groups", ConfigType.List, "Groups of topics that are created alike. The settings of each begin with 'topic.creation.GROUP.'.") { Default = "", Importance = ConfigImportance.Low, Group = "Topic Creation", DisplayName = "Topic Creation Groups" },
+        new(
+            $"{TopicCreation.Prefix}groups", ConfigType.List,
+            "Groups of topics that are created alike. The settings of each begin with 'topic.creation.GROUP.'.")
+        {
+            Default = "", Importance = ConfigImportance.Low, Group = "Topic Creation", DisplayName = "Topic Creation Groups"
+        },
         .. ExactlyOnce.Keys,
     ];
 
     public static ConfigDefinition Of(PluginKind kind) => kind == PluginKind.Sink ? Sink : Source;
 
-    /// <summary>Checks what depends on several settings, and what the converters, transforms and predicates of a connector say of theirs.</summary>
-    /// <returns>The name of the setting that is to blame, and the reason.</returns>
+    /// <summary>Checks rules that span several settings, and the settings of the connector's converters, transforms and predicates.</summary>
+    /// <returns>For each problem, the setting at fault and the reason.</returns>
     public static IEnumerable<ConfigProblem> FindProblems(PluginKind kind, IReadOnlyDictionary<string, string?> settings, WorkerParts parts)
     {
         List<(string Name, Action Check)> checks =
         [
-            .. new[] { ConnectorSettings.KeyConverter, ConnectorSettings.ValueConverter, ConnectorSettings.HeaderConverter }.Select(name => (name, (Action)(() => CheckConverter(name)))),
+            .. new[] { ConnectorSettings.KeyConverter, ConnectorSettings.ValueConverter, ConnectorSettings.HeaderConverter }
+                .Select(name => (name, (Action)(() => CheckConverter(name)))),
             (ConnectorSettings.Transforms, () => new TransformChain(parts.Plugins, settings).Dispose()),
         ];
         if (kind == PluginKind.Sink)
         {
-            // As Kafka's worker: a form shows the reason at both.
+            // Report the problem on both settings, as Kafka's worker does, so that a form shows it at both.
             checks.Add((Topics, () => ReadTopics(settings)));
             checks.Add((TopicPattern, () => ReadTopics(settings)));
             checks.Add((Topics, () => CheckTopics(Topics, settings.ListOf(Topics))));
@@ -56,8 +75,10 @@ internal static class RunnerSettings
         }
         else
         {
-            // Some connectors put parts of the record into the name, written ${…}.
-            checks.AddRange(WrittenTopics.Where(name => settings.GetValueOrDefault(name) is { Length: > 0 } topic && !topic.Contains("${", StringComparison.Ordinal))
+            // Skip topic names with ${…}: some connectors replace that with parts of the record.
+            checks.AddRange(
+                WrittenTopics.Where(
+                    name => settings.GetValueOrDefault(name) is { Length: > 0 } topic && !topic.Contains("${", StringComparison.Ordinal))
                 .Select(name => (name, (Action)(() => CheckTopics(name, settings[name]!.Trim())))));
             checks.Add(($"{TopicCreation.Prefix}groups", () => _ = new TopicCreation(parts.Client.Admin, settings, parts.WorkerSettings)));
         }
@@ -76,9 +97,12 @@ internal static class RunnerSettings
             yield return problem;
         }
 
-        // Alone, so that the right one gets the blame: the others are the worker's then.
+        // Check one converter at a time, with the worker's for the others, so that an error is attributed to the right one.
         void CheckConverter(string name) => new RecordConverters(
-            parts.Plugins, parts.Schemas, settings.Where(one => one.Key == name || one.Key.StartsWith($"{name}.", StringComparison.Ordinal)).ToDictionary(one => one.Key, one => one.Value), parts.WorkerSettings).Dispose();
+            parts.Plugins, parts.Schemas,
+            settings.Where(one => one.Key == name || one.Key.StartsWith($"{name}.", StringComparison.Ordinal))
+                .ToDictionary(one => one.Key, one => one.Value),
+            parts.WorkerSettings).Dispose();
     }
 
     /// <returns>Names, or a pattern.</returns>
@@ -106,10 +130,13 @@ internal static class RunnerSettings
         var regex = pattern.Length > 0 ? new Regex($"^(?:{pattern})$", RegexOptions.CultureInvariant, MatchTimeout) : null;
         return string.IsNullOrEmpty(dead) || !(names.Contains(dead) || regex?.IsMatch(dead) == true)
             ? (names, regex)
-            : throw new ConfigException($"The topic of dead letters, '{dead}', is among those that the connector reads: its records would come back for ever.");
+            : throw new ConfigException(
+                $"The topic of dead letters, '{dead}', is among those that the connector reads: its records would come back for ever.");
     }
 
-    /// <exception cref="ConfigException">There can be no topic with one of the names: a connector would wait for it, or fail with its first record.</exception>
+    /// <exception cref="ConfigException">
+    /// A name is not a valid topic name. The connector would wait for that topic, or fail on its first record.
+    /// </exception>
     private static void CheckTopics(string setting, params string[] names)
     {
         foreach (var name in names)

@@ -4,26 +4,26 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The records of a source that are on their way, in the order in which they were read. Notes how far the source has come.</summary>
+/// <summary>The records of a source that are in flight, in the order in which they were read. Tracks the source's progress.</summary>
 /// <remarks>
-/// An offset counts when its record has arrived and all before it of that source partition. One task adds records; its number and bytes are bounded, so that a source is never faster than
-/// the cluster for long.
+/// An offset may be stored when its record and all earlier records of its source partition have arrived. Only one task adds records. Their number and
+/// size are bounded, so that a source cannot outrun the cluster for long.
 /// </remarks>
-/// <param name="failed">Called with a record that did not arrive.</param>
-/// <returns>Whether it may be passed over.</returns>
+/// <param name="failed">Called with a record that did not arrive; returns whether it may be skipped.</param>
 internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed)
 {
     private const int MostRecords = 20_000;
     private const long MostBytes = 32 << 20;
 
-    private readonly Channel<Sent> _sent = Channel.CreateBounded<Sent>(new BoundedChannelOptions(MostRecords) { SingleReader = true, SingleWriter = true });
+    private readonly Channel<Sent> _sent =
+        Channel.CreateBounded<Sent>(new BoundedChannelOptions(MostRecords) { SingleReader = true, SingleWriter = true });
     private readonly SemaphoreSlim _progress = new(0);
     private readonly Lock _lock = new();
     private readonly HashSet<string> _stuck = [];
     private Dictionary<string, SourceRecord> _offsets = [];
     private List<SourceRecord> _arrived = [];
 
-    /// <summary>Offsets without a record, which arrive when they are stored.</summary>
+    /// <summary>Offsets without a record. They count as arrived when they are stored.</summary>
     private List<SourceRecord> _alone = [];
     private TaskCompletionSource _wanted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private (IReadOnlyDictionary<string, object?> Partition, string Text)? _last;
@@ -41,7 +41,9 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed)
         }
     }
 
-    /// <summary>Completes when there is room for one more. It is asked before the record is sent: one that was sent and is not followed would come again.</summary>
+    /// <summary>
+    /// Completes when there is room for another record. Call it before sending: a record that was sent but not tracked would be duplicated later.
+    /// </summary>
     public async ValueTask WaitForRoomAsync(CancellationToken cancellation)
     {
         while (Interlocked.Read(ref _bytes) > MostBytes)
@@ -53,7 +55,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed)
     }
 
     /// <summary>Adds a record for which there is room.</summary>
-    /// <param name="delivery">Completes when the record is in its topic. One that was left out has arrived at once.</param>
+    /// <param name="delivery">Completes when the record is in its topic. Already complete for a skipped record.</param>
     public void Add(SourceRecord record, ValueTask<RecordPosition> delivery, int bytes)
     {
         Interlocked.Add(ref _bytes, bytes);
@@ -63,10 +65,10 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed)
         }
     }
 
-    /// <summary>No more are added.</summary>
+    /// <summary>Marks that no more records will be added.</summary>
     public void Complete() => _sent.Writer.TryComplete();
 
-    /// <summary>Follows the records. Completes after <see cref="Complete"/>, when it is known of all what has become of them.</summary>
+    /// <summary>Tracks the deliveries. Completes after <see cref="Complete"/>, when the outcome of every record is known.</summary>
     /// <exception cref="DataException">A source partition cannot be stored.</exception>
     public async Task FollowAsync()
     {
@@ -85,7 +87,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed)
             var partition = TextOf(sent.Record.SourcePartition);
             if (failure is not null && !failed(sent.Record, failure))
             {
-                // It is read again from here on.
+                // Stop advancing this partition's offset, so that it is read again from this record.
                 _stuck.Add(partition);
             }
             else if (!_stuck.Contains(partition))
@@ -119,7 +121,9 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed)
         }
     }
 
-    /// <summary>The newest record of each source partition that has come forward since the last call, and the offsets without a record that are stored with them.</summary>
+    /// <summary>
+    /// The newest record of each source partition that has advanced since the last call, and the offsets without a record that are stored with them.
+    /// </summary>
     public (Dictionary<string, SourceRecord> Offsets, List<SourceRecord> Alone) TakeOffsets()
     {
         lock (_lock)
@@ -131,7 +135,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed)
         }
     }
 
-    /// <summary>These offsets are stored.</summary>
+    /// <summary>Marks offsets without a record as arrived. Call it when they are stored.</summary>
     public void Arrive(List<SourceRecord> alone)
     {
         lock (_lock)
@@ -140,7 +144,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed)
         }
     }
 
-    /// <summary>Takes back what could not be stored, where there is nothing newer.</summary>
+    /// <summary>Puts back offsets that could not be stored, unless there are newer ones.</summary>
     public void PutBack(Dictionary<string, SourceRecord> offsets, List<SourceRecord> alone)
     {
         lock (_lock)
@@ -153,7 +157,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed)
         }
     }
 
-    /// <summary>Most sources use the same object for all records of a partition.</summary>
+    /// <summary>Caches the last result, because most sources use the same object for all records of a partition.</summary>
     private string TextOf(IReadOnlyDictionary<string, object?> partition)
     {
         if (_last is not { } last || !ReferenceEquals(last.Partition, partition))

@@ -9,10 +9,10 @@ internal sealed class SinkBatch
 
     public List<SinkRecord> Records { get; } = [];
 
-    /// <summary>For each partition the offset after its last record, whether the sink is to get that one or it was left out.</summary>
+    /// <summary>For each partition, the offset after its last record, even if that record was skipped.</summary>
     public IReadOnlyDictionary<SinkPartition, long> Next => _next;
 
-    /// <param name="record">Null for one that is left out.</param>
+    /// <param name="record">Null for a skipped record.</param>
     public void Add(SinkPartition partition, long offset, SinkRecord? record)
     {
         _next[partition] = offset + 1;
@@ -22,7 +22,7 @@ internal sealed class SinkBatch
         }
     }
 
-    /// <summary>These partitions are another task's now, or are read from another place.</summary>
+    /// <summary>Drops the records of partitions that were revoked, or that are now read from another offset.</summary>
     public void Remove(IReadOnlyCollection<SinkPartition> partitions)
     {
         foreach (var partition in partitions.Where(_next.Remove))

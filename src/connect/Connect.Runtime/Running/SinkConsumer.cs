@@ -3,7 +3,10 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Moves a sink's consumer, and has it rest: then it gives no records, and stays in its group. Partitions that the group has taken meanwhile are let alone.</summary>
+/// <summary>
+/// Seeks and pauses a sink's consumer. A paused consumer returns no records but stays in its group. Partitions that were revoked
+/// meanwhile are ignored.
+/// </summary>
 internal sealed class SinkConsumer(Consumer<byte[], byte[]> consumer)
 {
     private bool _isHeld;
@@ -17,7 +20,7 @@ internal sealed class SinkConsumer(Consumer<byte[], byte[]> consumer)
         }
     }
 
-    /// <summary>Has new partitions rest, or not, like the others.</summary>
+    /// <summary>Pauses or resumes new partitions, to match the others.</summary>
     public void Adopt(IReadOnlyCollection<TopicPartition> partitions)
     {
         foreach (var partition in partitions)

@@ -5,5 +5,6 @@ internal static class SinkGroup
 {
     public static string Of(ConnectorConfig connector) => Of(connector.Name, connector.Settings);
 
-    public static string Of(string connector, IReadOnlyDictionary<string, string?> settings) => settings.GetValueOrDefault("consumer.override.group.id") ?? $"connect-{connector}";
+    public static string Of(string connector, IReadOnlyDictionary<string, string?> settings) =>
+        settings.GetValueOrDefault("consumer.override.group.id") ?? $"connect-{connector}";
 }

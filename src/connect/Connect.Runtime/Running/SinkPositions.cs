@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>How far a sink has come in each of its partitions. Not safe for several threads.</summary>
+/// <summary>The progress of a sink in each of its partitions. Not thread-safe.</summary>
 internal sealed class SinkPositions
 {
     private readonly Dictionary<SinkPartition, Position> _positions = [];
@@ -25,17 +25,17 @@ internal sealed class SinkPositions
         }
     }
 
-    /// <summary>A record was read that the sink has yet to take.</summary>
+    /// <summary>Notes that a record was read that the sink has not taken yet.</summary>
     public void Read(SinkPartition partition, long offset)
     {
         if (_positions.TryGetValue(partition, out var position) && position.Committed is null)
         {
-            // Where the partition began for this task: as good as a commit, if the sink has to go back.
+            // Treat the first offset that this task reads as committed, so that a rewind returns to it.
             _positions[partition] = position with { Committed = offset };
         }
     }
 
-    /// <summary>All records before an offset are the sink's now, or were passed over.</summary>
+    /// <summary>Notes that all records before an offset were given to the sink or skipped.</summary>
     public void Put(SinkPartition partition, long next)
     {
         if (_positions.TryGetValue(partition, out var position))
@@ -52,18 +52,24 @@ internal sealed class SinkPositions
         }
     }
 
-    /// <summary>The partitions of which something was put, each with the offset after it.</summary>
+    /// <summary>For each partition with records that were put, the offset after the last one.</summary>
     public Dictionary<SinkPartition, long> Next(IEnumerable<SinkPartition> partitions) =>
-        partitions.Where(partition => _positions.GetValueOrDefault(partition)?.Next is not null).ToDictionary(partition => partition, partition => _positions[partition].Next!.Value);
+        partitions.Where(partition => _positions.GetValueOrDefault(partition)?.Next is not null)
+            .ToDictionary(partition => partition, partition => _positions[partition].Next!.Value);
 
-    /// <summary>Whether a commit of this offset says something new. One behind what was put, or of another task's partition, is a mistake of the sink.</summary>
-    public bool MayCommit(SinkPartition partition, long offset) => _positions.GetValueOrDefault(partition) is { Next: { } next } position && offset <= next && offset != position.Committed;
+    /// <summary>
+    /// Whether to commit this offset. False if it is already committed, or if the sink made a mistake: the offset is past what was put, or the
+    /// partition belongs to another task.
+    /// </summary>
+    public bool MayCommit(SinkPartition partition, long offset) =>
+        _positions.GetValueOrDefault(partition) is { Next: { } next } position && offset <= next && offset != position.Committed;
 
     /// <summary>Goes back to what was committed.</summary>
-    /// <returns>Where the records are to be read again.</returns>
+    /// <returns>The offsets from which to read again.</returns>
     public Dictionary<SinkPartition, long> Rewind()
     {
-        var back = _positions.Where(one => one.Value is { Committed: not null, Next: not null }).ToDictionary(one => one.Key, one => one.Value.Committed!.Value);
+        var back = _positions.Where(one => one.Value is { Committed: not null, Next: not null })
+            .ToDictionary(one => one.Key, one => one.Value.Committed!.Value);
         foreach (var (partition, offset) in back)
         {
             _positions[partition] = new Position(offset, null);
@@ -72,7 +78,7 @@ internal sealed class SinkPositions
         return back;
     }
 
-    /// <param name="Committed">Or where the partition began; null before its first record.</param>
-    /// <param name="Next">After the last record that was put; null before there is one.</param>
+    /// <param name="Committed">The committed offset, or the first offset read; null before the first record.</param>
+    /// <param name="Next">The offset after the last record that was put; null before there is one.</param>
     private sealed record Position(long? Committed, long? Next);
 }

@@ -4,23 +4,25 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Makes of a topic's records what a sink gets, and passes over those that cannot be read.</summary>
+/// <summary>Converts and transforms consumed records for a sink, and skips those that cannot be read.</summary>
 internal sealed class SinkRecords(ErrorPolicy errors, RecordConverters converters, TransformChain transforms, DeadLetters? deadLetters) : IDisposable
 {
     /// <summary>Adds records in their order.</summary>
-    /// <exception cref="ConnectException">One cannot be read, and the user wants the task to end.</exception>
-    public async Task AddAsync(SinkBatch batch, IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, SinkPositions positions, CancellationToken cancellation)
+    /// <exception cref="ConnectException">A record cannot be read, and the settings do not tolerate that.</exception>
+    public async Task AddAsync(
+        SinkBatch batch, IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, SinkPositions positions, CancellationToken cancellation)
     {
         foreach (var record in records)
         {
             var partition = new SinkPartition(record.Topic, record.Partition);
             if (!positions.Partitions.Contains(partition))
             {
-                // The group has taken the partition after the record was read.
+                // The partition was revoked after the record was read.
                 continue;
             }
 
-            var attempt = await errors.TryAsync<ConsumedRecord<byte[], byte[]>, SinkRecord>(record, (one, place) => ConvertAsync(one, place, cancellation), cancellation);
+            var attempt = await errors.TryAsync<ConsumedRecord<byte[], byte[]>, SinkRecord>(
+                record, (one, place) => ConvertAsync(one, place, cancellation), cancellation);
             if (attempt.Failure is { } failure)
             {
                 errors.Log(failure, () => Describe(new RecordOrigin(record.Topic, record.Partition, record.Offset), record.Timestamp));
@@ -37,7 +39,8 @@ internal sealed class SinkRecords(ErrorPolicy errors, RecordConverters converter
     }
 
     public static string Describe(RecordOrigin origin, DateTimeOffset? timestamp) =>
-        $"topic='{origin.Topic}', partition={origin.Partition}, offset={origin.Offset}, timestamp={timestamp?.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture)}";
+        $"topic='{origin.Topic}', partition={origin.Partition}, offset={origin.Offset}, "
+        + $"timestamp={timestamp?.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture)}";
 
     public void Dispose()
     {
@@ -61,6 +64,7 @@ internal sealed class SinkRecords(ErrorPolicy errors, RecordConverters converter
         }
 
         var origin = new RecordOrigin(record.Topic, record.Partition, record.Offset);
-        return (SinkRecord?)transforms.Apply(new SinkRecord(origin, key.Schema, key.Value, value.Schema, value.Value, record.Timestamp) { Headers = headers }, place);
+        return (SinkRecord?)transforms.Apply(
+            new SinkRecord(origin, key.Schema, key.Value, value.Schema, value.Value, record.Timestamp) { Headers = headers }, place);
     }
 }

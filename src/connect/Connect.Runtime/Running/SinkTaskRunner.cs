@@ -6,11 +6,14 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Brings the records of topics into a sink, as a member of the connector's consumer group.</summary>
-/// <remarks>The group calls back between two reads, perhaps while this task has stopped waiting for records: each side takes its turn before it calls the plug-in.</remarks>
+/// <summary>Delivers the records of topics to a sink, as a member of the connector's consumer group.</summary>
+/// <remarks>
+/// Rebalance callbacks run between two reads, possibly after this task has stopped waiting for records. So both the callbacks and the task's loop
+/// take a lock before they call the plug-in.
+/// </remarks>
 internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 {
-    /// <summary>How often a sink without new records is called, so that it does what is due with time.</summary>
+    /// <summary>How often an idle sink is called, so that it can do time-based work.</summary>
     private static readonly TimeSpan CallEvery = TimeSpan.FromSeconds(1);
 
     private readonly SinkTask _task;
@@ -27,10 +30,12 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     private CancellationTokenSource? _waiting;
     private volatile bool _mustCommit;
 
-    /// <summary>Why something that the sink was given is perhaps not where it belongs. Nothing is committed from then on, and the task ends.</summary>
+    /// <summary>
+    /// The error after which records given to the sink may not have been written. From then on nothing is committed, and the task ends.
+    /// </summary>
     private volatile Exception? _lost;
 
-    /// <summary>Whether the plug-in has more to do before a commit than to say how far it has come.</summary>
+    /// <summary>Whether the plug-in overrides the flush before a commit, and so may buffer records.</summary>
     private readonly bool _keepsRecords;
     private int _failures;
     private long _failingSince;
@@ -43,14 +48,20 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     {
         _config = connector.Config.Parse(Settings);
         var (names, pattern) = RunnerSettings.ReadTopics(Settings);
-        var (reading, writing) = (ClientSettings.ConsumerOf(Settings, setup.Parts.WorkerSettings), ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings));
+        var (reading, writing) = (
+            ClientSettings.ConsumerOf(Settings, setup.Parts.WorkerSettings), ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings));
         var converters = new RecordConverters(setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings);
         var transforms = new TransformChain(setup.Parts.Plugins, Settings);
-        // What holds connections comes last, so that a wrong setting leaves none behind.
+        // Create the objects that hold connections last, so that a wrong setting leaks none.
         _deadLetters = DeadLetters.Create(setup, RunnerSettings.Sink.Parse(Settings), writing);
         _records = new SinkRecords(Errors, converters, transforms, _deadLetters);
         _consumer = setup.Parts.Client.CreateConsumer<byte[], byte[]>(SinkGroup.Of(setup.Connector, Settings), reading);
-        var callbacks = new RebalanceCallbacks { Assigned = OpenAsync, Revoked = partitions => CloseAsync(partitions, areLost: false), Lost = partitions => CloseAsync(partitions, areLost: true) };
+        var callbacks = new RebalanceCallbacks
+        {
+            Assigned = OpenAsync,
+            Revoked = partitions => CloseAsync(partitions, areLost: false),
+            Lost = partitions => CloseAsync(partitions, areLost: true)
+        };
         _moves = new SinkConsumer(_consumer);
         if (pattern is null)
         {
@@ -92,7 +103,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             }
             catch (Exception e)
             {
-                // Also where the plug-in takes no notice.
+                // Remember the failure, in case the plug-in swallows the exception.
                 _lost = e;
                 throw;
             }
@@ -101,7 +112,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 
     public override async ValueTask DisposeAsync()
     {
-        // Its partitions are closed and committed on the way.
+        // Leaving the group also commits and closes the partitions.
         await EndAsync("leave its group", () => _consumer.DisposeAsync().AsTask().WaitAsync(Abandoned));
         await EndAsync("end its plug-in", () => CallAsync(_task.DisposeAsync));
         if (_deadLetters is not null)
@@ -151,14 +162,14 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
     }
 
-    /// <summary>A pause begins with a commit, so that nothing lies about meanwhile.</summary>
+    /// <summary>Commits when a pause starts, so that no records stay buffered or uncommitted during it.</summary>
     protected override void PauseChanged() => RequestCommit();
 
     private static SinkPartition Of(TopicPartition partition) => new(partition.Topic, partition.Partition);
 
     private static TopicPartition Of(SinkPartition partition) => new(partition.Topic, partition.Partition);
 
-    /// <summary>The next records; none where there is something else to do.</summary>
+    /// <summary>The next records; empty if the wait was cut short for other work.</summary>
     private async Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> ReadAsync(CancellationToken stopping)
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(stopping);
@@ -206,7 +217,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
     }
 
-    /// <summary>Until the sink gets the same records again.</summary>
+    /// <summary>The time left until the sink gets the same records again.</summary>
     private TimeSpan RestOfPause()
     {
         var rest = Errors.PauseAfter(_failures) - Setup.Parts.Time.GetElapsedTime(_triedAt);
@@ -241,7 +252,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
         catch (RetriableException e)
         {
-            // Those that have come meanwhile wait: the group hears from this task, and the others go on.
+            // Retry later with the consumer paused: this task stays in its group, and the other tasks continue.
             _triedAt = time.GetTimestamp();
             _failingSince = _failures++ == 0 ? _triedAt : _failingSince;
             if (Errors.HasTriedLongEnough(time.GetElapsedTime(_failingSince)))
@@ -254,13 +265,13 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
         catch (Exception e) when (_keepsRecords)
         {
-            // It may have been writing what it had kept of earlier calls, and have dropped that.
+            // The plug-in may have been writing records buffered in earlier calls, and may have dropped them.
             _lost = e;
             throw;
         }
     }
 
-    /// <summary>Goes on where the plug-in wants.</summary>
+    /// <summary>Carries out the seeks that the plug-in has requested.</summary>
     private void Move()
     {
         var held = _consumer.Assignment;
@@ -307,12 +318,14 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
         catch (Exception e)
         {
-            // The plug-in has perhaps dropped what it could not write. Asked again while the failed task leaves its group, it would agree to a commit.
+            // The plug-in may have dropped what it could not write. If it were asked again while the failed task leaves its group, it
+            // would agree to a commit.
             _lost = e;
             throw;
         }
 
-        var offsets = wanted.Where(one => next.ContainsKey(one.Key) && _positions.MayCommit(one.Key, one.Value)).ToDictionary(one => Of(one.Key), one => new CommittedOffset(one.Value));
+        var offsets = wanted.Where(one => next.ContainsKey(one.Key) && _positions.MayCommit(one.Key, one.Value))
+            .ToDictionary(one => Of(one.Key), one => new CommittedOffset(one.Value));
         if (offsets.Count == 0)
         {
             return;

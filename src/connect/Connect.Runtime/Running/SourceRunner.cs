@@ -4,10 +4,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>What all runs of sources have in common: a plug-in is asked for records, which become those of topics.</summary>
+/// <summary>The base of both source runners: polls a plug-in, and converts its records for their topics.</summary>
 internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
 {
-    /// <summary>How often a paused source hears what has arrived.</summary>
+    /// <summary>How often a paused source is notified of records that have arrived.</summary>
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
     private readonly ConfigValues _config;
@@ -18,7 +18,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     private int _failures;
     private long _failingSince;
 
-    /// <param name="options">Changes what the connector's settings make of its producer.</param>
+    /// <param name="options">Adjusts the producer options that result from the connector's settings.</param>
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     protected SourceRunner(TaskSetup setup, SourceConnector connector, Func<ProducerOptions, ProducerOptions> options)
         : base(setup, connector)
@@ -41,7 +41,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
 
     protected ConnectorOffsets Offsets { get; }
 
-    public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
+    public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
+        IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
         Offsets.FindAsync(Setup.Connector, partition, cancellation);
 
     public override async ValueTask DisposeAsync()
@@ -67,7 +68,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         }
     }
 
-    /// <summary>The next records of the plug-in. None where it has none, or has failed and may do better next time.</summary>
+    /// <summary>The next records of the plug-in. Empty if it has none, or has failed with a retriable error.</summary>
     protected async Task<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken ending)
     {
         _usedTopic = null;
@@ -97,8 +98,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         }
     }
 
-    /// <summary>Makes a record of a topic, which is there then.</summary>
-    /// <returns>Null for one that is left out, by a transform or because of a failure, and for an offset alone.</returns>
+    /// <summary>Transforms and converts a record, and creates its topic if the settings ask for that.</summary>
+    /// <returns>Null if a transform or a failure dropped the record, and for an offset without a record.</returns>
     protected async ValueTask<OutgoingRecord?> PrepareAsync(SourceRecord record, CancellationToken cancellation)
     {
         if (record.IsOffsetAlone)
@@ -126,7 +127,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         return outgoing;
     }
 
-    /// <summary>Tells the plug-in what has arrived since the last call.</summary>
+    /// <summary>Notifies the plug-in of the records that have arrived since the last call.</summary>
     protected async Task TellArrivedAsync()
     {
         if (TakeArrived() is { Count: > 0 } arrived)
@@ -138,7 +139,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     /// <summary>The records that have arrived since the last call.</summary>
     protected abstract IReadOnlyList<SourceRecord> TakeArrived();
 
-    protected static string Describe(SourceRecord record) => $"topic='{record.Topic}', sourcePartition={SourceMap.TextOf(record.SourcePartition)}, sourceOffset={SourceMap.TextOf(record.SourceOffset)}";
+    protected static string Describe(SourceRecord record) =>
+        $"topic='{record.Topic}', sourcePartition={SourceMap.TextOf(record.SourcePartition)}, sourceOffset={SourceMap.TextOf(record.SourceOffset)}";
 
     /// <returns>Null for a record that a transform has left out.</returns>
     private async ValueTask<OutgoingRecord?> ConvertAsync(SourceRecord source, RecordPlace place)
@@ -166,5 +168,6 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     private static partial void PollsAgain(ILogger log, string task, TimeSpan pause, string reason);
 
     /// <summary>A source's record as its topic gets it.</summary>
-    protected sealed record OutgoingRecord(string Topic, int? Partition, byte[]? Key, byte[]? Value, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers, DateTimeOffset? Timestamp);
+    protected sealed record OutgoingRecord(
+        string Topic, int? Partition, byte[]? Key, byte[]? Value, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers, DateTimeOffset? Timestamp);
 }

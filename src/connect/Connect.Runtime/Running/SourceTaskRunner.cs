@@ -5,7 +5,7 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Brings the records of a source into their topics, each at least once: its offsets are stored now and then.</summary>
+/// <summary>Writes the records of a source to their topics at least once. Offsets are stored periodically.</summary>
 internal sealed partial class SourceTaskRunner : SourceRunner
 {
     private readonly SentRecords _sent;
@@ -35,7 +35,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)
         {
-            // It is stopped, or a record has failed.
+            // The task was stopped, or a record has failed.
         }
         finally
         {
@@ -58,7 +58,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
 
     private async Task ReadAsync(CancellationToken ending)
     {
-        // What was read is sent whole, also when the task is stopped meanwhile: not every source can give it again.
+        // Send all polled records, even if the task is stopped meanwhile: not every source can deliver them again.
         using var sending = CancellationTokenSource.CreateLinkedTokenSource(Abandoned, _failing.Token);
         while (true)
         {
@@ -85,8 +85,9 @@ internal sealed partial class SourceTaskRunner : SourceRunner
         ValueTask<RecordPosition> delivery;
         try
         {
-            // The producer keeps the order of the calls: none is waited for here.
-            delivery = Producer.SendAsync(outgoing.Topic, outgoing.Key, outgoing.Value, outgoing.Headers, outgoing.Partition, outgoing.Timestamp, CancellationToken.None);
+            // The producer keeps the order of the calls, so there is no need to wait for a delivery here.
+            delivery = Producer.SendAsync(
+                outgoing.Topic, outgoing.Key, outgoing.Value, outgoing.Headers, outgoing.Partition, outgoing.Timestamp, CancellationToken.None);
             ConnectMetrics.NoteWritten(Setup);
         }
         catch (ClientException e)
@@ -97,10 +98,10 @@ internal sealed partial class SourceTaskRunner : SourceRunner
         _sent.Add(record, delivery, (outgoing.Key?.Length ?? 0) + (outgoing.Value?.Length ?? 0));
     }
 
-    /// <summary>Decides about a record that the cluster did not take.</summary>
+    /// <summary>Decides whether to skip a record that the cluster did not accept. Otherwise the task fails.</summary>
     private bool MayPassOver(SourceRecord record, Exception cause)
     {
-        // A record is as good as any other if the cluster did not answer, or the client or a broker failed: the task reads it again.
+        // The record is not at fault if the cluster did not answer, or the client or a broker failed. The task then reads it again.
         var isRefused = cause is not ClientException { IsRetriable: true } and not ClientException { Code: ErrorCode.UnknownServerError };
         if (Errors.IsTolerant && isRefused && !Causes.IsLackOfMemory(cause))
         {
@@ -150,7 +151,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
             }
             catch (OperationCanceledException)
             {
-                // They are stored at the end.
+                // The offsets are stored when the task ends.
             }
             catch (Exception e)
             {
@@ -172,7 +173,10 @@ internal sealed partial class SourceTaskRunner : SourceRunner
             var began = Setup.Parts.Time.GetTimestamp();
             await Offsets.WriteAsync(
                 Setup.Connector,
-                [.. offsets.Values.Select(record => KeyValuePair.Create(record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset))],
+                [
+                    .. offsets.Values.Select(
+                        record => KeyValuePair.Create(record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset))
+                ],
                 cancellation);
             _sent.Arrive(alone);
             ConnectMetrics.NoteCommitted(Setup, Setup.Parts.Time.GetElapsedTime(began));

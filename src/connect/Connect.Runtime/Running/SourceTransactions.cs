@@ -2,7 +2,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Keeps what a task has said about the ends of its transactions, until the records have come that it said it of. The task may speak on another thread.</summary>
+/// <summary>
+/// Holds the commits and aborts that a task has requested until their records are processed. The task may call it from another thread.
+/// </summary>
 internal sealed class SourceTransactions : ISourceTransactions
 {
     private readonly Lock _lock = new();
@@ -48,7 +50,7 @@ internal sealed class SourceTransactions : ISourceTransactions
     {
         lock (_lock)
         {
-            // A transaction that is given up stays so.
+            // An abort is final: a later commit does not undo it.
             _ofBatch = _ofBatch == End.Abort ? End.Abort : end;
         }
     }

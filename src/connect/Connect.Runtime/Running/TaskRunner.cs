@@ -4,7 +4,7 @@ using Milena.Connect.Api;
 namespace Milena.Connect.Runtime;
 
 /// <summary>One run of a task: moves records between its plug-in and the cluster.</summary>
-/// <remarks>The plug-in's methods are called one after the other, and none while another has not come back.</remarks>
+/// <remarks>The plug-in's methods are called one at a time: each call returns before the next one starts.</remarks>
 internal abstract partial class TaskRunner : IJob, IPluginContext
 {
     private readonly CancellationTokenSource _abandoning = new();
@@ -38,7 +38,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
     public TaskSetup Setup { get; }
 
-    /// <summary>The connector's, with those of this task before them.</summary>
+    /// <summary>The connector's settings, overridden by those of this task.</summary>
     public IReadOnlyDictionary<string, string?> Settings { get; }
 
     protected Connector Connector { get; }
@@ -49,7 +49,9 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
     protected TimeSpan FlushInterval { get; }
 
-    /// <summary>Cancelled when a task that ends has had the time that <c>task.shutdown.graceful.timeout.ms</c> gives it. Then its plug-in is waited for no longer.</summary>
+    /// <summary>
+    /// Cancelled when a stopping task has used up <c>task.shutdown.graceful.timeout.ms</c>. The worker then stops waiting for the plug-in.
+    /// </summary>
     protected CancellationToken Abandoned { get; }
 
     public void Tell(string subject, string? sentence) => Setup.Parts.Tell(Setup.Connector, Setup.Index, subject, sentence);
@@ -73,7 +75,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
         _abandoning.Dispose();
     }
 
-    /// <summary>Ends when it is stopped, with all that has arrived committed.</summary>
+    /// <summary>Runs until the task is stopped, and then commits all records that have arrived.</summary>
     /// <param name="started">Called when the plug-in has started.</param>
     /// <exception cref="Exception">The task has failed.</exception>
     protected abstract Task WorkAsync(Action started, CancellationToken stopping);
@@ -82,16 +84,16 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     {
     }
 
-    /// <summary>From now on, the plug-in has a limited time.</summary>
+    /// <summary>Starts the plug-in's time limit for stopping.</summary>
     protected void BeginToEnd() => _abandoning.CancelAfter(_grace);
 
-    /// <summary>Calls the plug-in on a thread that it may block. A call that does not come back does not keep a task from its end.</summary>
+    /// <summary>Calls the plug-in on a thread that it may block. A call that never returns does not keep the task from stopping.</summary>
     protected Task CallAsync(Func<ValueTask> call) => Task.Run(() => call().AsTask(), CancellationToken.None).WaitAsync(Abandoned);
 
     /// <inheritdoc cref="CallAsync(Func{ValueTask})"/>
     protected Task<T> CallAsync<T>(Func<ValueTask<T>> call) => Task.Run(() => call().AsTask(), CancellationToken.None).WaitAsync(Abandoned);
 
-    /// <summary>Does the last things for a task that ends: what goes wrong is logged, so that the rest is done as well.</summary>
+    /// <summary>Runs one step of a task's shutdown. A failure is only logged, so that the remaining steps still run.</summary>
     protected async Task EndAsync(string what, Func<Task> work)
     {
         try

@@ -7,21 +7,26 @@ namespace Milena.Connect.Runtime;
 /// <summary>What a task is made of.</summary>
 /// <param name="Index">Among the connector's tasks, from 0 on.</param>
 /// <param name="ConnectorSettings">As the user gave them, with references to secrets resolved.</param>
-/// <param name="Settings">Those that the connector gave to this task. They count before the connector's own.</param>
+/// <param name="Settings">The settings that the connector gave to this task. They override the connector's own.</param>
 internal sealed record TaskSetup(
-    string Connector, int Index, IReadOnlyDictionary<string, string?> ConnectorSettings, IReadOnlyDictionary<string, string?> Settings, WorkerParts Parts)
+    string Connector, int Index, IReadOnlyDictionary<string, string?> ConnectorSettings, IReadOnlyDictionary<string, string?> Settings,
+    WorkerParts Parts)
 {
-    /// <summary>That of the division to which the task belongs: <see cref="ConnectorConfig.TasksVersion"/>.</summary>
+    /// <summary>The version of the task set to which this task belongs: <see cref="ConnectorConfig.TasksVersion"/>.</summary>
     public long Version { get; init; }
 
-    /// <summary>The connector's settings, with those of this task before them.</summary>
-    public IReadOnlyDictionary<string, string?> AllSettings { get; } = ConnectorSettings.Concat(Settings).GroupBy(one => one.Key).ToDictionary(group => group.Key, group => group.Last().Value);
+    /// <summary>The connector's settings, overridden by those of this task.</summary>
+    public IReadOnlyDictionary<string, string?> AllSettings { get; } =
+        ConnectorSettings.Concat(Settings).GroupBy(one => one.Key).ToDictionary(group => group.Key, group => group.Last().Value);
 }
 
 /// <summary>What all tasks of a worker share.</summary>
 /// <param name="WorkerSettings">Defaults for connectors, such as <c>key.converter</c>.</param>
 /// <param name="Resolve">Puts the secrets of configuration providers into settings.</param>
-/// <param name="Tell">Connector, task, subject and sentence for the status: see <see cref="IPluginContext.Tell"/>. The task is null for the connector itself.</param>
+/// <param name="Tell">
+/// Sets a note in the status, given connector, task, subject and sentence: see <see cref="IPluginContext.Tell"/>. The task is null
+/// for the connector itself.
+/// </param>
 /// <param name="UseTopic">Called with a connector and each topic that it reads or writes: <c>GET /connectors/{name}/topics</c> shows them.</param>
 internal sealed record WorkerParts(
     MilenaClient Client,
@@ -35,9 +40,9 @@ internal sealed record WorkerParts(
     ILoggerFactory Logs,
     TimeProvider Time)
 {
-    /// <summary>Keeps tasks of earlier divisions from writing. Null where there is no group of workers, as in a preview.</summary>
+    /// <summary>Keeps tasks of earlier task sets from writing. Null if there is no group of workers, as in a preview.</summary>
     public TaskFence? Fence { get; init; }
 
-    /// <summary>Where <see cref="Offsets"/> are.</summary>
+    /// <summary>The topic that stores <see cref="Offsets"/>.</summary>
     public string OffsetTopic { get; init; } = new ConnectOptions().OffsetTopic;
 }

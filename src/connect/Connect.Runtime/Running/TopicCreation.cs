@@ -6,7 +6,10 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Creates the topics that a source writes to, as its <c>topic.creation.*</c> settings want them. Without any, the brokers create them by their own defaults.</summary>
+/// <summary>
+/// Creates the topics that a source writes to, according to its <c>topic.creation.*</c> settings. Without these, the brokers create the topics
+/// with their own defaults.
+/// </summary>
 internal sealed class TopicCreation
 {
     public const string Prefix = "topic.creation.";
@@ -34,34 +37,42 @@ internal sealed class TopicCreation
             return;
         }
 
-        // Kafka's worker wants both for the default group, and takes them for the others from there.
+        // As in Kafka, the default group must have both settings, and the other groups inherit them.
         var (partitions, replicas) = (Number(own, DefaultGroup, Partitions), Number(own, DefaultGroup, Replicas));
         if (partitions is null || replicas is null)
         {
-            throw new ConfigException($"Missing required configuration \"{Prefix}{DefaultGroup}.{(partitions is null ? Partitions : Replicas)}\" which has no default value.");
+            throw new ConfigException(
+                $"Missing required configuration \"{Prefix}{DefaultGroup}.{(partitions is null ? Partitions : Replicas)}\" which "
+                + "has no default value.");
         }
 
         foreach (var name in own.ListOf(Groups).Where(name => name != DefaultGroup).Append(DefaultGroup))
         {
             var group = own.Under($"{name}.");
-            var configs = group.Where(one => one.Key is not (Partitions or Replicas or Include or Exclude) && one.Value is not null).ToDictionary(one => one.Key, one => one.Value!);
+            var configs = group.Where(one => one.Key is not (Partitions or Replicas or Include or Exclude) && one.Value is not null)
+                .ToDictionary(one => one.Key, one => one.Value!);
             var include = name == DefaultGroup ? [new Regex("")] : Patterns(group, name, Include);
             if (include.Count == 0)
             {
                 throw new ConfigException($"Missing required configuration \"{Prefix}{name}.{Include}\" which has no default value.");
             }
 
-            _groups.Add(new Group(include, Patterns(group, name, Exclude), Number(own, name, Partitions) ?? partitions.Value, Number(own, name, Replicas) ?? replicas.Value, configs));
+            _groups.Add(
+                new Group(
+                    include, Patterns(group, name, Exclude), Number(own, name, Partitions) ?? partitions.Value,
+                    Number(own, name, Replicas) ?? replicas.Value, configs));
         }
     }
 
-    /// <summary>Completes when the topic is there, or its creation is the brokers' affair.</summary>
+    /// <summary>Completes when the topic exists, or at once if its creation is left to the brokers.</summary>
     /// <exception cref="ClientException">It cannot be created.</exception>
-    public ValueTask EnsureAsync(string topic, CancellationToken cancellation) => _groups.Count == 0 || _known.Contains(topic) ? ValueTask.CompletedTask : new ValueTask(CreateAsync(topic, cancellation));
+    public ValueTask EnsureAsync(string topic, CancellationToken cancellation) =>
+        _groups.Count == 0 || _known.Contains(topic) ? ValueTask.CompletedTask : new ValueTask(CreateAsync(topic, cancellation));
 
-    private static int? Number(Dictionary<string, string?> settings, string group, string name) => settings.GetValueOrDefault($"{group}.{name}") is not { } text ? null
-        : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number is > 0 or -1 ? number
-        : throw new ConfigException($"{Prefix}{group}.{name}", text, "Value must be at least 1, or -1 for the brokers' default");
+    private static int? Number(Dictionary<string, string?> settings, string group, string name) =>
+        settings.GetValueOrDefault($"{group}.{name}") is not { } text ? null
+            : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number is > 0 or -1 ? number
+            : throw new ConfigException($"{Prefix}{group}.{name}", text, "Value must be at least 1, or -1 for the brokers' default");
 
     private static List<Regex> Patterns(Dictionary<string, string?> group, string name, string setting)
     {
@@ -86,7 +97,8 @@ internal sealed class TopicCreation
             var group = _groups.First(group => group.Include.Exists(one => one.IsMatch(topic)) && !group.Exclude.Exists(one => one.IsMatch(topic)));
             try
             {
-                await _admin.CreateTopicAsync(topic, group.Partitions < 0 ? null : group.Partitions, group.Replicas < 0 ? null : group.Replicas, group.Configs, cancellation);
+                await _admin.CreateTopicAsync(
+                    topic, group.Partitions < 0 ? null : group.Partitions, group.Replicas < 0 ? null : group.Replicas, group.Configs, cancellation);
             }
             catch (ClientException other) when (other.Code == ErrorCode.TopicAlreadyExists)
             {

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The transforms of a connector in their order, each with the predicate that it asks.</summary>
+/// <summary>The transforms of a connector in their order, each with its predicate.</summary>
 internal sealed class TransformChain : IDisposable
 {
     public const string Type = "type";
@@ -27,16 +27,21 @@ internal sealed class TransformChain : IDisposable
             {
                 predicate = predicates.Contains(asked)
                     ? CreatePredicate(plugins, settings, asked)
-                    : throw new ConfigException(prefix + PredicateName, asked, $"it must be one of those that '{ConnectorSettings.Predicates}' names: {string.Join(", ", predicates)}");
+                    : throw new ConfigException(
+                        prefix + PredicateName, asked,
+                        $"it must be one of those that '{ConnectorSettings.Predicates}' names: {string.Join(", ", predicates)}");
             }
 
-            var isNegated = own.GetValueOrDefault(Negate) is { } text && (bool.TryParse(text, out var flag) ? flag : throw new ConfigException(prefix + Negate, text, "Expected value to be either true or false"));
+            var isNegated = own.GetValueOrDefault(Negate) is { } text
+                && (bool.TryParse(text, out var flag)
+                    ? flag
+                    : throw new ConfigException(prefix + Negate, text, "Expected value to be either true or false"));
             _steps.Add(new Step(transform, JavaNames.Of(plugins.Find(PluginKind.Transformation, given)!, given), predicate, isNegated));
         }
     }
 
-    /// <param name="place">Told which transform has the record.</param>
-    /// <returns>Null where one has left it out.</returns>
+    /// <param name="place">Updated with the transform that is working on the record.</param>
+    /// <returns>Null if a transform has dropped the record.</returns>
     public ConnectRecord? Apply(ConnectRecord record, RecordPlace place)
     {
         var current = record;
@@ -65,7 +70,9 @@ internal sealed class TransformChain : IDisposable
     {
         var prefix = $"{ConnectorSettings.Predicates}.{name}.";
         var own = settings.Under(prefix);
-        var predicate = plugins.Create<Predicate>(PluginKind.Predicate, own.GetValueOrDefault(Type) ?? throw Missing(prefix + Type), own.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
+        var predicate = plugins.Create<Predicate>(
+            PluginKind.Predicate, own.GetValueOrDefault(Type) ?? throw Missing(prefix + Type),
+            own.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
         Start(predicate.Config, own, prefix, predicate.Start);
         return predicate;
     }

@@ -5,14 +5,15 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A compacted topic that every worker reads whole and writes to. Safe for several threads.</summary>
-/// <remarks>A write is answered when this worker has read it back, so that its next read knows it.</remarks>
+/// <summary>A compacted topic that every worker reads in full and writes to. Thread-safe.</summary>
+/// <remarks>A write completes when this worker has read it back, so that the worker's next read sees it.</remarks>
 /// <param name="partitions">How many a new topic gets.</param>
 /// <param name="apply">Called for every record in the order of its partition, by one thread at a time.</param>
 /// <param name="changed">Called after records were applied.</param>
 /// <param name="readCommitted">Whether records count only when their transaction is committed. Readers wait for those that are open.</param>
 internal sealed partial class CompactedTopic(
-    MilenaClient client, string topic, int partitions, Action<ConsumedRecord<string, byte[]>> apply, Action? changed, ILogger logger, bool readCommitted = false) : IAsyncDisposable
+    MilenaClient client, string topic, int partitions, Action<ConsumedRecord<string, byte[]>> apply, Action? changed, ILogger logger,
+    bool readCommitted = false) : IAsyncDisposable
 {
     private const int MaxReplicas = 3;
 
@@ -22,9 +23,13 @@ internal sealed partial class CompactedTopic(
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<TopicPartition, long> _applied = [];
     private readonly Producer _producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
-    private readonly Consumer<string, byte[]> _consumer = client.CreateConsumer<string, byte[]>(options: new ConsumerOptions { ReadCommitted = readCommitted });
+    private readonly Consumer<string, byte[]> _consumer =
+        client.CreateConsumer<string, byte[]>(options: new ConsumerOptions { ReadCommitted = readCommitted });
 
-    /// <summary>Asked for the ends of partitions: a reader of committed records only knows that of the first open transaction, behind which others may have committed.</summary>
+    /// <summary>
+    /// Used to look up end offsets. A read-committed consumer sees only the start of the first open transaction, and other transactions may
+    /// have committed after that.
+    /// </summary>
     private readonly Consumer<string, byte[]> _ends = client.CreateConsumer<string, byte[]>();
     private readonly Lock _turning = new();
     private CancellationTokenSource? _turn;
@@ -33,13 +38,14 @@ internal sealed partial class CompactedTopic(
     private (IReadOnlyList<ConsumedRecord<string, byte[]>> Records, int Done) _read = ([], 0);
     private Task _following = Task.CompletedTask;
 
-    /// <summary>Creates the topic where it is missing, and reads all that lies in it. Does not give up while the cluster does not answer.</summary>
+    /// <summary>Creates the topic if it is missing, and reads all of it. Retries for as long as the cluster does not answer.</summary>
     public async Task OpenAsync(CancellationToken cancellation)
     {
-        await PersistAsync(async () => _consumer.Assign((await FindOrCreateAsync(cancellation)).ToDictionary(partition => partition, _ => 0L)), cancellation);
+        await PersistAsync(
+            async () => _consumer.Assign((await FindOrCreateAsync(cancellation)).ToDictionary(partition => partition, _ => 0L)), cancellation);
         _following = SupervisedLoop.GoesOn((error, _) => NotOpen(logger, topic, error.Message))
             .Pausing(RetryPause, RetryPause).Start(FollowAsync, _stopping.Token);
-        // Not for transactions that are open: the task that was killed in one ends it when it begins anew, and that waits for this.
+        // Do not wait for open transactions: a task that was killed in one aborts it on restart, and that restart waits for this call.
         await PersistAsync(() => CatchUpAsync(_consumer, cancellation), cancellation);
     }
 
@@ -48,17 +54,19 @@ internal sealed partial class CompactedTopic(
     public Task CatchUpAsync(CancellationToken cancellation) => CatchUpAsync(_ends, cancellation);
 
     /// <summary>Writes records, and completes when they are applied. A value of null deletes a key.</summary>
-    /// <returns>The offset of the last of them; -1 where the broker did not say.</returns>
+    /// <returns>The offset of the last record; -1 if the broker did not report it.</returns>
     /// <exception cref="ClientException">The cluster does not take them.</exception>
     public async Task<long> WriteAsync(IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation)
     {
-        var sent = records.Select(record => _producer.SendAsync(topic, record.Key, record.Value, Serdes.For<string>(), Serdes.For<byte[]>(), cancellation: cancellation).AsTask()).ToList();
+        var sent = records.Select(
+            record => _producer.SendAsync(topic, record.Key, record.Value, Serdes.For<string>(), Serdes.For<byte[]>(), cancellation: cancellation)
+                .AsTask()).ToList();
         var last = -1L;
         foreach (var position in await Task.WhenAll(sent))
         {
             if (position.Offset < 0)
             {
-                // The broker had the record already, and did not say where.
+                // The record was a duplicate, and the broker did not report its offset.
                 await CatchUpAsync(cancellation);
                 return -1;
             }
@@ -109,7 +117,7 @@ internal sealed partial class CompactedTopic(
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
         while (_applied.GetValueOrDefault(partition) < offset)
         {
-            // Compaction may have left no record right before the end: the reader is to say how far it has come, without one.
+            // Wake the reader so that it reports its position: compaction may have left no record just before the end.
             lock (_turning)
             {
                 _turn?.Cancel();
@@ -157,7 +165,7 @@ internal sealed partial class CompactedTopic(
         }
         catch (OperationCanceledException) when (turn.IsCancellationRequested)
         {
-            // A caller waits to hear how far the reader has come.
+            // A caller is waiting for the reader's position.
             return [];
         }
         finally
@@ -177,7 +185,7 @@ internal sealed partial class CompactedTopic(
         }
         catch (Exception e) when (!Causes.IsLackOfMemory(e))
         {
-            // One that another program has written must not keep all connectors from running, whatever it is.
+            // Skip the record: whatever another program has written must not keep all connectors from running.
             LeftOut(logger, record.TopicPartition, record.Offset, e.Message);
         }
     }
@@ -193,7 +201,9 @@ internal sealed partial class CompactedTopic(
             var brokers = await client.Admin.DescribeClusterAsync(cancellation: cancellation);
             try
             {
-                await client.Admin.CreateTopicAsync(topic, partitions, Math.Min(MaxReplicas, brokers.Brokers.Count), new Dictionary<string, string> { ["cleanup.policy"] = "compact" }, cancellation);
+                await client.Admin.CreateTopicAsync(
+                    topic, partitions, Math.Min(MaxReplicas, brokers.Brokers.Count),
+                    new Dictionary<string, string> { ["cleanup.policy"] = "compact" }, cancellation);
                 return Enumerable.Range(0, partitions).Select(partition => new TopicPartition(topic, partition));
             }
             catch (ClientException other) when (other.Code == ErrorCode.TopicAlreadyExists)
@@ -210,7 +220,8 @@ internal sealed partial class CompactedTopic(
         var configs = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation);
         return configs.GetValueOrDefault("cleanup.policy")?.Value is null or "compact"
             ? Enumerable.Range(0, found.Partitions.Count).Select(partition => new TopicPartition(topic, partition))
-            : throw new ClientException(ErrorCode.InvalidConfig, $"The topic {topic} forgets connectors with time: set its cleanup.policy to 'compact'.");
+            : throw new ClientException(
+                ErrorCode.InvalidConfig, $"The topic {topic} forgets connectors with time: set its cleanup.policy to 'compact'.");
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The connectors' topic {Topic} cannot be read, and is tried again: {Reason}")]

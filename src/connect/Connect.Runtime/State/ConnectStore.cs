@@ -5,8 +5,8 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>All that the workers of a group know: configurations, offsets and statuses, each in a topic. Reads are answered from memory.</summary>
-/// <remarks>The topics are created with the first connector. Until then there is nothing to know, and nothing is read.</remarks>
+/// <summary>The shared state of a group of workers: configurations, offsets and statuses, each in a topic. Reads are answered from memory.</summary>
+/// <remarks>The topics are created with the first connector. Until then the state is empty, and nothing is read.</remarks>
 internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, ILogger logger) : ISourceOffsets, IAsyncDisposable
 {
     private const int StatusPartitions = 5;
@@ -38,11 +38,11 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         remove => _configs.LogLevelRequested -= value;
     }
 
-    /// <summary>Creates the topics that are missing, and reads all that lies in them. Does not give up while the cluster does not answer.</summary>
+    /// <summary>Creates the missing topics, and reads all of them. Retries for as long as the cluster does not answer.</summary>
     public Task OpenAsync(CancellationToken cancellation) => TopicsAsync().WaitAsync(cancellation);
 
-    /// <summary>Reads the topics where there are any.</summary>
-    /// <returns>Whether there are.</returns>
+    /// <summary>Reads the topics if they exist.</summary>
+    /// <returns>Whether they exist.</returns>
     /// <exception cref="ClientException">The cluster does not answer.</exception>
     public async Task<bool> TryOpenAsync(CancellationToken cancellation)
     {
@@ -75,7 +75,8 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
 
     /// <summary>Writes configurations: see the methods of <see cref="ConfigReplay"/>.</summary>
     /// <returns>The offset of the last record; -1 where it is not known.</returns>
-    public async Task<long> WriteConfigsAsync(IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation) => await (await TopicsAsync()).Configs.WriteAsync(records, cancellation);
+    public async Task<long> WriteConfigsAsync(IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation) =>
+        await (await TopicsAsync()).Configs.WriteAsync(records, cancellation);
 
     /// <summary>Writes statuses: see the methods of <see cref="StatusReplay"/>.</summary>
     public async Task WriteStatusesAsync(IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation)
@@ -86,17 +87,21 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         }
     }
 
-    public async Task<IReadOnlyList<SourceOffset>> ListAsync(string connector, CancellationToken cancellation) => await (await TopicsAsync()).Offsets.ListAsync(connector, cancellation);
+    public async Task<IReadOnlyList<SourceOffset>> ListAsync(string connector, CancellationToken cancellation) =>
+        await (await TopicsAsync()).Offsets.ListAsync(connector, cancellation);
 
-    public async ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
+    public async ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(
+        string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
         await (await TopicsAsync()).Offsets.FindAsync(connector, partition, cancellation);
 
     public async Task WriteAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets, CancellationToken cancellation) =>
+        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        CancellationToken cancellation) =>
         await (await TopicsAsync()).Offsets.WriteAsync(connector, offsets, cancellation);
 
     public async ValueTask<OffsetRecords> RecordsOfAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets, CancellationToken cancellation) =>
+        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        CancellationToken cancellation) =>
         await (await TopicsAsync()).Offsets.RecordsOfAsync(connector, offsets, cancellation);
 
     public async ValueTask DisposeAsync()
@@ -111,8 +116,8 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         _stopping.Dispose();
     }
 
-    /// <summary>Opened by the first caller, for all: a caller that gives up does not take them from the others.</summary>
-    /// <remarks>After a failure, the next caller opens them.</remarks>
+    /// <summary>The first caller opens the topics for all callers. Its cancellation does not affect the others.</summary>
+    /// <remarks>After a failure, the next caller tries again.</remarks>
     private Task<Topics> TopicsAsync()
     {
         lock (_gate)
@@ -129,7 +134,7 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
             new CompactedTopic(client, options.StatusTopic, StatusPartitions, _statuses.Apply, null, logger));
         try
         {
-            // That of configurations comes last: other workers look for it alone.
+            // Create the config topic last, because other workers check only whether this one exists.
             await Task.WhenAll(topics.Offsets.OpenAsync(_stopping.Token), topics.Statuses.OpenAsync(_stopping.Token));
             await topics.Configs.OpenAsync(_stopping.Token);
             _configs.IsLive = true;

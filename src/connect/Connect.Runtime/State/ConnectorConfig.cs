@@ -7,18 +7,19 @@ public enum TargetState
 {
     Started,
 
-    /// <summary>Its tasks keep what they have opened, and rest.</summary>
+    /// <summary>Its tasks keep their resources open but move no records.</summary>
     Paused,
 
     /// <summary>It has no tasks.</summary>
     Stopped,
 }
 
-/// <summary>A connector as the topic of configurations has it.</summary>
+/// <summary>A connector as it is stored in the config topic.</summary>
 /// <param name="Settings">As the user gave them, without secrets from configuration providers.</param>
 /// <param name="Tasks">The settings of each task, as the connector has divided the work.</param>
 internal sealed record ConnectorConfig(
-    string Name, ImmutableSortedDictionary<string, string?> Settings, TargetState Target, ImmutableArray<ImmutableSortedDictionary<string, string?>> Tasks)
+    string Name, ImmutableSortedDictionary<string, string?> Settings, TargetState Target,
+    ImmutableArray<ImmutableSortedDictionary<string, string?>> Tasks)
 {
     /// <summary>Grows with each change of <see cref="Settings"/>.</summary>
     public long Version { get; init; }
@@ -26,19 +27,21 @@ internal sealed record ConnectorConfig(
     /// <summary>Grows with each change of <see cref="Tasks"/>.</summary>
     public long TasksVersion { get; init; }
 
-    /// <summary>The <see cref="TasksVersion"/> whose tasks may write in transactions: all that came before them are fenced. -1 while there is none.</summary>
+    /// <summary>
+    /// The <see cref="TasksVersion"/> whose tasks may write in transactions, because all earlier tasks are fenced. -1 while there is none.
+    /// </summary>
     public long FencedVersion { get; init; } = -1;
 
     /// <summary>How many tasks may have written in transactions since then; 0 where there never were any.</summary>
     public int FencedTasks { get; init; }
 
-    /// <summary>As the first record has it since the name was free.</summary>
+    /// <summary>The connector as its first record created it, since the name was last free.</summary>
     public ConnectorConfig? AsCreated { get; init; }
 }
 
-/// <summary>A user's wish to have a connector begin anew.</summary>
+/// <summary>A user's request to restart a connector.</summary>
 internal sealed record RestartRequest(string Connector, bool IncludeTasks, bool OnlyFailed)
 {
-    /// <summary>Null for the connector and all of its tasks. Kafka's workers do not know it, and restart them all.</summary>
+    /// <summary>The task to restart; null for no single task. Kafka's workers ignore this field, and restart all tasks.</summary>
     public int? Task { get; init; }
 }

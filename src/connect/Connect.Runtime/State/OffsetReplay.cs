@@ -4,13 +4,18 @@ using Milena.Client;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A source partition or offset: names with numbers, texts, booleans and null. Two with the same members are equal, in whatever order they stand.</summary>
+/// <summary>
+/// A source partition or offset: a map from names to numbers, strings, booleans and null. The order of members does not affect equality.
+/// </summary>
 internal static class SourceMap
 {
-    /// <summary>The same text for equal maps.</summary>
-    public static string TextOf(IReadOnlyDictionary<string, object?> map) => System.Text.Encoding.UTF8.GetString(StateJson.WriteValue(json => Write(json, map)));
+    /// <summary>A canonical string: equal maps give the same string.</summary>
+    public static string TextOf(IReadOnlyDictionary<string, object?> map) =>
+        System.Text.Encoding.UTF8.GetString(StateJson.WriteValue(json => Write(json, map)));
 
-    /// <param name="keepsFractions">Whether 5.0 is written so that it is read as a floating-point number again. Not in partitions: texts of them are compared.</param>
+    /// <param name="keepsFractions">
+    /// Whether 5.0 is written so that it is read back as a floating-point number. False for partitions, which are compared as strings.
+    /// </param>
     public static void Write(Utf8JsonWriter json, IReadOnlyDictionary<string, object?>? map, bool keepsFractions = false)
     {
         if (map is null)
@@ -34,7 +39,9 @@ internal static class SourceMap
                 case bool flag:
                     json.WriteBooleanValue(flag);
                     break;
-                case double or float when keepsFractions && Convert.ToDouble(value, System.Globalization.CultureInfo.InvariantCulture) is var number && double.IsFinite(number):
+                case double or float
+                    when keepsFractions && Convert.ToDouble(value, System.Globalization.CultureInfo.InvariantCulture) is var number
+                        && double.IsFinite(number):
                     json.WriteRawValue(Api.JavaText.Of(number));
                     break;
                 case double or float:
@@ -44,18 +51,20 @@ internal static class SourceMap
                     json.WriteNumberValue(Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture));
                     break;
                 default:
-                    throw new Api.DataException($"'{name}' in a source partition or offset is a {value.GetType().Name}. It may be a number, a text, a boolean or null.");
+                    throw new Api.DataException(
+                        $"'{name}' in a source partition or offset is a {value.GetType().Name}. It may be a number, a text, a boolean or null.");
             }
         }
 
         json.WriteEndObject();
     }
 
-    /// <exception cref="FormatException">The JSON is no object, or holds others.</exception>
+    /// <exception cref="FormatException">The JSON is not an object, or holds nested objects or lists.</exception>
     public static IReadOnlyDictionary<string, object?>? Read(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Null => null,
-        JsonValueKind.Object => json.EnumerateObject().ToImmutableSortedDictionary(one => one.Name, one => ValueOf(one.Value), StringComparer.Ordinal),
+        JsonValueKind.Object =>
+            json.EnumerateObject().ToImmutableSortedDictionary(one => one.Name, one => ValueOf(one.Value), StringComparer.Ordinal),
         _ => throw new FormatException("A source partition or offset must be a JSON object."),
     };
 
@@ -70,19 +79,24 @@ internal static class SourceMap
     };
 }
 
-/// <summary>Builds the sources' offsets from their topic, in the record format of Kafka's worker: the key is <c>["NAME",{partition}]</c>, the value the offset.</summary>
+/// <summary>
+/// Builds the sources' offsets from their topic, in the record format of Kafka's worker: the key is
+/// <c>["NAME",{partition}]</c>, the value the offset.
+/// </summary>
 internal sealed class OffsetReplay
 {
-    private volatile ImmutableDictionary<string, ImmutableSortedDictionary<string, SourceOffset>> _byConnector = ImmutableDictionary<string, ImmutableSortedDictionary<string, SourceOffset>>.Empty;
+    private volatile ImmutableDictionary<string, ImmutableSortedDictionary<string, SourceOffset>> _byConnector =
+        ImmutableDictionary<string, ImmutableSortedDictionary<string, SourceOffset>>.Empty;
 
     public IReadOnlyDictionary<string, object?>? Find(string connector, IReadOnlyDictionary<string, object?> partition) =>
         _byConnector.GetValueOrDefault(connector)?.GetValueOrDefault(SourceMap.TextOf(partition))?.Offset;
 
     public IEnumerable<SourceOffset> Of(string connector) => _byConnector.GetValueOrDefault(connector)?.Values ?? [];
 
-    public KeyValuePair<string, byte[]?> Record(string connector, IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    public KeyValuePair<string, byte[]?> Record(
+        string connector, IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
-        // Another worker may have written its members in another order: compaction keeps a record for each text.
+        // Reuse the existing key: another worker may have written its members in another order, and compaction keeps one record for each spelling.
         var key = _byConnector.GetValueOrDefault(connector)?.GetValueOrDefault(SourceMap.TextOf(partition))?.Key
             ?? System.Text.Encoding.UTF8.GetString(StateJson.WriteValue(json =>
             {
@@ -103,9 +117,10 @@ internal sealed class OffsetReplay
         var offset = value is null ? null : SourceMap.Read(value.RootElement);
         var known = _byConnector.GetValueOrDefault(connector) ?? ImmutableSortedDictionary.Create<string, SourceOffset>(StringComparer.Ordinal);
         var text = SourceMap.TextOf(partition);
-        _byConnector = _byConnector.SetItem(connector, offset is null ? known.Remove(text) : known.SetItem(text, new SourceOffset(partition, offset, record.Key!)));
+        _byConnector = _byConnector.SetItem(
+            connector, offset is null ? known.Remove(text) : known.SetItem(text, new SourceOffset(partition, offset, record.Key!)));
     }
 }
 
-/// <param name="Key">As it stands in the topic.</param>
+/// <param name="Key">The record key, exactly as it is in the topic.</param>
 internal sealed record SourceOffset(IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?> Offset, string Key);

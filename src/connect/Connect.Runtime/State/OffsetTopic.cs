@@ -22,10 +22,11 @@ internal sealed class OffsetTopic : ISourceOffsets, IAsyncDisposable
         _opening = new Lazy<Task>(() => Task.Run(() => _records.OpenAsync(_stopping.Token)));
     }
 
-    /// <summary>Does not give up while the cluster does not answer.</summary>
+    /// <summary>Retries for as long as the cluster does not answer.</summary>
     public Task OpenAsync(CancellationToken cancellation) => _opening.Value.WaitAsync(cancellation);
 
-    public async ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation)
+    public async ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(
+        string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation)
     {
         await CatchUpAsync(cancellation);
         return _offsets.Find(connector, partition);
@@ -38,11 +39,13 @@ internal sealed class OffsetTopic : ISourceOffsets, IAsyncDisposable
     }
 
     public async Task WriteAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets, CancellationToken cancellation) =>
+        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        CancellationToken cancellation) =>
         await _records.WriteAsync((await RecordsOfAsync(connector, offsets, cancellation)).Records, cancellation);
 
     public async ValueTask<OffsetRecords> RecordsOfAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets, CancellationToken cancellation)
+        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        CancellationToken cancellation)
     {
         await OpenAsync(cancellation);
         return new OffsetRecords(_topic, [.. offsets.Select(one => _offsets.Record(connector, one.Key, one.Value))]);

@@ -4,9 +4,9 @@ using Milena.Client;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>How a connector or a task is, in the words of the REST API.</summary>
+/// <summary>The status of a connector or task, as the REST API shows it.</summary>
 /// <param name="State">RUNNING, PAUSED, STOPPED, FAILED, RESTARTING or UNASSIGNED.</param>
-/// <param name="Worker">The address of the worker that says so.</param>
+/// <param name="Worker">The address of the worker that reported it.</param>
 /// <param name="Trace">Why it has failed; null where it has not.</param>
 /// <param name="Notes">What a plug-in tells its user, by subject.</param>
 internal sealed record PluginStatus(string State, string Worker, string? Trace, string? Version)
@@ -44,11 +44,12 @@ internal sealed class StatusReplay
     public IEnumerable<int> TasksOf(string connector)
     {
         var prefix = $"{TaskPrefix}{connector}-";
-        return _byKey.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal)).Select(key => int.TryParse(key.AsSpan(prefix.Length), out var index) ? index : -1).Where(index => index >= 0);
+        return _byKey.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal))
+            .Select(key => int.TryParse(key.AsSpan(prefix.Length), out var index) ? index : -1).Where(index => index >= 0);
     }
 
-    /// <param name="status">Null forgets it.</param>
-    /// <param name="generation">Kafka's worker takes the newest one.</param>
+    /// <param name="status">Null deletes the status.</param>
+    /// <param name="generation">Kafka's worker uses the status with the newest generation.</param>
     public static KeyValuePair<string, byte[]?> Status(string connector, int? task, PluginStatus? status, int generation) =>
         KeyValuePair.Create(KeyOf(connector, task), status is null ? null : StateJson.Write(json =>
         {
@@ -97,7 +98,8 @@ internal sealed class StatusReplay
         {
             using var document = JsonDocument.Parse(record.Value);
             var value = document.RootElement;
-            _byKey = _byKey.SetItem(key, new PluginStatus(value.GetProperty("state").GetString()!, Text(value, "worker_id") ?? "", Text(value, "trace"), Text(value, "version"))
+            _byKey = _byKey.SetItem(key, new PluginStatus(
+                value.GetProperty("state").GetString()!, Text(value, "worker_id") ?? "", Text(value, "trace"), Text(value, "version"))
             {
                 Notes = value.TryGetProperty("notes", out var notes)
                     ? notes.EnumerateObject().ToImmutableSortedDictionary(one => one.Name, one => one.Value.GetString()!)

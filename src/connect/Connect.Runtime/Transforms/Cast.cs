@@ -9,14 +9,22 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
     private const string Purpose = "cast types";
 
     private static readonly SchemaType[] Targets =
-        [SchemaType.Int8, SchemaType.Int16, SchemaType.Int32, SchemaType.Int64, SchemaType.Float32, SchemaType.Float64, SchemaType.Boolean, SchemaType.String];
+        [
+            SchemaType.Int8, SchemaType.Int16, SchemaType.Int32, SchemaType.Int64, SchemaType.Float32, SchemaType.Float64, SchemaType.Boolean,
+            SchemaType.String
+        ];
 
     private readonly Dictionary<string, SchemaType> _fields = [];
     private SchemaType? _whole;
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Spec, ConfigType.List, "List of fields and the type to cast them to of the form field1:type,field2:type to cast fields of Maps or Structs. A single type to cast the entire value. Valid types are int8, int16, int32, int64, float32, float64, boolean, and string. Note that binary fields can only be cast to string.")
+        new(
+            Spec,
+            ConfigType.List,
+            "List of fields and the type to cast them to of the form field1:type,field2:type to cast fields of Maps or Structs. "
+            + "A single type to cast the entire value. Valid types are int8, int16, int32, int64, float32, float64, boolean, and string. "
+            + "Note that binary fields can only be cast to string.")
         {
             IsRequired = true, Importance = ConfigImportance.High,
         },
@@ -31,11 +39,17 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
             var pair = part.Split(':', StringSplitOptions.TrimEntries);
             if (pair.Length == 1)
             {
-                _whole = _whole is null ? TypeOf(part) : throw new ConfigException(Spec, part, "Cast transformations that specify a type to cast the entire value to may only specify a single cast in their spec");
+                _whole = _whole is null
+                    ? TypeOf(part)
+                    : throw new ConfigException(
+                        Spec, part,
+                        "Cast transformations that specify a type to cast the entire value to may only specify a single cast in their spec");
             }
             else
             {
-                _fields[pair[0]] = pair.Length == 2 ? TypeOf(pair[1]) : throw new ConfigException(Spec, part, "Invalid mapping: it has the form field:type");
+                _fields[pair[0]] = pair.Length == 2
+                    ? TypeOf(pair[1])
+                    : throw new ConfigException(Spec, part, "Invalid mapping: it has the form field:type");
             }
         }
 
@@ -69,7 +83,16 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
             return With(record, null, map);
         }
 
-        var casted = Derive(schema, old => old with { Fields = [.. old.Fields.Select(field => _fields.TryGetValue(field.Name, out var to) ? field with { Schema = Retyped(field.Schema, to) } : field)] });
+        var casted = Derive(
+            schema,
+            old => old with
+            {
+                Fields =
+                [
+                    .. old.Fields.Select(
+                        field => _fields.TryGetValue(field.Name, out var to) ? field with { Schema = Retyped(field.Schema, to) } : field)
+                ]
+            });
         var (from, result) = (AsStruct(data, Purpose), new Struct(casted));
         for (var i = 0; i < schema.Fields.Count; i++)
         {
@@ -82,14 +105,18 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
 
     private static SchemaType TypeOf(string text) => Enum.TryParse<SchemaType>(text.Trim(), ignoreCase: true, out var type) && Targets.Contains(type)
         ? type
-        : throw new ConfigException(Spec, text.Trim(), $"Cast transformation only supports casting to {string.Join(", ", Targets.Select(one => one.ToString().ToLowerInvariant()))}");
+        : throw new ConfigException(
+            Spec, text.Trim(),
+            $"Cast transformation only supports casting to {string.Join(", ", Targets.Select(one => one.ToString().ToLowerInvariant()))}");
 
-    /// <summary>The name of a logical type would not be true any more.</summary>
-    private static Schema Renamed(Schema old, Schema schema) => old.Name is LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp
-        ? schema
-        : schema with { Name = old.Name, Version = old.Version, Doc = old.Doc, Parameters = old.Parameters };
+    /// <summary>Keeps the old schema's metadata, except for a logical type, whose name would no longer be true.</summary>
+    private static Schema Renamed(Schema old, Schema schema) =>
+        old.Name is LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp
+            ? schema
+            : schema with { Name = old.Name, Version = old.Version, Doc = old.Doc, Parameters = old.Parameters };
 
-    private static Schema Retyped(Schema old, SchemaType type) => new(type) { IsOptional = old.IsOptional, Default = old.Default is null ? null : Casting.To(type, old.Default) };
+    private static Schema Retyped(Schema old, SchemaType type) =>
+        new(type) { IsOptional = old.IsOptional, Default = old.Default is null ? null : Casting.To(type, old.Default) };
 }
 
 /// <summary>For keys.</summary>

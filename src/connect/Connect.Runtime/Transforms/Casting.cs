@@ -7,7 +7,7 @@ namespace Milena.Connect.Runtime.Transforms;
 /// <summary>Turns a value into one of another type, as Java does: whole numbers lose their highest bits, fractions are cut off.</summary>
 internal static class Casting
 {
-    /// <exception cref="DataException">The value has no such form.</exception>
+    /// <exception cref="DataException">The value cannot be cast to the type.</exception>
     public static object? To(SchemaType type, object? value)
     {
         if (value is null)
@@ -19,14 +19,27 @@ internal static class Casting
         {
             return type switch
             {
-                SchemaType.Int8 => value is string text ? sbyte.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) : unchecked((sbyte)IntOf(value)),
-                SchemaType.Int16 => value is string text ? short.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) : unchecked((short)IntOf(value)),
-                SchemaType.Int32 => value is string text ? int.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) : IntOf(value),
+                SchemaType.Int8 => value is string text
+                    ? sbyte.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture)
+                    : unchecked((sbyte)IntOf(value)),
+                SchemaType.Int16 => value is string text
+                    ? short.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture)
+                    : unchecked((short)IntOf(value)),
+                SchemaType.Int32 =>
+                    value is string text ? int.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) : IntOf(value),
                 SchemaType.Int64 => WholeOf(value),
-                SchemaType.Float32 => value is string text ? float.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture) : (float)FractionOf(value),
+                SchemaType.Float32 =>
+                    value is string text ? float.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture) : (float)FractionOf(value),
                 SchemaType.Float64 => FractionOf(value),
-                SchemaType.Boolean => value switch { bool flag => flag, string text => text.Equals("true", StringComparison.OrdinalIgnoreCase), _ => WholeOf(value) != 0 },
-                SchemaType.String => value is Struct or IReadOnlyList<object?> or IReadOnlyDictionary<object, object?> ? throw new DataException($"A {value.GetType().Name} cannot be cast to a text.") : JavaText.Of(value),
+                SchemaType.Boolean => value switch
+                {
+                    bool flag => flag,
+                    string text => text.Equals("true", StringComparison.OrdinalIgnoreCase),
+                    _ => WholeOf(value) != 0
+                },
+                SchemaType.String => value is Struct or IReadOnlyList<object?> or IReadOnlyDictionary<object, object?>
+                    ? throw new DataException($"A {value.GetType().Name} cannot be cast to a text.")
+                    : JavaText.Of(value),
                 _ => throw new DataException($"A value cannot be cast to {type}."),
             };
         }
@@ -36,15 +49,17 @@ internal static class Casting
         }
     }
 
-    /// <summary>Fractions stop at the largest int; whole numbers lose bits.</summary>
-    private static int IntOf(object value) => value is float or double ? (int)Math.Clamp(WholeOf(value), int.MinValue, int.MaxValue) : unchecked((int)WholeOf(value));
+    /// <summary>Floating-point numbers saturate at the limits of int; integers lose their high bits.</summary>
+    private static int IntOf(object value) =>
+        value is float or double ? (int)Math.Clamp(WholeOf(value), int.MinValue, int.MaxValue) : unchecked((int)WholeOf(value));
 
     private static long WholeOf(object value) => value switch
     {
         bool flag => flag ? 1 : 0,
         string text => long.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
         float or double => Saturated(Convert.ToDouble(value, CultureInfo.InvariantCulture)),
-        BigDecimal number => unchecked((long)(ulong)((number.Scale > 0 ? number.Unscaled / BigInteger.Pow(10, number.Scale) : number.WithScale(0).Unscaled) & ulong.MaxValue)),
+        BigDecimal number => unchecked(
+            (long)(ulong)((number.Scale > 0 ? number.Unscaled / BigInteger.Pow(10, number.Scale) : number.WithScale(0).Unscaled) & ulong.MaxValue)),
         DateTime time => LogicalValues.MillisecondsOf(time),
         DateOnly date => date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber,
         TimeOnly time => time.Ticks / TimeSpan.TicksPerMillisecond,
@@ -60,5 +75,6 @@ internal static class Casting
         _ => WholeOf(value),
     };
 
-    private static long Saturated(double value) => double.IsNaN(value) ? 0 : value >= long.MaxValue ? long.MaxValue : value <= long.MinValue ? long.MinValue : (long)value;
+    private static long Saturated(double value) =>
+        double.IsNaN(value) ? 0 : value >= long.MaxValue ? long.MaxValue : value <= long.MinValue ? long.MinValue : (long)value;
 }

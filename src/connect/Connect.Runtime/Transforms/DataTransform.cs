@@ -15,7 +15,14 @@ public abstract class DataTransform(bool isKey) : Transform
     private protected bool UsesDefaults { get; private set; } = true;
 
     private protected static ConfigKey ReplaceNullKey { get; } =
-        new(ReplaceNull, ConfigType.Boolean, "Whether to replace fields that have a default value and that are null to the default value. When set to true, the default value is used, otherwise null is used.") { Default = "true" };
+        new(
+            ReplaceNull,
+            ConfigType.Boolean,
+            "Whether to replace fields that have a default value and that are null to the default value. When set to true, "
+            + "the default value is used, otherwise null is used.")
+        {
+            Default = "true"
+        };
 
     public override void Start(ConfigValues config)
     {
@@ -32,7 +39,7 @@ public abstract class DataTransform(bool isKey) : Transform
     private protected ConnectRecord With(ConnectRecord record, Schema? schema, object? data) =>
         isKey ? record with { KeySchema = schema, Key = data } : record with { ValueSchema = schema, Value = data };
 
-    /// <summary>The schema that this transform makes of another, built once for each.</summary>
+    /// <summary>The output schema for an input schema, built once per input schema.</summary>
     private protected Schema Derive(Schema schema, Func<Schema, Schema> build) => _schemas.GetValue(schema, key => build(key));
 
     private protected object? ValueOf(Struct data, int field) => UsesDefaults ? data[field] : data.WithoutDefault(data.Schema.Fields[field].Name);
@@ -43,5 +50,6 @@ public abstract class DataTransform(bool isKey) : Transform
 
     /// <inheritdoc cref="AsStruct"/>
     private protected static IReadOnlyDictionary<object, object?> AsMap(object? data, string purpose) =>
-        data as IReadOnlyDictionary<object, object?> ?? throw new DataException($"Only Map objects supported in absence of schema for [{purpose}], found: {data?.GetType().Name ?? "null"}");
+        data as IReadOnlyDictionary<object, object?>
+            ?? throw new DataException($"Only Map objects supported in absence of schema for [{purpose}], found: {data?.GetType().Name ?? "null"}");
 }

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>Puts one field in the place of the whole key or value.</summary>
+/// <summary>Replaces the whole key or value with one of its fields.</summary>
 public abstract class ExtractField(bool isKey) : DataTransform(isKey)
 {
     private const string Name = "field";
@@ -14,7 +14,12 @@ public abstract class ExtractField(bool isKey) : DataTransform(isKey)
     public override ConfigDefinition Config { get; } =
     [
         new(Name, ConfigType.String, "Field name to extract.") { IsRequired = true },
-        new(Syntax, ConfigType.String, "Defines the version of the syntax to access fields. If set to V1, then the field paths are limited to access the elements at the root level of the struct or map. If set to V2, the syntax will support accessing nested elements: dots separate names, and backticks keep dots within one.")
+        new(
+            Syntax,
+            ConfigType.String,
+            "Defines the version of the syntax to access fields. If set to V1, then the field paths are limited to access the elements at the root "
+            + "level of the struct or map. If set to V2, the syntax will support accessing nested elements: dots separate names, "
+            + "and backticks keep dots within one.")
         {
             Default = "V1", Importance = ConfigImportance.High, AllowedValues = ["V1", "V2"],
         },
@@ -24,7 +29,9 @@ public abstract class ExtractField(bool isKey) : DataTransform(isKey)
     public override void Start(ConfigValues config)
     {
         base.Start(config);
-        _path = config.GetString(Syntax).Equals("V2", StringComparison.OrdinalIgnoreCase) ? FieldPath.Parse(config.GetString(Name)) : [config.GetString(Name)];
+        _path = config.GetString(Syntax).Equals("V2", StringComparison.OrdinalIgnoreCase)
+            ? FieldPath.Parse(config.GetString(Name))
+            : [config.GetString(Name)];
     }
 
     public override ConnectRecord Apply(ConnectRecord record)

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>Puts the new row in the place of Debezium's envelope. Records that have none pass unchanged.</summary>
+/// <summary>Replaces Debezium's envelope with the new row. Records without an envelope pass unchanged.</summary>
 [Plugin("io.debezium.transforms.ExtractNewRecordState")]
 public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
 {
@@ -33,11 +33,19 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Deletes, ConfigType.String, "What becomes of a deleted row and of the tombstone behind it: nothing (drop), only the tombstone (tombstone), the old row with __deleted=true (rewrite), both (rewrite-with-tombstone), or a tombstone made of the deleted row (delete-to-tombstone). By default only the tombstone stays.")
+        new(
+            Deletes,
+            ConfigType.String,
+            "What becomes of a deleted row and of the tombstone behind it: nothing (drop), only the tombstone (tombstone), "
+            + "the old row with __deleted=true (rewrite), both (rewrite-with-tombstone), "
+            + "or a tombstone made of the deleted row (delete-to-tombstone). By default only the tombstone stays.")
         {
             AllowedValues = ["drop", "tombstone", "rewrite", "rewrite-with-tombstone", "delete-to-tombstone"],
         },
-        new(OldDeletes, ConfigType.String, "The old way to say what becomes of a deleted row.") { AllowedValues = ["drop", "rewrite", "none"], Importance = ConfigImportance.Low },
+        new(OldDeletes, ConfigType.String, "The old way to say what becomes of a deleted row.")
+        {
+            AllowedValues = ["drop", "rewrite", "none"], Importance = ConfigImportance.Low
+        },
         new(OldTombstones, ConfigType.Boolean, "The old way to leave out tombstones.") { Importance = ConfigImportance.Low },
         new(Fields, ConfigType.List, "Fields of the envelope to add to the row: op, source.ts_ms, lsn:POSITION."),
         new(FieldPrefix, ConfigType.String, "Stands before the names of these fields.") { Default = "__", Importance = ConfigImportance.Low },
@@ -54,7 +62,12 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         _route = config.Find(Route) is { Length: > 0 } route ? route : null;
         var isOld = config.Find(Deletes) is null && (config.Find(OldDeletes) ?? config.Find(OldTombstones)) is not null;
         (_deletes, _dropsTombstones) = isOld
-            ? (config.Find(OldDeletes)?.ToLowerInvariant() switch { "rewrite" => DeletedRows.Rewrite, "none" => DeletedRows.Empty, _ => DeletedRows.Drop }, config.Find(OldTombstones) is null || config.GetBoolean(OldTombstones))
+            ? (config.Find(OldDeletes)?.ToLowerInvariant() switch
+            {
+                "rewrite" => DeletedRows.Rewrite,
+                "none" => DeletedRows.Empty,
+                _ => DeletedRows.Drop
+            }, config.Find(OldTombstones) is null || config.GetBoolean(OldTombstones))
             : config.Find(Deletes)?.ToLowerInvariant() switch
             {
                 "drop" => (DeletedRows.Drop, true),
@@ -69,8 +82,17 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
     {
         if (record.IsTombstone)
         {
-            // Nothing is known of it but that its row was deleted.
-            return _dropsTombstones ? null : record with { Headers = [.. record.Headers, .. _headers.Where(one => one is { Part: null, Field: Operation }).Select(one => new Header(one.Name, Schema.String, "d"))] };
+            // A tombstone has no envelope, so only the operation header can be added: its row was deleted.
+            return _dropsTombstones
+                ? null
+                : record with
+                {
+                    Headers =
+                    [
+                        .. record.Headers,
+                        .. _headers.Where(one => one is { Part: null, Field: Operation }).Select(one => new Header(one.Name, Schema.String, "d"))
+                    ]
+                };
         }
 
         if (record.ValueSchema is not { Name: { } name } schema || !name.EndsWith(".Envelope", StringComparison.Ordinal))
@@ -82,18 +104,25 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         var (after, before) = (envelope["after"] as Struct, envelope["before"] as Struct);
         if (after is null && (before is null || _deletes == DeletedRows.Drop))
         {
-            // Of an emptied table there is no row at all.
+            // Drop the deleted row, or the event of a truncated table, which has no row at all.
             return null;
         }
 
         var row = after ?? before!;
         var routed = record with
         {
-            Headers = [.. record.Headers, .. _headers.Where(one => one.FindSchema(schema) is not null).Select(one => new Header(one.Name, one.FindSchema(schema), one.Find(envelope)))],
-            // Of a deleted row often the key alone is known.
+            Headers =
+            [
+                .. record.Headers,
+                .. _headers.Where(one => one.FindSchema(schema) is not null)
+                    .Select(one => new Header(one.Name, one.FindSchema(schema), one.Find(envelope)))
+            ],
+            // Keep the topic if the column is empty: a deleted row often has only its key.
             Topic = _route is not null && row[_route]?.ToString() is { } topic && !string.IsNullOrWhiteSpace(topic) ? topic : record.Topic,
         };
-        return after is null && _deletes == DeletedRows.Empty ? With(routed, null, null) : With(routed, Extend(schema, row.Schema), row, envelope, isDeleted: after is null);
+        return after is null && _deletes == DeletedRows.Empty
+            ? With(routed, null, null)
+            : With(routed, Extend(schema, row.Schema), row, envelope, isDeleted: after is null);
     }
 
     private static List<Addition> Read(ConfigValues config, string setting, string prefix) =>
@@ -101,11 +130,13 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         .. config.GetList(setting).Where(one => one.Length > 0).Select(one =>
         {
             var (path, name) = one.Split(':', 2) is [var first, var second] ? (first, second) : (one, one.Replace('.', '_'));
-            return path.Split('.', 2) is [var part, var field] ? new Addition(part, field, config.GetString(prefix) + name) : new Addition(PlaceOf(path), path, config.GetString(prefix) + name);
+            return path.Split('.', 2) is [var part, var field]
+                ? new Addition(part, field, config.GetString(prefix) + name)
+                : new Addition(PlaceOf(path), path, config.GetString(prefix) + name);
         }),
     ];
 
-    /// <summary>Where a field stands that is named alone; null for the envelope itself.</summary>
+    /// <summary>The struct that holds a field whose name has no prefix; null for the envelope itself.</summary>
     private static string? PlaceOf(string field) => field switch
     {
         Operation or "ts_ms" or "ts_us" or "ts_ns" => null,
@@ -119,7 +150,8 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         Fields =
         [
             .. row.Fields,
-            .. _fields.Select(one => (one.Name, Schema: one.FindSchema(envelope))).Where(one => one.Schema is not null).Select(one => new Field(one.Name, one.Schema!)),
+            .. _fields.Select(one => (one.Name, Schema: one.FindSchema(envelope))).Where(one => one.Schema is not null)
+                .Select(one => new Field(one.Name, one.Schema!)),
             .. _deletes == DeletedRows.Rewrite ? [new Field(Deleted, Schema.String.Optional())] : Array.Empty<Field>(),
         ],
     });
@@ -151,7 +183,7 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
     }
 
     /// <param name="Part">The struct within the envelope; null for the envelope itself.</param>
-    /// <param name="Name">What it becomes.</param>
+    /// <param name="Name">The name of the added field or header.</param>
     private sealed record Addition(string? Part, string Field, string Name)
     {
         /// <returns>Null where envelopes have no such field.</returns>

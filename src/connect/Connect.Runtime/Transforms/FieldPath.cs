@@ -52,6 +52,7 @@ internal static class FieldPath
             }
         }
 
-        throw new ConfigException($"Incomplete backtick pair in path: [{text}], consider adding a backslash before backtick at position {at} to escape it");
+        throw new ConfigException(
+            $"Incomplete backtick pair in path: [{text}], consider adding a backslash before backtick at position {at} to escape it");
     }
 }

@@ -10,7 +10,15 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
 
     private string _delimiter = ".";
 
-    public override ConfigDefinition Config { get; } = [new(Delimiter, ConfigType.String, "Delimiter to insert between field names from the input record when generating field names for the output record") { Default = "." }];
+    public override ConfigDefinition Config { get; } =
+    [
+        new(
+            Delimiter, ConfigType.String,
+            "Delimiter to insert between field names from the input record when generating field names for the output record")
+        {
+            Default = "."
+        }
+    ];
 
     public override void Start(ConfigValues config) => _delimiter = config.GetString(Delimiter);
 

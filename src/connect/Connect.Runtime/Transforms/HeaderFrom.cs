@@ -17,9 +17,19 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Fields, ConfigType.List, "Field names in the record whose values are to be copied or moved to headers.") { IsRequired = true, Importance = ConfigImportance.High },
-        new(Headers, ConfigType.List, "Header names, in the same order as the field names listed in the fields configuration property.") { IsRequired = true, Importance = ConfigImportance.High },
-        new(Operation, ConfigType.String, "Either move if the fields are to be moved to the headers (removed from the key/value), or copy if the fields are to be copied to the headers (retained in the key/value).")
+        new(Fields, ConfigType.List, "Field names in the record whose values are to be copied or moved to headers.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High
+        },
+        new(Headers, ConfigType.List, "Header names, in the same order as the field names listed in the fields configuration property.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High
+        },
+        new(
+            Operation,
+            ConfigType.String,
+            "Either move if the fields are to be moved to the headers (removed from the key/value), "
+            + "or copy if the fields are to be copied to the headers (retained in the key/value).")
         {
             IsRequired = true, Importance = ConfigImportance.High, AllowedValues = [Move, "copy"],
         },
@@ -29,7 +39,8 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
     public override void Start(ConfigValues config)
     {
         base.Start(config);
-        (_fields, _headers, _moves) = (config.GetList(Fields), config.GetList(Headers), config.GetString(Operation).Equals(Move, StringComparison.OrdinalIgnoreCase));
+        (_fields, _headers, _moves) =
+            (config.GetList(Fields), config.GetList(Headers), config.GetString(Operation).Equals(Move, StringComparison.OrdinalIgnoreCase));
         if (_fields.Count != _headers.Count || _fields.Count == 0)
         {
             throw new ConfigException($"'{Fields}' config must have the same number of elements as '{Headers}' config, and at least one.");

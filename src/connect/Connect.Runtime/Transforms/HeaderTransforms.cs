@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>Takes away headers by their names.</summary>
+/// <summary>Removes headers by name.</summary>
 [Plugin("org.apache.kafka.connect.transforms.DropHeaders")]
 public sealed class DropHeaders : Transform
 {
@@ -10,11 +10,20 @@ public sealed class DropHeaders : Transform
 
     private IReadOnlyList<string> _names = [];
 
-    public override ConfigDefinition Config { get; } = [new(Headers, ConfigType.List, "The name of the headers to be removed.") { IsRequired = true, Importance = ConfigImportance.High, FindProblem = NonEmpty.FindProblem }];
+    public override ConfigDefinition Config { get; } =
+    [
+        new(Headers, ConfigType.List, "The name of the headers to be removed.")
+        {
+            IsRequired = true,
+            Importance = ConfigImportance.High,
+            FindProblem = NonEmpty.FindProblem
+        }
+    ];
 
     public override void Start(ConfigValues config) => _names = config.GetList(Headers);
 
-    public override ConnectRecord Apply(ConnectRecord record) => record with { Headers = [.. record.Headers.Where(header => !_names.Contains(header.Name))] };
+    public override ConnectRecord Apply(ConnectRecord record) =>
+        record with { Headers = [.. record.Headers.Where(header => !_names.Contains(header.Name))] };
 }
 
 /// <summary>Adds a header with the same value to every record.</summary>
@@ -29,7 +38,10 @@ public sealed class InsertHeader : Transform
     public override ConfigDefinition Config { get; } =
     [
         new(Name, ConfigType.String, "The name of the header.") { IsRequired = true, Importance = ConfigImportance.High },
-        new(Literal, ConfigType.String, "The literal value that is to be set as the header value on all records.") { IsRequired = true, Importance = ConfigImportance.High },
+        new(Literal, ConfigType.String, "The literal value that is to be set as the header value on all records.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High
+        },
     ];
 
     public override void Start(ConfigValues config)

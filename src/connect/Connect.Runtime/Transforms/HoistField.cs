@@ -9,7 +9,14 @@ public abstract class HoistField(bool isKey) : DataTransform(isKey)
 
     private string _name = "";
 
-    public override ConfigDefinition Config { get; } = [new(Name, ConfigType.String, "Field name for the single field that will be created in the resulting Struct or Map.") { IsRequired = true, FindProblem = NonEmpty.FindProblem }];
+    public override ConfigDefinition Config { get; } =
+    [
+        new(Name, ConfigType.String, "Field name for the single field that will be created in the resulting Struct or Map.")
+        {
+            IsRequired = true,
+            FindProblem = NonEmpty.FindProblem
+        }
+    ];
 
     public override void Start(ConfigValues config) => _name = config.GetString(Name);
 

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>Adds fields with what is known of a record, or with a constant.</summary>
+/// <summary>Adds fields with a record's metadata, or with a constant.</summary>
 public abstract class InsertField(bool isKey) : DataTransform(isKey)
 {
     private const string Topic = "topic.field";
@@ -32,7 +32,11 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
         base.Start(config);
         Add(Topic, Schema.String, record => record.Topic);
         Add(Partition, Schema.Int32, record => record.Partition);
-        Add(Offset, Schema.Int64, record => record is SinkRecord sink ? sink.Origin.Offset : throw new DataException("Offset insertion is only supported for sink connectors."));
+        Add(
+            Offset,
+            Schema.Int64,
+            record =>
+                record is SinkRecord sink ? sink.Origin.Offset : throw new DataException("Offset insertion is only supported for sink connectors."));
         Add(Timestamp, LogicalTypes.TimestampSchema, record => record.Timestamp?.UtcDateTime);
         Add(Static, Schema.String, _ => config.Find(StaticValue));
         if (_insertions.Count == 0)
@@ -50,7 +54,10 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
             if (config.Find(setting) is { Length: > 0 } name)
             {
                 var field = name[^1] is '!' or '?' ? name[..^1] : name;
-                _insertions.Add((field.Length > 0 ? field : throw new ConfigException(setting, name, "It has no name for the field"), name.EndsWith('!') ? schema : schema.Optional(), value));
+                _insertions.Add(
+                    (
+                        field.Length > 0 ? field : throw new ConfigException(setting, name, "It has no name for the field"),
+                        name.EndsWith('!') ? schema : schema.Optional(), value));
             }
         }
     }
@@ -70,7 +77,7 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
             {
                 if (value(record) is { } known)
                 {
-                    // Without a schema, a time would be no more than a text.
+                    // Write milliseconds, because without a schema a time would be serialized as a plain string.
                     map[name] = known is DateTime time ? LogicalValues.MillisecondsOf(time) : known;
                 }
             }
@@ -79,7 +86,8 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
         }
 
         var from = AsStruct(data, Purpose);
-        var result = new Struct(Derive(schema, old => old with { Fields = [.. old.Fields, .. _insertions.Select(one => new Field(one.Name, one.Schema))] }));
+        var result = new Struct(
+            Derive(schema, old => old with { Fields = [.. old.Fields, .. _insertions.Select(one => new Field(one.Name, one.Schema))] }));
         for (var i = 0; i < schema.Fields.Count; i++)
         {
             result[schema.Fields[i].Name] = ValueOf(from, i);

@@ -4,7 +4,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>Times in a format of Java's <c>SimpleDateFormat</c>, such as <c>yyyy-MM-dd'T'HH:mm:ss.SSSXXX</c>, in UTC, with English names and weeks that begin on Sunday.</summary>
+/// <summary>
+/// Times in a format of Java's <c>SimpleDateFormat</c>, such as <c>yyyy-MM-dd'T'HH:mm:ss.SSSXXX</c>, in UTC, with English names and
+/// weeks that begin on Sunday.
+/// </summary>
 internal sealed class JavaDateFormat
 {
     private const string Letters = "GyYMLwWDdFEuaHkKhmsSzZX";
@@ -26,15 +29,15 @@ internal sealed class JavaDateFormat
         return text.ToString();
     }
 
-    /// <summary>As in Java, what follows in the text is left alone, and the 32nd of a month is the first of the next.</summary>
-    /// <exception cref="DataException">The text has another form.</exception>
+    /// <summary>Parses a time. As in Java, trailing text is ignored, and the 32nd of a month is the first of the next.</summary>
+    /// <exception cref="DataException">The string does not match the format.</exception>
     public DateTime Parse(string text)
     {
         var reader = new JavaDateReader(text);
         for (var i = 0; i < _parts.Count; i++)
         {
             var (letter, count, literal) = _parts[i];
-            // Digits that follow each other directly belong to the next field after as many as the letters.
+            // If another field follows directly, read only as many digits as this field has letters.
             var isCounted = i + 1 < _parts.Count && _parts[i + 1].Letter != default;
             if (!(letter == default ? reader.TrySkip(literal) : reader.TryRead(letter, count, isCounted)))
             {
@@ -72,7 +75,7 @@ internal sealed class JavaDateFormat
         }
     }
 
-    /// <summary>Two quotes are one, within a quoted text and outside.</summary>
+    /// <summary>Two quotes stand for one, both inside and outside a quoted string.</summary>
     private static string ReadQuoted(string format, ref int at)
     {
         var text = new StringBuilder();
@@ -138,9 +141,11 @@ internal sealed class JavaDateFormat
     private static (int Year, int Week) WeekOf(DateTime time)
     {
         var lastDay = time.AddDays(6 - (int)time.DayOfWeek);
-        return lastDay.Year > time.Year ? (lastDay.Year, 1) : (time.Year, ((time.DayOfYear - 1 + (int)new DateTime(time.Year, 1, 1).DayOfWeek) / 7) + 1);
+        return lastDay.Year > time.Year
+            ? (lastDay.Year, 1)
+            : (time.Year, ((time.DayOfYear - 1 + (int)new DateTime(time.Year, 1, 1).DayOfWeek) / 7) + 1);
     }
 
-    /// <param name="Letter">None for a text that stands there as it is.</param>
+    /// <param name="Letter">The pattern letter; the default character for literal text.</param>
     private readonly record struct Part(char Letter, int Count, string Text);
 }

@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>Reads the fields of a time one after the other, as generously as Java does.</summary>
+/// <summary>Reads the fields of a time one after the other, as leniently as Java does.</summary>
 internal sealed class JavaDateReader(string text)
 {
-    /// <summary>Years of two digits lie within these many years from now on, or in the rest of the century before.</summary>
+    /// <summary>A two-digit year is at most this many years in the future, and otherwise in the past, within one century.</summary>
     private const int YearsAhead = 20;
 
     private static readonly string[] Zones = ["UTC", "GMT", "UT", "Z"];
@@ -36,7 +36,8 @@ internal sealed class JavaDateReader(string text)
         switch (letter)
         {
             case 'M' or 'L' when count > 2:
-                return TryReadName([.. names.MonthNames.Take(12), .. names.AbbreviatedMonthNames.Take(12)], out var month) && TrySet('M', (month % 12) + 1);
+                return TryReadName([.. names.MonthNames.Take(12), .. names.AbbreviatedMonthNames.Take(12)], out var month)
+                    && TrySet('M', (month % 12) + 1);
             case 'E':
                 return TryReadName([.. names.DayNames, .. names.AbbreviatedDayNames], out _);
             case 'a':
@@ -56,11 +57,11 @@ internal sealed class JavaDateReader(string text)
         return TrySet(letter == 'L' ? 'M' : letter, letter == 'y' && count <= 2 && _at - start == 2 && number >= 0 ? FullYear((int)number) : number);
     }
 
-    /// <summary>Puts the fields together. Those that are too large move on to the next higher one.</summary>
+    /// <summary>Combines the fields. A field that is too large carries over into the next higher one.</summary>
     public bool TryFinish(out DateTime time)
     {
         time = default;
-        // Weeks are written and not read: no day follows from them without a day of the week.
+        // Week fields can be written but not parsed: they give no date without a day of the week.
         if (_fields.Keys.Any(letter => letter is 'Y' or 'w' or 'W' or 'F'))
         {
             return false;

@@ -8,14 +8,14 @@ namespace Milena.Connect.Runtime.Transforms;
 /// <summary>A regular expression in Java's syntax, for the names of topics: Connect's configurations have them.</summary>
 internal sealed class JavaPattern
 {
-    /// <summary>Patterns that look back and forth can take for ever.</summary>
+    /// <summary>The timeout of a match, because a pattern that backtracks can take forever.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private readonly Regex _whole;
     private readonly Regex _part;
     private readonly List<string> _names;
 
-    /// <exception cref="ArgumentException">It is no pattern, or has what .NET lacks.</exception>
+    /// <exception cref="ArgumentException">The pattern is invalid, or uses a feature that .NET lacks.</exception>
     public JavaPattern(string pattern)
     {
         var translation = new JavaPatternTranslation(pattern);
@@ -38,17 +38,18 @@ internal sealed class JavaPattern
         }
     }
 
-    /// <summary>Whether the pattern describes a text from its beginning to its end.</summary>
+    /// <summary>Whether the pattern matches the whole string.</summary>
     /// <exception cref="DataException">The pattern takes too long.</exception>
     public bool IsMatch(string text) => InTime(text, () => _whole.IsMatch(text));
 
-    /// <summary>Makes a function that replaces the first place that the pattern describes.</summary>
-    /// <param name="replacement">With <c>$1</c> and <c>${name}</c> for groups, and a backslash before a <c>$</c> that is one.</param>
+    /// <summary>Creates a function that replaces the first match.</summary>
+    /// <param name="replacement">With <c>$1</c> and <c>${name}</c> for groups, and a backslash before a literal <c>$</c>.</param>
     /// <exception cref="ConfigException">The pattern has no such group.</exception>
     public Func<string, string> Replace(string replacement)
     {
         var parts = Parse(replacement);
-        return text => InTime(text, () => _part.Replace(text, match => string.Concat(parts.Select(part => part.Text ?? match.Groups[part.Group].Value)), 1));
+        return text =>
+            InTime(text, () => _part.Replace(text, match => string.Concat(parts.Select(part => part.Text ?? match.Groups[part.Group].Value)), 1));
     }
 
     private static T InTime<T>(string text, Func<T> match)
@@ -94,10 +95,12 @@ internal sealed class JavaPattern
 
         ConfigException Wrong(string reason) => new("replacement", replacement, reason);
 
-        // As many digits belong to the number as there are groups: $12 is the first group and a 2 where there are fewer than twelve.
+        // Read digits for as long as they name a group: with fewer than twelve groups, $12 is the first group followed by a 2.
         int ReadNumber(string text, ref int at)
         {
-            var number = at < text.Length && char.IsAsciiDigit(text[at]) ? text[at] - '0' : throw Wrong("a $ must be followed by the number or {name} of a group, or follow a backslash");
+            var number = at < text.Length && char.IsAsciiDigit(text[at])
+                ? text[at] - '0'
+                : throw Wrong("a $ must be followed by the number or {name} of a group, or follow a backslash");
             while (at + 1 < text.Length && char.IsAsciiDigit(text[at + 1]) && (10 * number) + text[at + 1] - '0' < _names.Count)
             {
                 number = (10 * number) + text[++at] - '0';

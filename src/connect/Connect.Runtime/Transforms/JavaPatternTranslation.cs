@@ -6,8 +6,8 @@ namespace Milena.Connect.Runtime.Transforms;
 
 /// <summary>Turns a pattern in Java's syntax into one of .NET.</summary>
 /// <remarks>
-/// Different are groups with names, which Java counts like all others; possessive quantifiers (<c>.*+</c>); quotes (<c>\Q…\E</c>); and POSIX classes (<c>\p{Alpha}</c>).
-/// Character classes within others are refused.
+/// The differences are named groups, which Java numbers like all others; possessive quantifiers (<c>.*+</c>); quotes (<c>\Q…\E</c>); and POSIX
+/// classes (<c>\p{Alpha}</c>). Nested character classes are refused.
 /// </remarks>
 internal sealed class JavaPatternTranslation
 {
@@ -36,7 +36,7 @@ internal sealed class JavaPatternTranslation
     /// <summary>Where in the result the last piece begins, which a quantifier would repeat.</summary>
     private int _piece;
 
-    /// <exception cref="ArgumentException">It has what .NET lacks.</exception>
+    /// <exception cref="ArgumentException">The pattern uses a feature that .NET lacks.</exception>
     public JavaPatternTranslation(string pattern)
     {
         _from = pattern;
@@ -50,7 +50,7 @@ internal sealed class JavaPatternTranslation
 
     public string Result { get; }
 
-    /// <summary>By their numbers; empty for groups without a name, and for the whole.</summary>
+    /// <summary>The group names by group number; empty for unnamed groups and for the whole match.</summary>
     public List<string> GroupNames => _names;
 
     private void Next()
@@ -89,7 +89,7 @@ internal sealed class JavaPatternTranslation
         }
     }
 
-    /// <summary>A plus behind a quantifier keeps what it has matched, as an atomic group does.</summary>
+    /// <summary>A plus after a quantifier makes it possessive, which is translated to an atomic group.</summary>
     private void Repeat(string quantifier)
     {
         if (_at < _from.Length && _from[_at] == '+')
@@ -170,7 +170,11 @@ internal sealed class JavaPatternTranslation
             case 'k' when _at < _from.Length && _from[_at] == '<':
                 _at++;
                 var name = ReadUntil('>');
-                _to.Append(CultureInfo.InvariantCulture, $@"(?:\{(_names.IndexOf(name) is var group and > 0 ? group : throw new ArgumentException($"There is no group <{name}> before: {_from}"))})");
+                _to.Append(
+                    CultureInfo.InvariantCulture,
+                    $@"(?:\{(_names.IndexOf(name) is var group and > 0
+                        ? group
+                        : throw new ArgumentException($"There is no group <{name}> before: {_from}"))})");
                 break;
             case 'p' or 'P' when _at < _from.Length && _from[_at] == '{':
                 _at++;

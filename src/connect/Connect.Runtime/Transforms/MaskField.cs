@@ -15,8 +15,13 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Fields, ConfigType.List, "Names of fields to mask.") { IsRequired = true, Importance = ConfigImportance.High, FindProblem = NonEmpty.FindProblem },
-        new(Replacement, ConfigType.String, "Custom value replacement, that will be applied to all 'fields' values (numeric or non-empty string values only).")
+        new(Fields, ConfigType.List, "Names of fields to mask.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, FindProblem = NonEmpty.FindProblem
+        },
+        new(
+            Replacement, ConfigType.String,
+            "Custom value replacement, that will be applied to all 'fields' values (numeric or non-empty string values only).")
         {
             Importance = ConfigImportance.Low, FindProblem = NonEmpty.FindProblem,
         },
@@ -89,7 +94,8 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
         };
     }
 
-    private static BigDecimal Number(string text) => BigDecimal.TryParse(text, out var number) ? number : throw new DataException($"Unable to convert {text} to a number");
+    private static BigDecimal Number(string text) =>
+        BigDecimal.TryParse(text, out var number) ? number : throw new DataException($"Unable to convert {text} to a number");
 
     private static SchemaType TypeOf(object number) => number switch
     {

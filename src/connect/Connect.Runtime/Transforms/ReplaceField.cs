@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>Takes away fields, keeps only some, or gives them other names.</summary>
+/// <summary>Removes fields, keeps only some, or renames them.</summary>
 public abstract class ReplaceField(bool isKey) : DataTransform(isKey)
 {
     private const string Exclude = "exclude";
@@ -29,7 +29,9 @@ public abstract class ReplaceField(bool isKey) : DataTransform(isKey)
         foreach (var pair in config.GetList(Renames))
         {
             var names = pair.Split(':', StringSplitOptions.TrimEntries);
-            _names[names[0]] = names is [_, { Length: > 0 } name] ? name : throw new ConfigException(Renames, pair, "Invalid rename mapping: it has the form old:new");
+            _names[names[0]] = names is [_, { Length: > 0 } name]
+                ? name
+                : throw new ConfigException(Renames, pair, "Invalid rename mapping: it has the form old:new");
         }
     }
 
@@ -60,7 +62,13 @@ public abstract class ReplaceField(bool isKey) : DataTransform(isKey)
         }
 
         var from = AsStruct(data, Purpose);
-        var result = new Struct(Derive(schema, old => old with { Fields = [.. old.Fields.Where(field => Stays(field.Name)).Select(field => field with { Name = NameOf(field.Name) })] }));
+        var result = new Struct(
+            Derive(
+                schema,
+                old => old with
+                {
+                    Fields = [.. old.Fields.Where(field => Stays(field.Name)).Select(field => field with { Name = NameOf(field.Name) })]
+                }));
         for (var i = 0; i < schema.Fields.Count; i++)
         {
             if (Stays(schema.Fields[i].Name))

@@ -14,7 +14,10 @@ public sealed class RegexRouter : Transform
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Pattern, ConfigType.String, "Regular expression to use for matching.") { IsRequired = true, Importance = ConfigImportance.High, FindProblem = JavaPattern.FindProblem },
+        new(Pattern, ConfigType.String, "Regular expression to use for matching.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, FindProblem = JavaPattern.FindProblem
+        },
         new(Replacement, ConfigType.String, "Replacement string.") { IsRequired = true, Importance = ConfigImportance.High },
     ];
 
@@ -24,7 +27,8 @@ public sealed class RegexRouter : Transform
         _replace = _pattern.Replace(config.GetString(Replacement));
     }
 
-    public override ConnectRecord Apply(ConnectRecord record) => _pattern.IsMatch(record.Topic) ? record with { Topic = _replace(record.Topic) } : record;
+    public override ConnectRecord Apply(ConnectRecord record) =>
+        _pattern.IsMatch(record.Topic) ? record with { Topic = _replace(record.Topic) } : record;
 }
 
 /// <summary>Adds the time of a record to its topic, for topics by day.</summary>
@@ -39,15 +43,28 @@ public sealed class TimestampRouter : Transform
 
     public override ConfigDefinition Config { get; } =
     [
-        new(TopicFormat, ConfigType.String, "Format string which can contain ${topic} and ${timestamp} as placeholders for the topic and timestamp, respectively.") { Default = "${topic}-${timestamp}", Importance = ConfigImportance.High },
-        new(TimestampFormat, ConfigType.String, "Format string for the timestamp that is compatible with java.text.SimpleDateFormat.") { Default = "yyyyMMdd", Importance = ConfigImportance.High },
+        new(
+            TopicFormat, ConfigType.String,
+            "Format string which can contain ${topic} and ${timestamp} as placeholders for the topic and timestamp, respectively.")
+        {
+            Default = "${topic}-${timestamp}", Importance = ConfigImportance.High
+        },
+        new(TimestampFormat, ConfigType.String, "Format string for the timestamp that is compatible with java.text.SimpleDateFormat.")
+        {
+            Default = "yyyyMMdd", Importance = ConfigImportance.High
+        },
     ];
 
-    public override void Start(ConfigValues config) => (_topic, _time) = (config.GetString(TopicFormat), new JavaDateFormat(config.GetString(TimestampFormat)));
+    public override void Start(ConfigValues config) =>
+        (_topic, _time) = (config.GetString(TopicFormat), new JavaDateFormat(config.GetString(TimestampFormat)));
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
         var time = record.Timestamp ?? throw new DataException($"Timestamp missing on a record of the topic {record.Topic}");
-        return record with { Topic = _topic.Replace("${topic}", record.Topic, StringComparison.Ordinal).Replace("${timestamp}", _time.Format(time.UtcDateTime), StringComparison.Ordinal) };
+        return record with
+        {
+            Topic = _topic.Replace("${topic}", record.Topic, StringComparison.Ordinal)
+                .Replace("${timestamp}", _time.Format(time.UtcDateTime), StringComparison.Ordinal)
+        };
     }
 }

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>Turns times into texts, numbers or times of another type, and back.</summary>
+/// <summary>Converts times to strings, numbers or other time types, and back.</summary>
 public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
 {
     private const string Name = "field";
@@ -26,10 +26,27 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Name, ConfigType.String, "The field containing the timestamp, or empty if the entire value is a timestamp") { Default = "", Importance = ConfigImportance.High },
-        new(Target, ConfigType.String, "The desired timestamp representation: string, unix, Date, Time, or Timestamp") { IsRequired = true, Importance = ConfigImportance.High, AllowedValues = ["string", "unix", "Date", "Time", "Timestamp"] },
-        new(TextFormat, ConfigType.String, "A SimpleDateFormat-compatible format for the timestamp. Used to generate the output when type=string or used to parse the input if the input is a string.") { Default = "" },
-        new(Precision, ConfigType.String, "The desired Unix precision for the timestamp: seconds, milliseconds, microseconds, or nanoseconds. Used to generate the output when type=unix or used to parse the input if the input is a Long.")
+        new(Name, ConfigType.String, "The field containing the timestamp, or empty if the entire value is a timestamp")
+        {
+            Default = "", Importance = ConfigImportance.High
+        },
+        new(Target, ConfigType.String, "The desired timestamp representation: string, unix, Date, Time, or Timestamp")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, AllowedValues = ["string", "unix", "Date", "Time", "Timestamp"]
+        },
+        new(
+            TextFormat,
+            ConfigType.String,
+            "A SimpleDateFormat-compatible format for the timestamp. Used to generate the output when type=string or used to parse the input if the "
+            + "input is a string.")
+        {
+            Default = ""
+        },
+        new(
+            Precision,
+            ConfigType.String,
+            "The desired Unix precision for the timestamp: seconds, milliseconds, microseconds, or nanoseconds. "
+            + "Used to generate the output when type=unix or used to parse the input if the input is a Long.")
         {
             Default = "milliseconds", Importance = ConfigImportance.Low, AllowedValues = [.. TicksOf.Keys],
         },
@@ -67,7 +84,10 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
             return With(record, null, map);
         }
 
-        var changed = Derive(schema, old => old with { Fields = [.. old.Fields.Select(field => field.Name == _field ? field with { Schema = TargetOf(field.Schema) } : field)] });
+        var changed = Derive(
+            schema,
+            old =>
+                old with { Fields = [.. old.Fields.Select(field => field.Name == _field ? field with { Schema = TargetOf(field.Schema) } : field)] });
         if (data is null)
         {
             return With(record, changed, null);
@@ -85,7 +105,8 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
 
     private Schema TargetOf(Schema old)
     {
-        if (old.Name is not (LogicalTypes.Timestamp or LogicalTypes.Date or LogicalTypes.Time) && old is not { Type: SchemaType.String } and not { Type: SchemaType.Int64 })
+        if (old.Name is not (LogicalTypes.Timestamp or LogicalTypes.Date or LogicalTypes.Time)
+            && old is not { Type: SchemaType.String } and not { Type: SchemaType.Int64 })
         {
             throw new DataException($"Schema {old} does not correspond to a known timestamp type format");
         }
@@ -101,12 +122,14 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
         return old.IsOptional ? schema.Optional() : schema;
     }
 
-    /// <summary>Connect's times have milliseconds.</summary>
+    /// <summary>Truncates to milliseconds, the precision of Connect's times.</summary>
     private DateTime OfUnix(long number)
     {
         try
         {
-            return DateTime.UnixEpoch.AddTicks((_ticks == 0 ? number / TimeSpan.NanosecondsPerTick : checked(number * _ticks)) / TimeSpan.TicksPerMillisecond * TimeSpan.TicksPerMillisecond);
+            return DateTime.UnixEpoch.AddTicks(
+                (_ticks == 0 ? number / TimeSpan.NanosecondsPerTick : checked(number * _ticks))
+                / TimeSpan.TicksPerMillisecond * TimeSpan.TicksPerMillisecond);
         }
         catch (Exception e) when (e is OverflowException or ArgumentOutOfRangeException)
         {
@@ -114,7 +137,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
         }
     }
 
-    /// <summary>An int64 of nanoseconds ends in the year 2262. Later times become its last one, as in Java.</summary>
+    /// <summary>An int64 of nanoseconds ends in the year 2262. Later times are clamped to it, as in Java.</summary>
     private static long NanosecondsOf(long ticks) => (long)Int128.Clamp((Int128)ticks * TimeSpan.NanosecondsPerTick, long.MinValue, long.MaxValue);
 
     private object? Converted(object? value)

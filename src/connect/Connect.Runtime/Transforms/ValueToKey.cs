@@ -13,7 +13,10 @@ public sealed class ValueToKey() : DataTransform(isKey: false)
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Fields, ConfigType.List, "Field names on the record value to extract as the record key.") { IsRequired = true, Importance = ConfigImportance.High, FindProblem = NonEmpty.FindProblem },
+        new(Fields, ConfigType.List, "Field names on the record value to extract as the record key.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, FindProblem = NonEmpty.FindProblem
+        },
         ReplaceNullKey,
     ];
 
@@ -32,7 +35,11 @@ public sealed class ValueToKey() : DataTransform(isKey: false)
         }
 
         var from = AsStruct(record.Value, Purpose);
-        var key = new Struct(Derive(schema, old => Schema.OfStruct(null, [.. _fields.Select(field => old.FieldOf(field) ?? throw new DataException($"Field does not exist: {field}"))])));
+        var key = new Struct(
+            Derive(
+                schema,
+                old => Schema.OfStruct(
+                    null, [.. _fields.Select(field => old.FieldOf(field) ?? throw new DataException($"Field does not exist: {field}"))])));
         foreach (var field in _fields)
         {
             key[field] = ValueOf(from, schema.IndexOf(field));

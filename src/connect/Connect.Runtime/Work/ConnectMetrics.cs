@@ -3,14 +3,15 @@ using System.Diagnostics.Metrics;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>What workers tell OpenTelemetry: <c>AddMeter(ConnectMetrics.Name)</c>.</summary>
+/// <summary>The metrics of workers, for OpenTelemetry: <c>AddMeter(ConnectMetrics.Name)</c>.</summary>
 /// <remarks>
-/// Each instrument is named after a metric of Kafka's worker and the group that it stands in there: <c>source-record-write-total</c> of <c>source-task-metrics</c> is
-/// <c>kafka.connect.source-task.source-record-write-total</c>, which Prometheus shows as <c>kafka_connect_source_task_source_record_write_total</c>. Averages and maxima of Kafka's are histograms.
+/// Each instrument is named after a metric of Kafka's worker and the group that it stands in there: <c>source-record-write-total</c> of
+/// <c>source-task-metrics</c> is <c>kafka.connect.source-task.source-record-write-total</c>, which Prometheus shows as
+/// <c>kafka_connect_source_task_source_record_write_total</c>. Averages and maxima of Kafka's are histograms.
 /// </remarks>
 public static class ConnectMetrics
 {
-    /// <summary>Of the meter.</summary>
+    /// <summary>The name of the meter.</summary>
     public const string Name = "Milena.Connect";
 
     private const string Worker = "kafka.connect.worker.";
@@ -21,30 +22,46 @@ public static class ConnectMetrics
 
     private static readonly Meter Meter = new(Name);
 
-    private static readonly UpDownCounter<int> Connectors = Meter.CreateUpDownCounter<int>($"{Worker}connector-count", "{connector}", "Connectors that this worker runs.");
-    private static readonly UpDownCounter<int> Tasks = Meter.CreateUpDownCounter<int>($"{Worker}task-count", "{task}", "Tasks that this worker runs.");
+    private static readonly UpDownCounter<int> Connectors =
+        Meter.CreateUpDownCounter<int>($"{Worker}connector-count", "{connector}", "Connectors that this worker runs.");
+    private static readonly UpDownCounter<int> Tasks =
+        Meter.CreateUpDownCounter<int>($"{Worker}task-count", "{task}", "Tasks that this worker runs.");
     private static readonly (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) ConnectorStarts = StartsOf("connector");
     private static readonly (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) TaskStarts = StartsOf("task");
 
-    private static readonly Histogram<int> BatchSize = Meter.CreateHistogram<int>($"{Task}batch-size", "{record}", "Records that a plug-in gave or got at once.");
-    private static readonly Histogram<double> CommitTime = Meter.CreateHistogram<double>($"{Task}offset-commit-time-ms", "ms", "The time that storing offsets took.");
-    private static readonly Counter<long> FailedCommits = Meter.CreateCounter<long>($"{Task}offset-commit-failure-total", "{commit}", "Offsets that could not be stored, and are tried again.");
+    private static readonly Histogram<int> BatchSize =
+        Meter.CreateHistogram<int>($"{Task}batch-size", "{record}", "Records that a plug-in gave or got at once.");
+    private static readonly Histogram<double> CommitTime =
+        Meter.CreateHistogram<double>($"{Task}offset-commit-time-ms", "ms", "The time that storing offsets took.");
+    private static readonly Counter<long> FailedCommits =
+        Meter.CreateCounter<long>($"{Task}offset-commit-failure-total", "{commit}", "Offsets that could not be stored, and are tried again.");
 
-    private static readonly Counter<long> Polled = Meter.CreateCounter<long>($"{Source}source-record-poll-total", "{record}", "Records that a source gave, before transforms.");
-    private static readonly Counter<long> Written = Meter.CreateCounter<long>($"{Source}source-record-write-total", "{record}", "Records of a source that were sent to their topics.");
-    private static readonly Histogram<double> PollTime = Meter.CreateHistogram<double>($"{Source}poll-batch-time-ms", "ms", "The time that a source took for a batch.");
+    private static readonly Counter<long> Polled =
+        Meter.CreateCounter<long>($"{Source}source-record-poll-total", "{record}", "Records that a source gave, before transforms.");
+    private static readonly Counter<long> Written =
+        Meter.CreateCounter<long>($"{Source}source-record-write-total", "{record}", "Records of a source that were sent to their topics.");
+    private static readonly Histogram<double> PollTime =
+        Meter.CreateHistogram<double>($"{Source}poll-batch-time-ms", "ms", "The time that a source took for a batch.");
 
-    private static readonly Counter<long> Read = Meter.CreateCounter<long>($"{Sink}sink-record-read-total", "{record}", "Records that were read for a sink, before transforms.");
+    private static readonly Counter<long> Read =
+        Meter.CreateCounter<long>($"{Sink}sink-record-read-total", "{record}", "Records that were read for a sink, before transforms.");
     private static readonly Counter<long> Put = Meter.CreateCounter<long>($"{Sink}sink-record-send-total", "{record}", "Records that a sink took.");
-    private static readonly Histogram<double> PutTime = Meter.CreateHistogram<double>($"{Sink}put-batch-time-ms", "ms", "The time that a sink took for a batch.");
+    private static readonly Histogram<double> PutTime =
+        Meter.CreateHistogram<double>($"{Sink}put-batch-time-ms", "ms", "The time that a sink took for a batch.");
 
-    private static readonly Counter<long> RecordErrors = Meter.CreateCounter<long>($"{Errors}total-record-errors", "{error}", "Errors while records were handled, those among them that another try mended.");
-    private static readonly Counter<long> RecordFailures = Meter.CreateCounter<long>($"{Errors}total-record-failures", "{record}", "Records that could not be handled.");
-    private static readonly Counter<long> Skipped = Meter.CreateCounter<long>($"{Errors}total-records-skipped", "{record}", "Records that were passed over.");
+    private static readonly Counter<long> RecordErrors = Meter.CreateCounter<long>(
+        $"{Errors}total-record-errors", "{error}", "Errors while records were handled, those among them that another try mended.");
+    private static readonly Counter<long> RecordFailures =
+        Meter.CreateCounter<long>($"{Errors}total-record-failures", "{record}", "Records that could not be handled.");
+    private static readonly Counter<long> Skipped =
+        Meter.CreateCounter<long>($"{Errors}total-records-skipped", "{record}", "Records that were passed over.");
     private static readonly Counter<long> Retries = Meter.CreateCounter<long>($"{Errors}total-retries", "{try}", "Tries after the first one.");
-    private static readonly Counter<long> Logged = Meter.CreateCounter<long>($"{Errors}total-errors-logged", "{error}", "Records that were passed over and logged.");
-    private static readonly Counter<long> DeadLetters = Meter.CreateCounter<long>($"{Errors}deadletterqueue-produce-requests", "{record}", "Records for the topic of dead letters.");
-    private static readonly Counter<long> LostLetters = Meter.CreateCounter<long>($"{Errors}deadletterqueue-produce-failures", "{flush}", "Failures to write to the topic of dead letters.");
+    private static readonly Counter<long> Logged =
+        Meter.CreateCounter<long>($"{Errors}total-errors-logged", "{error}", "Records that were passed over and logged.");
+    private static readonly Counter<long> DeadLetters =
+        Meter.CreateCounter<long>($"{Errors}deadletterqueue-produce-requests", "{record}", "Records for the topic of dead letters.");
+    private static readonly Counter<long> LostLetters =
+        Meter.CreateCounter<long>($"{Errors}deadletterqueue-produce-failures", "{flush}", "Failures to write to the topic of dead letters.");
 
     internal static void NoteJob(JobId job, int change) => (job.Task is null ? Connectors : Tasks).Add(change, Of(job.Connector, null));
 

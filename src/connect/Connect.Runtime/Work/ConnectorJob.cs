@@ -36,7 +36,7 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
 
     public string? Version => _connector.Version;
 
-    /// <summary>A paused connector goes on watching what there is to divide, and its tasks rest.</summary>
+    /// <summary>Ignored: a paused connector keeps watching for work to divide. Only its tasks pause.</summary>
     public bool IsPaused
     {
         set
@@ -53,7 +53,7 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     public async Task RunAsync(Action started, CancellationToken stopping)
     {
         await using var _ = stopping.Register(() => _abandoning.CancelAfter(_grace));
-        // Tasks wait for it, also where the worker that divided the work was killed before.
+        // Tasks wait for the fencing. Do it here too, in case the worker that divided the work was killed before it fenced.
         await FenceAsync(stopping);
         await CallAsync(async () => await _connector.StartAsync(this, _connector.Config.Parse(_settings), stopping));
         started();
@@ -80,7 +80,9 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         _abandoning.Dispose();
     }
 
-    /// <summary>Calls the plug-in on a thread that it may block. One that does not come back does not keep the connector from its end, and the worker from sharing out its work.</summary>
+    /// <summary>
+    /// Calls the plug-in on a thread that it may block. A call that never returns blocks neither the connector's stop nor the worker's rebalance.
+    /// </summary>
     private Task CallAsync(Func<Task> call) => Task.Run(call, CancellationToken.None).WaitAsync(_abandoning.Token);
 
     private async Task DivideAsync(CancellationToken stopping)
@@ -95,7 +97,8 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         }
 
         var now = _store.Connectors.GetValueOrDefault(_config.Name);
-        // A task reads the connector's settings too, so that it begins anew after each change of them. With newer settings, another run divides the work.
+        // Tasks also read the connector's settings, so write the tasks after every change of these, which restarts them. If there are newer settings,
+        // leave that to the next run.
         if (now?.Version == _config.Version && (now.TasksVersion < now.Version || !AreEqual(now.Tasks, tasks)))
         {
             await _store.WriteConfigsAsync(ConfigReplay.Tasks(_config.Name, tasks), stopping);
@@ -103,15 +106,24 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         }
     }
 
-    private Task FenceAsync(CancellationToken stopping) => _writesInTransactions ? _parts.Fence!.FenceAsync(_config.Name, always: false, stopping) : Task.CompletedTask;
+    private Task FenceAsync(CancellationToken stopping) =>
+        _writesInTransactions ? _parts.Fence!.FenceAsync(_config.Name, always: false, stopping) : Task.CompletedTask;
 
-    /// <summary>Most connectors copy their settings into those of their tasks. The topic gets the references to secrets, and not the secrets.</summary>
+    /// <summary>
+    /// Most connectors copy their settings into those of their tasks. The topic gets the references to secrets, and not the secrets.
+    /// </summary>
     private Dictionary<string, string?> WithoutSecrets(IReadOnlyDictionary<string, string?> task) =>
-        task.ToDictionary(one => one.Key, one => _settings.TryGetValue(one.Key, out var resolved) && resolved == one.Value ? _config.Settings[one.Key] : one.Value);
+        task.ToDictionary(
+            one => one.Key, one => _settings.TryGetValue(one.Key, out var resolved) && resolved == one.Value ? _config.Settings[one.Key] : one.Value);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The connector {Connector} does not end within {Grace}: the worker goes on without it")]
     private static partial void DoesNotEnd(ILogger log, string connector, TimeSpan grace);
 
-    private static bool AreEqual(ImmutableArray<ImmutableSortedDictionary<string, string?>> old, IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks) =>
-        old.Length == tasks.Count && old.Zip(tasks).All(pair => pair.First.Count == pair.Second.Count && pair.First.All(one => pair.Second.TryGetValue(one.Key, out var value) && value == one.Value));
+    private static bool AreEqual(
+        ImmutableArray<ImmutableSortedDictionary<string, string?>> old, IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks) =>
+        old.Length == tasks.Count
+            && old.Zip(tasks)
+                .All(
+                    pair => pair.First.Count == pair.Second.Count
+                        && pair.First.All(one => pair.Second.TryGetValue(one.Key, out var value) && value == one.Value));
 }

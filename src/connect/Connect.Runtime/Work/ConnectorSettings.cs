@@ -9,7 +9,7 @@ internal static class ConnectorSettings
     public const string Class = "connector.class";
     public const string PluginVersion = "connector.plugin.version";
 
-    /// <summary>Behind the prefix of a converter, a transform or a predicate: <c>value.converter.plugin.version</c>.</summary>
+    /// <summary>Follows the prefix of a converter, transform or predicate: <c>value.converter.plugin.version</c>.</summary>
     public const string VersionOfPlugin = "plugin.version";
 
     public const string MaxTasks = "tasks.max";
@@ -26,42 +26,104 @@ internal static class ConnectorSettings
     private const string CommonGroup = "Common";
     private const string ErrorGroup = "Error Handling";
 
-    /// <summary>Of sources and sinks.</summary>
+    /// <summary>The settings of both sources and sinks.</summary>
     public static ConfigDefinition Common { get; } =
     [
-        new(Name, ConfigType.String, "Globally unique name to use for this connector.") { IsRequired = true, Importance = ConfigImportance.High, Group = CommonGroup, DisplayName = "Connector name" },
+        new(Name, ConfigType.String, "Globally unique name to use for this connector.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, Group = CommonGroup, DisplayName = "Connector name"
+        },
         new(Class, ConfigType.String, "The connector's class. Java's names work, also without their package and without the ending Connector.")
         {
             IsRequired = true, Importance = ConfigImportance.High, Group = CommonGroup, DisplayName = "Connector class", Width = ConfigWidth.Long,
         },
-        new(PluginVersion, ConfigType.String, "The version of the connector, where there are several: 1.2.0, or a range such as [1.2,2.0). Without it, the newest.") { Group = CommonGroup, DisplayName = "Connector version" },
+        new(
+            PluginVersion, ConfigType.String,
+            "The version of the connector, where there are several: 1.2.0, or a range such as [1.2,2.0). Without it, the newest.")
+        {
+            Group = CommonGroup, DisplayName = "Connector version"
+        },
         new(MaxTasks, ConfigType.Int, "Maximum number of tasks to use for this connector.")
         {
-            Default = "1", Importance = ConfigImportance.High, Group = CommonGroup, DisplayName = "Tasks max", Width = ConfigWidth.Short, FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null,
+            Default = "1", Importance = ConfigImportance.High, Group = CommonGroup, DisplayName = "Tasks max", Width = ConfigWidth.Short,
+            FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null,
         },
-        new(EnforceMax, ConfigType.Boolean, "Whether a connector that makes more tasks than that fails.") { Default = "true", Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Enforce tasks max", Width = ConfigWidth.Short },
-        new(KeyConverter, ConfigType.Class, "Turns keys into bytes and back. Without it, the worker's is used.") { Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Key converter class", Width = ConfigWidth.Short },
-        new($"{KeyConverter}.{VersionOfPlugin}", ConfigType.String, "The version of the key converter, where there are several.") { Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Key converter version" },
-        new(ValueConverter, ConfigType.Class, "Turns values into bytes and back. Without it, the worker's is used.") { Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Value converter class", Width = ConfigWidth.Short },
-        new($"{ValueConverter}.{VersionOfPlugin}", ConfigType.String, "The version of the value converter, where there are several.") { Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Value converter version" },
-        new(HeaderConverter, ConfigType.Class, "Turns the values of headers into bytes and back. Without it, the worker's is used.") { Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Header converter class", Width = ConfigWidth.Short },
-        new($"{HeaderConverter}.{VersionOfPlugin}", ConfigType.String, "The version of the header converter, where there are several.") { Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Header converter version" },
-        new(Transforms, ConfigType.List, "Names for the transforms that are applied to each record, in their order. The settings of each begin with 'transforms.NAME.'.") { Default = "", Importance = ConfigImportance.Low, Group = "Transforms", DisplayName = "Transforms", Width = ConfigWidth.Long },
-        new(Predicates, ConfigType.List, "Names for the predicates that transforms may ask. The settings of each begin with 'predicates.NAME.'.") { Default = "", Importance = ConfigImportance.Low, Group = "Predicates", DisplayName = "Predicates", Width = ConfigWidth.Long },
-        new(Reload, ConfigType.String, "What to do when a secret of a configuration provider changes: begin anew with it (restart), or nothing (none).") { Default = "restart", Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Reload Action", AllowedValues = [NoReload, "restart"] },
-        new("errors.retry.timeout", ConfigType.Long, "How long a failed operation on a record is tried again, in ms; 0 for not at all, -1 for ever.") { Default = "0", Group = ErrorGroup, DisplayName = "Retry Timeout for Errors" },
-        new("errors.retry.delay.max.ms", ConfigType.Long, "The longest pause between two tries, in ms.") { Default = "60000", Group = ErrorGroup, DisplayName = "Maximum Delay Between Retries for Errors" },
-        new(Tolerance, ConfigType.String, "Whether a record that cannot be handled ends the task (none) or is passed over (all).") { Default = "none", Group = ErrorGroup, DisplayName = "Error Tolerance", AllowedValues = ["none", "all"] },
-        new("errors.log.enable", ConfigType.Boolean, "Whether each record that was passed over is logged.") { Default = "false", Group = ErrorGroup, DisplayName = "Log Errors" },
-        new("errors.log.include.messages", ConfigType.Boolean, "Whether the log also tells the record's topic, partition, offset and time.") { Default = "false", Group = ErrorGroup, DisplayName = "Log Error Details" },
+        new(EnforceMax, ConfigType.Boolean, "Whether a connector that makes more tasks than that fails.")
+        {
+            Default = "true", Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Enforce tasks max", Width = ConfigWidth.Short
+        },
+        new(KeyConverter, ConfigType.Class, "Turns keys into bytes and back. Without it, the worker's is used.")
+        {
+            Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Key converter class", Width = ConfigWidth.Short
+        },
+        new($"{KeyConverter}.{VersionOfPlugin}", ConfigType.String, "The version of the key converter, where there are several.")
+        {
+            Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Key converter version"
+        },
+        new(ValueConverter, ConfigType.Class, "Turns values into bytes and back. Without it, the worker's is used.")
+        {
+            Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Value converter class", Width = ConfigWidth.Short
+        },
+        new($"{ValueConverter}.{VersionOfPlugin}", ConfigType.String, "The version of the value converter, where there are several.")
+        {
+            Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Value converter version"
+        },
+        new(HeaderConverter, ConfigType.Class, "Turns the values of headers into bytes and back. Without it, the worker's is used.")
+        {
+            Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Header converter class", Width = ConfigWidth.Short
+        },
+        new($"{HeaderConverter}.{VersionOfPlugin}", ConfigType.String, "The version of the header converter, where there are several.")
+        {
+            Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Header converter version"
+        },
+        new(
+            Transforms, ConfigType.List,
+            "Names for the transforms that are applied to each record, in their order. The settings of each begin with 'transforms.NAME.'.")
+        {
+            Default = "", Importance = ConfigImportance.Low, Group = "Transforms", DisplayName = "Transforms", Width = ConfigWidth.Long
+        },
+        new(Predicates, ConfigType.List, "Names for the predicates that transforms may ask. The settings of each begin with 'predicates.NAME.'.")
+        {
+            Default = "", Importance = ConfigImportance.Low, Group = "Predicates", DisplayName = "Predicates", Width = ConfigWidth.Long
+        },
+        new(
+            Reload, ConfigType.String,
+            "What to do when a secret of a configuration provider changes: begin anew with it (restart), or nothing (none).")
+        {
+            Default = "restart", Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Reload Action",
+            AllowedValues = [NoReload, "restart"]
+        },
+        new("errors.retry.timeout", ConfigType.Long, "How long a failed operation on a record is tried again, in ms; 0 for not at all, -1 for ever.")
+        {
+            Default = "0", Group = ErrorGroup, DisplayName = "Retry Timeout for Errors"
+        },
+        new("errors.retry.delay.max.ms", ConfigType.Long, "The longest pause between two tries, in ms.")
+        {
+            Default = "60000", Group = ErrorGroup, DisplayName = "Maximum Delay Between Retries for Errors"
+        },
+        new(Tolerance, ConfigType.String, "Whether a record that cannot be handled ends the task (none) or is passed over (all).")
+        {
+            Default = "none", Group = ErrorGroup, DisplayName = "Error Tolerance", AllowedValues = ["none", "all"]
+        },
+        new("errors.log.enable", ConfigType.Boolean, "Whether each record that was passed over is logged.")
+        {
+            Default = "false", Group = ErrorGroup, DisplayName = "Log Errors"
+        },
+        new("errors.log.include.messages", ConfigType.Boolean, "Whether the log also tells the record's topic, partition, offset and time.")
+        {
+            Default = "false", Group = ErrorGroup, DisplayName = "Log Error Details"
+        },
     ];
 
-    /// <exception cref="ConfigException">The settings name no connector that there is. The message lists those that there are.</exception>
+    /// <exception cref="ConfigException">The settings name an unknown connector. The message lists the available ones.</exception>
     public static Plugin PluginOf(string connector, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
     {
-        var name = settings.GetValueOrDefault(Class) ?? throw new ConfigException($"Connector config {{name={connector}}} contains no connector type");
+        var name = settings.GetValueOrDefault(Class)
+            ?? throw new ConfigException($"Connector config {{name={connector}}} contains no connector type");
         var version = settings.GetValueOrDefault(PluginVersion);
         return plugins.FindConnector(name, version)
-            ?? throw plugins.Missing(name, version, [PluginKind.Source, PluginKind.Sink], $"Failed to find any class that implements Connector and which name matches {name}, available connectors are: ");
+            ?? throw plugins.Missing(
+                name, version, [PluginKind.Source, PluginKind.Sink],
+                $"Failed to find any class that implements Connector and which name matches {name}, available connectors are: ");
     }
 }

@@ -8,20 +8,20 @@ internal readonly record struct JobId(string Connector, int? Task)
 }
 
 /// <summary>How a job is to be run.</summary>
-/// <param name="Version">One that runs with another version begins anew.</param>
-/// <param name="Create">Makes it for one run.</param>
+/// <param name="Version">A job that runs with another version is restarted.</param>
+/// <param name="Create">Creates the job for one run.</param>
 internal sealed record JobOrder(JobId Id, long Version, bool IsPaused, Func<IJob> Create);
 
 /// <summary>One run of a job.</summary>
 internal interface IJob : IAsyncDisposable
 {
-    /// <summary>Of its plug-in; null before it is known.</summary>
+    /// <summary>The version of its plug-in; null before it is known.</summary>
     string? Version { get; }
 
     /// <summary>May change at any time, and before the start.</summary>
     bool IsPaused { set; }
 
-    /// <param name="started">Called when it works.</param>
+    /// <param name="started">Called when the job has started.</param>
     /// <exception cref="Exception">It has failed.</exception>
     Task RunAsync(Action started, CancellationToken stopping);
 }

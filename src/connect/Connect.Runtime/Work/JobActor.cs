@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Runs one job: begins it anew after a change, a request or a failure, without touching any other.</summary>
+/// <summary>Runs one job, and restarts it after a change, a request or a failure. Other jobs are not affected.</summary>
 internal sealed partial class JobActor : ReceiveActor
 {
     private readonly JobId _id;
@@ -45,7 +45,7 @@ internal sealed partial class JobActor : ReceiveActor
         });
         Receive<Started>(started =>
         {
-            // It may have changed since the run was made.
+            // The pause state may have changed since the run was created.
             started.Run.Job!.IsPaused = _order!.IsPaused;
             ConnectMetrics.NoteStarted(_id, hasFailed: false);
             Show(started.Run, hasStarted: true);
@@ -78,17 +78,18 @@ internal sealed partial class JobActor : ReceiveActor
         }
     }
 
-    /// <summary>What a plug-in does when it is cancelled runs elsewhere, and may fail.</summary>
+    /// <summary>Cancels a run. The plug-in's cancellation callbacks run on another thread, and may fail.</summary>
     private void Stop(Run run) =>
-        run.Stopping.CancelAsync().ContinueWith(ended => EndsWithError(_logger, ended.Exception!.GetBaseException(), _id), TaskContinuationOptions.OnlyOnFaulted);
+        run.Stopping.CancelAsync()
+            .ContinueWith(ended => EndsWithError(_logger, ended.Exception!.GetBaseException(), _id), TaskContinuationOptions.OnlyOnFaulted);
 
-    /// <summary>Ends the run that there is, and begins another.</summary>
+    /// <summary>Stops the current run, if any, and starts another.</summary>
     private void Renew()
     {
         _retry?.Cancel();
         if (_run is { } old)
         {
-            // Its end begins the next.
+            // The next run starts when this one has ended.
             old.IsReplaced = true;
             Stop(old);
             return;
@@ -174,7 +175,7 @@ internal sealed partial class JobActor : ReceiveActor
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Job} was told to end, and an error came of it")]
     private static partial void EndsWithError(ILogger log, Exception cause, JobId job);
 
-    /// <summary>A user's wish to have it begin anew.</summary>
+    /// <summary>A user's request to restart the job.</summary>
     public sealed record Restart(bool OnlyFailed);
 
     /// <summary>Ends the job, and then the actor.</summary>

@@ -3,34 +3,36 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The logs of a worker, with levels that users change while it runs: for all, or for a logger and those below it.</summary>
-/// <param name="logs">Takes the lines. A level below its own shows no more.</param>
-/// <param name="least">What is logged at first; null for all that <paramref name="logs"/> takes.</param>
+/// <summary>The loggers of a worker, with levels that users can change at run time: for all, or for one logger and those below it.</summary>
+/// <param name="logs">Receives the log lines. Its own minimum level still applies.</param>
+/// <param name="least">The initial level; null for the level of <paramref name="logs"/>.</param>
 internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerFactory
 {
     public const string Root = "root";
 
     private const string Own = "Milena.Connect";
 
-    /// <summary>Guides for Kafka's worker name its packages.</summary>
+    /// <summary>An alias for Milena's loggers, because guides for Kafka Connect use this package name.</summary>
     private const string Kafkas = "org.apache.kafka.connect";
 
     private static readonly (string Name, LogLevel Level)[] Names =
     [
-        ("TRACE", LogLevel.Trace), ("DEBUG", LogLevel.Debug), ("INFO", LogLevel.Information), ("WARN", LogLevel.Warning), ("ERROR", LogLevel.Error), ("FATAL", LogLevel.Critical), ("OFF", LogLevel.None),
+        ("TRACE", LogLevel.Trace), ("DEBUG", LogLevel.Debug), ("INFO", LogLevel.Information), ("WARN", LogLevel.Warning), ("ERROR", LogLevel.Error),
+        ("FATAL", LogLevel.Critical), ("OFF", LogLevel.None),
     ];
 
     private readonly ConcurrentDictionary<string, (LogLevel Level, long ModifiedMs)> _changed = [];
     private readonly ConcurrentDictionary<string, Adjustable> _loggers = [];
     private readonly LogLevel _least = least ?? LeastOf(logs);
 
-    /// <summary>All loggers that there are, or that were given a level, in the order of their names.</summary>
+    /// <summary>All loggers that exist or were given a level, ordered by name.</summary>
     public IEnumerable<string> Loggers => _loggers.Keys.Concat(_changed.Keys).Append(Root).Distinct().Order(StringComparer.Ordinal);
 
     public static string NameOf(LogLevel level) => Names[(int)level].Name;
 
     /// <summary>Null where there is no such level.</summary>
-    public static LogLevel? Find(string? name) => Names.Where(one => one.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Select(one => (LogLevel?)one.Level).FirstOrDefault();
+    public static LogLevel? Find(string? name) =>
+        Names.Where(one => one.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Select(one => (LogLevel?)one.Level).FirstOrDefault();
 
     /// <returns>The level, and when a user has set it for this logger; null where there is no such logger.</returns>
     public (LogLevel Level, long? ModifiedMs)? Of(string logger) =>
@@ -45,7 +47,7 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
         var now = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
         foreach (var below in _changed.Keys.Where(name => IsBelow(name, logger)))
         {
-            // As in Kafka's worker, the newest wish counts for all below it.
+            // As in Kafka's worker, the newest request overrides the levels of all loggers below it.
             _changed[below] = (level, now);
         }
 
@@ -58,11 +60,12 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
         return [.. before.Where(one => Of(one.Key)?.Level != one.Value).Select(one => one.Key).Order(StringComparer.Ordinal)];
     }
 
-    public ILogger CreateLogger(string categoryName) => _loggers.GetOrAdd(categoryName, name => new Adjustable(name, logs.CreateLogger(name)) { Least = InForceFor(name) });
+    public ILogger CreateLogger(string categoryName) =>
+        _loggers.GetOrAdd(categoryName, name => new Adjustable(name, logs.CreateLogger(name)) { Least = InForceFor(name) });
 
     public void AddProvider(ILoggerProvider provider) => logs.AddProvider(provider);
 
-    /// <summary>The lines go on: they belong to others too.</summary>
+    /// <summary>Does nothing: the wrapped logger factory is shared with others.</summary>
     public void Dispose()
     {
     }
@@ -76,9 +79,12 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
     private static bool IsBelow(string logger, string above) =>
         above == Root || logger == above || logger.StartsWith($"{above}.", StringComparison.Ordinal) || (above == Kafkas && IsBelow(logger, Own));
 
-    /// <summary>Of all that were set for this logger or above it, the nearest.</summary>
+    /// <summary>The level set for this logger, or else for its nearest ancestor.</summary>
     private LogLevel InForceFor(string logger) =>
-        _changed.Where(one => IsBelow(logger, one.Key)).OrderByDescending(one => one.Key switch { Root => 0, Kafkas => Own.Length, var name => name.Length }).Select(one => (LogLevel?)one.Value.Level).FirstOrDefault() ?? _least;
+        _changed.Where(one => IsBelow(logger, one.Key))
+                .OrderByDescending(one => one.Key switch { Root => 0, Kafkas => Own.Length, var name => name.Length })
+                .Select(one => (LogLevel?)one.Value.Level).FirstOrDefault()
+            ?? _least;
 
     private sealed class Adjustable(string name, ILogger lines) : ILogger
     {

@@ -4,13 +4,15 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Notices when a secret changes that a connector's settings refer to, unless its <c>config.action.reload</c> is <c>none</c>. Not safe for several threads.</summary>
+/// <summary>
+/// Detects changes of the secrets that a connector's settings refer to, unless its <c>config.action.reload</c> is <c>none</c>. Not thread-safe.
+/// </summary>
 /// <param name="resolve">Puts the secrets into settings.</param>
 internal sealed class SecretsWatch(Func<IReadOnlyDictionary<string, string?>, IReadOnlyDictionary<string, string?>> resolve)
 {
     private readonly Dictionary<string, (long Version, string Digest)> _seen = [];
 
-    /// <summary>Remembers what a connector begins with. Later calls with the same settings change nothing.</summary>
+    /// <summary>Remembers the secrets with which a connector starts. Later calls with the same settings change nothing.</summary>
     public void Begin(ConnectorConfig connector)
     {
         if (!_seen.TryGetValue(connector.Name, out var seen) || seen.Version != connector.Version)
@@ -19,10 +21,13 @@ internal sealed class SecretsWatch(Func<IReadOnlyDictionary<string, string?>, IR
         }
     }
 
-    /// <returns>Whether a secret is another one than at the last call. Changed settings are no such case: the connector begins anew by itself then.</returns>
+    /// <returns>
+    /// Whether a secret has changed since the last call. False if the settings have changed, because that restarts the connector anyway.
+    /// </returns>
     public bool Look(ConnectorConfig connector)
     {
-        if (connector.Settings.GetValueOrDefault(ConnectorSettings.Reload) == ConnectorSettings.NoReload || !connector.Settings.Values.Any(value => value?.Contains("${", StringComparison.Ordinal) == true))
+        if (connector.Settings.GetValueOrDefault(ConnectorSettings.Reload) == ConnectorSettings.NoReload
+            || !connector.Settings.Values.Any(value => value?.Contains("${", StringComparison.Ordinal) == true))
         {
             return false;
         }
@@ -34,7 +39,7 @@ internal sealed class SecretsWatch(Func<IReadOnlyDictionary<string, string?>, IR
         }
         catch (ConfigException)
         {
-            // Perhaps it is being written. A connector that runs has the one that it needs.
+            // The secret may be in the middle of an update. A running connector already has the value that it needs.
             return false;
         }
 
@@ -44,5 +49,8 @@ internal sealed class SecretsWatch(Func<IReadOnlyDictionary<string, string?>, IR
     }
 
     private static string DigestOf(IReadOnlyDictionary<string, string?> settings) =>
-        Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', settings.OrderBy(one => one.Key, StringComparer.Ordinal).Select(one => $"{one.Key}\0{one.Value}")))));
+        Convert.ToHexString(
+            SHA256.HashData(
+                Encoding.UTF8.GetBytes(
+                    string.Join('\0', settings.OrderBy(one => one.Key, StringComparer.Ordinal).Select(one => $"{one.Key}\0{one.Value}")))));
 }

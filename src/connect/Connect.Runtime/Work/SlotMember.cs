@@ -4,10 +4,12 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>This worker as a member of its group: which slots are its own.</summary>
-/// <param name="own">Called with slots that came.</param>
-/// <param name="release">Called with slots that go: no other worker gets them before it has completed.</param>
-internal sealed partial class SlotMember(MilenaClient client, ConnectOptions options, Func<IReadOnlyList<int>, Task> own, Func<IReadOnlyList<int>, Task> release, ILogger logger) : IAsyncDisposable
+/// <summary>This worker's membership in its group, which decides the slots that it owns.</summary>
+/// <param name="own">Called with newly assigned slots.</param>
+/// <param name="release">Called with revoked slots. No other worker gets them before it has completed.</param>
+internal sealed partial class SlotMember(
+    MilenaClient client, ConnectOptions options, Func<IReadOnlyList<int>, Task> own, Func<IReadOnlyList<int>, Task> release,
+    ILogger logger) : IAsyncDisposable
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
@@ -18,7 +20,7 @@ internal sealed partial class SlotMember(MilenaClient client, ConnectOptions opt
     public void Start() => _running = SupervisedLoop.GoesOn((error, pause) => Failed(logger, error, options.Group, pause))
         .Pausing(RetryPause, SessionTimeout).Start(RunAsync, _stopping.Token);
 
-    /// <summary>Leaves the group, when all slots are released.</summary>
+    /// <summary>Releases all slots, and then leaves the group.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
@@ -28,10 +30,16 @@ internal sealed partial class SlotMember(MilenaClient client, ConnectOptions opt
 
     private async Task RunAsync()
     {
-        // The records themselves are read by the store. Nothing is committed.
+        // This consumer serves only for the assignment and commits nothing. The store reads the records.
         await using var consumer = client.CreateConsumer<byte[], byte[]>(
             options.Group,
-            new ConsumerOptions { Assignors = [Assignor.CooperativeSticky], OffsetReset = OffsetReset.Latest, AutoCommitInterval = TimeSpan.Zero, SessionTimeout = SessionTimeout });
+            new ConsumerOptions
+            {
+                Assignors = [Assignor.CooperativeSticky],
+                OffsetReset = OffsetReset.Latest,
+                AutoCommitInterval = TimeSpan.Zero,
+                SessionTimeout = SessionTimeout
+            });
         consumer.Subscribe([options.OffsetTopic], new RebalanceCallbacks
         {
             Assigned = partitions => own([.. partitions.Select(partition => partition.Partition)]),
@@ -45,7 +53,7 @@ internal sealed partial class SlotMember(MilenaClient client, ConnectOptions opt
             }
             catch (ClientException e)
             {
-                // The consumer stays, and with it the slots that it has.
+                // Keep the consumer, and with it its slots.
                 NotShared(logger, options.Group, e.Message);
                 await Task.Delay(RetryPause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }

@@ -1,7 +1,12 @@
 namespace Milena.Connect.Runtime;
 
-/// <summary>Which part of the work a connector or a task belongs to. Each part is a partition of the topic of offsets, and the workers share these out as a consumer group does.</summary>
-/// <remarks>A job keeps its slot for good, so that only those move whose worker comes or goes. The tasks of one connector lie in slots one after the other, and so on different workers.</remarks>
+/// <summary>
+/// Maps a connector or task to a slot. Each slot is a partition of the offsets topic, and the workers divide the slots as a consumer group.
+/// </summary>
+/// <remarks>
+/// A job's slot never changes, so a job moves only with its slot, when a worker joins or leaves. The tasks of one connector get consecutive slots,
+/// which spreads them over the workers.
+/// </remarks>
 internal static class Slots
 {
     private const uint Seed = 2166136261;

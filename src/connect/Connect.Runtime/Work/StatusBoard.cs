@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Writes how this worker's jobs are. Of several changes in a row the last one is written.</summary>
+/// <summary>Writes the statuses of this worker's jobs. Of several changes in a row, only the last one is written.</summary>
 internal sealed partial class StatusBoard(ConnectStore store, string worker, TimeProvider time, ILogger logger) : IAsyncDisposable
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
@@ -18,12 +18,12 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
 
     private const int MaxTrace = 100_000;
 
-    /// <summary>When this worker started, so that its statuses are newer than those before.</summary>
+    /// <summary>The start time of this worker, so that its statuses are newer than earlier ones.</summary>
     private readonly int _generation = (int)(time.GetUtcNow().ToUnixTimeSeconds() & int.MaxValue);
 
     public void Set(JobId job, string state, string? trace = null, string? version = null)
     {
-        // No topic takes a record of any length, and the statuses behind it would wait.
+        // Truncate the trace: the topic would refuse a record that is too large, and that would block later statuses.
         var kept = trace?.Length > MaxTrace ? trace[..MaxTrace] : trace;
         Write(job, _statuses.AddOrUpdate(
             job,
@@ -31,13 +31,16 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
             (_, old) => old with { State = state, Trace = kept, Version = version ?? old.Version }));
     }
 
-    /// <param name="sentence">Null takes the last one of that subject back.</param>
+    /// <param name="sentence">Null removes the note on that subject.</param>
     public void Tell(JobId job, string subject, string? sentence) => Write(job, _statuses.AddOrUpdate(
         job,
-        _ => new PluginStatus(PluginStatus.Running, worker, null, null) { Notes = WithNote(ImmutableSortedDictionary<string, string>.Empty, subject, sentence) },
+        _ => new PluginStatus(PluginStatus.Running, worker, null, null)
+        {
+            Notes = WithNote(ImmutableSortedDictionary<string, string>.Empty, subject, sentence)
+        },
         (_, old) => old with { Notes = WithNote(old.Notes, subject, sentence) }));
 
-    /// <summary>Forgets a job that is no more.</summary>
+    /// <summary>Deletes the status of a job that no longer exists.</summary>
     public void Forget(JobId job)
     {
         _statuses.TryRemove(job, out _);
@@ -53,7 +56,7 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
         }
     }
 
-    /// <summary>Has topics noted again: the list was emptied, or the connector deleted.</summary>
+    /// <summary>Lets a connector's topics be noted again, after their list was reset or the connector was deleted.</summary>
     public void ForgetTopics(string connector)
     {
         foreach (var one in _topics.Keys.Where(one => one.Item1 == connector))
@@ -62,7 +65,9 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
         }
     }
 
-    /// <summary>Completes when all is written that was said before the call. A cluster that does not take it is not waited for: other workers want to go on with this one's work.</summary>
+    /// <summary>
+    /// Completes when all earlier statuses are written, or after a timeout: other workers are waiting to take over this worker's jobs.
+    /// </summary>
     public async Task FlushAsync()
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
@@ -80,7 +85,8 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
         _writing.Dispose();
     }
 
-    private static ImmutableSortedDictionary<string, string> WithNote(ImmutableSortedDictionary<string, string> notes, string subject, string? sentence) =>
+    private static ImmutableSortedDictionary<string, string> WithNote(
+        ImmutableSortedDictionary<string, string> notes, string subject, string? sentence) =>
         sentence is null ? notes.Remove(subject) : notes.SetItem(subject, sentence);
 
     private void Write(JobId job, PluginStatus status) => Post(StatusReplay.Status(job.Connector, job.Task, status, _generation));
@@ -113,7 +119,7 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
-            // The worker ends.
+            // The worker is stopping.
         }
         catch (Exception e)
         {

@@ -3,18 +3,19 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Keeps tasks from writing that should have ended, such as those of a worker that the others take for dead.</summary>
+/// <summary>Keeps zombie tasks from writing, such as those of a worker that the others consider dead.</summary>
 /// <remarks>
-/// A task has the transactional id of its number, so that each run of it fences the one before. When work is divided anew, a task may get what another one had: then all earlier tasks are fenced
-/// before one of the new ones begins. The worker that runs the connector does that, and notes it in the topic of configurations, where the tasks wait for it.
+/// A task's transactional id follows from its index, so each run fences the previous one. When the work is divided again, a task may get the work of
+/// another. Then all earlier tasks are fenced before any new one starts. The worker that runs the connector does that, and records it in the config
+/// topic, where the tasks wait for it.
 /// </remarks>
 internal sealed class TaskFence(MilenaClient client, ConnectStore store, string group)
 {
     /// <summary>The transactional id of a task, as Kafka's workers call it.</summary>
     public string IdOf(string connector, int task) => $"{group}-{connector}-{task}";
 
-    /// <summary>Fences the tasks of earlier divisions, unless that is done.</summary>
-    /// <param name="always">Fences those of the newest division as well. For a connector that is stopped.</param>
+    /// <summary>Fences the tasks of earlier task sets, unless that is already done.</summary>
+    /// <param name="always">Also fences the newest task set. Used for a stopped connector.</param>
     /// <exception cref="ClientException">The cluster does not answer.</exception>
     public async Task FenceAsync(string connector, bool always, CancellationToken cancellation)
     {
@@ -24,19 +25,20 @@ internal sealed class TaskFence(MilenaClient client, ConnectStore store, string 
             return;
         }
 
-        // A single task that follows a single one fences it by itself.
+        // If one task replaces one task, it fences its predecessor itself.
         var zombies = always ? Math.Max(now.FencedTasks, now.Tasks.Length) : now.FencedTasks == 1 && now.Tasks.Length == 1 ? 0 : now.FencedTasks;
         if (zombies > 0)
         {
-            (await client.Admin.FenceProducersAsync(Enumerable.Range(0, zombies).Select(task => IdOf(connector, task)), cancellation)).ThrowIfFailed();
+            (await client.Admin.FenceProducersAsync(Enumerable.Range(0, zombies).Select(task => IdOf(connector, task)), cancellation))
+                .ThrowIfFailed();
         }
 
         await store.WriteConfigsAsync([ConfigReplay.Fenced(connector, now.Tasks.Length, now.TasksVersion)], cancellation);
-        // Another worker may have divided the work anew, and noted that, before this.
+        // Check again: another worker may have written a newer task set and its fencing record before this write.
         await FenceAsync(connector, always: false, cancellation);
     }
 
-    /// <summary>Completes when no task of an earlier division can write.</summary>
+    /// <summary>Completes when no task of an earlier task set can write.</summary>
     public async Task WaitAsync(TaskSetup task, CancellationToken cancellation)
     {
         while (true)
@@ -61,8 +63,11 @@ internal sealed class TaskFence(MilenaClient client, ConnectStore store, string 
         }
     }
 
-    /// <summary>Looks whether the task is still one of the newest division, after it has taken its transactional id over. From then on, a newer division fences it.</summary>
-    /// <exception cref="ConnectException">It is not.</exception>
+    /// <summary>
+    /// Checks that the task still belongs to the newest task set. Call it after the task has taken over its transactional id: from then
+    /// on, a newer set fences it.
+    /// </summary>
+    /// <exception cref="ConnectException">The task was replaced.</exception>
     public async Task CheckAsync(TaskSetup task, CancellationToken cancellation)
     {
         await store.CatchUpAsync(cancellation);

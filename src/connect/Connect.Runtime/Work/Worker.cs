@@ -9,10 +9,10 @@ using Milena.Schemas;
 namespace Milena.Connect.Runtime;
 
 /// <summary>One worker of a group: knows all connectors, and runs its share of them.</summary>
-/// <remarks>It costs next to nothing while there are none: plug-ins are loaded, and the group is joined, when it is first needed.</remarks>
+/// <remarks>It costs almost nothing without connectors: it loads plug-ins and joins the group only when that is first needed.</remarks>
 internal sealed partial class Worker : IAsyncDisposable
 {
-    /// <summary>How often a worker without connectors looks whether another one has some.</summary>
+    /// <summary>How often a worker without connectors checks whether another worker has created the topics.</summary>
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
@@ -32,8 +32,10 @@ internal sealed partial class Worker : IAsyncDisposable
     private Task? _leaving;
     private (string? Reason, int Times) _failure;
 
-    /// <param name="address">Of this worker, as statuses name it: host and port of its REST interface.</param>
-    public Worker(MilenaClient client, ISchemaRegistry schemas, ActorSystem system, string address, ConnectOptions options, ILoggerFactory logs, TimeProvider time)
+    /// <param name="address">The host and port of this worker's REST interface, as shown in statuses.</param>
+    public Worker(
+        MilenaClient client, ISchemaRegistry schemas, ActorSystem system, string address, ConnectOptions options, ILoggerFactory logs,
+        TimeProvider time)
     {
         (_client, _system, _options, _logger) = (client, system, options, logs.CreateLogger("Milena.Connect"));
         _ = ExactlyOnce.IsEnabled(options.Settings);
@@ -65,15 +67,15 @@ internal sealed partial class Worker : IAsyncDisposable
 
     public StatusBoard Board => _board;
 
-    /// <summary>Reads the topics where there are any, and takes part in the work.</summary>
+    /// <summary>Reads the topics once they exist, and joins the group.</summary>
     public void Start() => _opening = SupervisedLoop.GoesOn(NoteFailure).Pausing(RetryPause, RetryPause).Start(OpenAsync, _stopping.Token);
 
     /// <summary>Completes when the topics are read, or it is known that there are none.</summary>
-    /// <exception cref="TimeoutException">They were not within <see cref="ConnectOptions.RequestTimeout"/>.</exception>
+    /// <exception cref="TimeoutException">That took longer than <see cref="ConnectOptions.RequestTimeout"/>.</exception>
     public Task WhenOpenAsync(CancellationToken cancellation) => _opened.Task.WaitAsync(_options.RequestTimeout, cancellation);
 
-    /// <summary>Creates the topics where they are missing: the first connector comes.</summary>
-    /// <exception cref="TimeoutException">They were not within <see cref="ConnectOptions.RequestTimeout"/>.</exception>
+    /// <summary>Creates the missing topics, for the first connector.</summary>
+    /// <exception cref="TimeoutException">That took longer than <see cref="ConnectOptions.RequestTimeout"/>.</exception>
     public async Task CreateTopicsAsync(CancellationToken cancellation)
     {
         await Store.OpenAsync(cancellation).WaitAsync(_options.RequestTimeout, cancellation);
@@ -118,7 +120,7 @@ internal sealed partial class Worker : IAsyncDisposable
 
     private void NoteFailure(Exception error, TimeSpan pause)
     {
-        // A right that is missing stays so until it is given: each line comes after twice as many tries as the one before.
+        // Log a repeated error only at every power of two, because an error such as a missing permission lasts until it is fixed.
         _failure = (error.Message, _failure.Reason == error.Message ? _failure.Times + 1 : 1);
         if (BitOperations.IsPow2(_failure.Times))
         {
@@ -155,7 +157,7 @@ internal sealed partial class Worker : IAsyncDisposable
         }
         else
         {
-            // Its tasks were told to end then, and the actor that would say when they have is gone. They get no more time than this.
+            // The tasks were told to stop, but the actor that would report their end is gone. Wait for the shutdown timeout instead.
             await Task.Delay(WorkerTimes.GraceOf(_options.Settings));
         }
     }

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Keeps those jobs running that are this worker's: compares what the configurations want with what there is, after every change of either.</summary>
+/// <summary>Keeps this worker's jobs running. After every change, it compares the configured jobs in its slots with the running ones.</summary>
 internal sealed partial class WorkerActor : ReceiveActor
 {
     private readonly ConnectStore _store;
@@ -25,7 +25,8 @@ internal sealed partial class WorkerActor : ReceiveActor
     {
         (_store, _parts, _board, _options, _slotCount) = (store, parts, board, options, slotCount);
         _secrets = new SecretsWatch(parts.Resolve);
-        _looking = Context.System.Scheduler.ScheduleTellRepeatedlyCancelable(options.LookAtSecretsEvery, options.LookAtSecretsEvery, Self, new LookAtSecrets(), Self);
+        _looking = Context.System.Scheduler.ScheduleTellRepeatedlyCancelable(
+            options.LookAtSecretsEvery, options.LookAtSecretsEvery, Self, new LookAtSecrets(), Self);
         Receive<LookAtSecrets>(_ => TakeNewSecrets());
         Receive<Own>(own =>
         {
@@ -53,7 +54,9 @@ internal sealed partial class WorkerActor : ReceiveActor
         });
     }
 
-    /// <summary>A job begins anew by itself. What an actor throws is a fault of the worker, and must not end its siblings.</summary>
+    /// <summary>
+    /// A job actor restarts its job itself. An exception in an actor is a bug of the worker, and must not stop the actor's siblings.
+    /// </summary>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Restart);
 
     protected override void PostStop() => _looking.Cancel();
@@ -67,8 +70,9 @@ internal sealed partial class WorkerActor : ReceiveActor
         }
     }
 
-    /// <summary>Those of which this worker runs something.</summary>
-    private IEnumerable<ConnectorConfig> MyConnectors() => _jobs.Keys.Select(job => job.Connector).Distinct().Select(name => _store.Connectors.GetValueOrDefault(name)).OfType<ConnectorConfig>();
+    /// <summary>The connectors of which this worker runs a job.</summary>
+    private IEnumerable<ConnectorConfig> MyConnectors() =>
+        _jobs.Keys.Select(job => job.Connector).Distinct().Select(name => _store.Connectors.GetValueOrDefault(name)).OfType<ConnectorConfig>();
 
     private void Reconcile()
     {
@@ -82,7 +86,8 @@ internal sealed partial class WorkerActor : ReceiveActor
         {
             if (!_jobs.TryGetValue(order.Id, out var actor))
             {
-                _jobs[order.Id] = actor = Context.Watch(Context.ActorOf(Props.Create(() => new JobActor(order.Id, _board, _options, _parts.Logs.CreateLogger("Milena.Connect")))));
+                _jobs[order.Id] = actor = Context.Watch(
+                    Context.ActorOf(Props.Create(() => new JobActor(order.Id, _board, _options, _parts.Logs.CreateLogger("Milena.Connect")))));
             }
 
             actor.Tell(order);
@@ -90,11 +95,13 @@ internal sealed partial class WorkerActor : ReceiveActor
 
         foreach (var connector in MyConnectors())
         {
-            // What its jobs begin with.
+            // Remember the secrets with which its jobs start.
             _secrets.Begin(connector);
         }
 
-        foreach (var connector in _store.Connectors.Values.Where(connector => connector.Target == TargetState.Stopped && IsMine(new JobId(connector.Name, null)) && !_jobs.ContainsKey(new JobId(connector.Name, null))))
+        foreach (var connector in _store.Connectors.Values.Where(
+            connector => connector.Target == TargetState.Stopped && IsMine(new JobId(connector.Name, null))
+                && !_jobs.ContainsKey(new JobId(connector.Name, null))))
         {
             ShowStopped(connector.Name);
         }
@@ -116,7 +123,13 @@ internal sealed partial class WorkerActor : ReceiveActor
                 var (task, settings) = (new JobId(connector.Name, index), connector.Tasks[index]);
                 if (IsMine(task))
                 {
-                    yield return new JobOrder(task, connector.TasksVersion, isPaused, () => TaskRunners.Create(new TaskSetup(connector.Name, task.Task!.Value, _parts.Resolve(connector.Settings), _parts.Resolve(settings), _parts) { Version = connector.TasksVersion }));
+                    yield return new JobOrder(
+                        task, connector.TasksVersion, isPaused,
+                        () => TaskRunners.Create(
+                            new TaskSetup(connector.Name, task.Task!.Value, _parts.Resolve(connector.Settings), _parts.Resolve(settings), _parts)
+                            {
+                                Version = connector.TasksVersion
+                            }));
                 }
             }
         }
@@ -126,13 +139,15 @@ internal sealed partial class WorkerActor : ReceiveActor
 
     private void Restart(RestartRequest request)
     {
-        foreach (var (job, actor) in _jobs.Where(one => one.Key.Connector == request.Connector && (request.Task is { } task ? one.Key.Task == task : one.Key.Task is null || request.IncludeTasks)))
+        foreach (var (job, actor) in _jobs.Where(
+            one => one.Key.Connector == request.Connector
+                && (request.Task is { } task ? one.Key.Task == task : one.Key.Task is null || request.IncludeTasks)))
         {
             actor.Tell(new JobActor.Restart(request.OnlyFailed));
         }
     }
 
-    /// <summary>Says what has become of a job that this worker does not run any more.</summary>
+    /// <summary>Updates the status of a job that this worker no longer runs.</summary>
     private void Leave(JobId job)
     {
         var connector = _store.Connectors.GetValueOrDefault(job.Connector);
@@ -150,12 +165,15 @@ internal sealed partial class WorkerActor : ReceiveActor
     {
         if (_store.Statuses.Find(connector, null)?.State != PluginStatus.Stopped)
         {
-            var version = _store.Connectors.GetValueOrDefault(connector)?.Settings.GetValueOrDefault(ConnectorSettings.Class) is { } name ? _parts.Plugins.FindConnector(name)?.Version : null;
+            var version = _store.Connectors.GetValueOrDefault(connector)?.Settings.GetValueOrDefault(ConnectorSettings.Class) is { } name
+                ? _parts.Plugins.FindConnector(name)?.Version
+                : null;
             _board.Set(new JobId(connector, null), PluginStatus.Stopped, version: version);
         }
 
-        // Those of a worker that ended before it could.
-        foreach (var task in _store.Statuses.TasksOf(connector).Select(index => new JobId(connector, index)).Where(task => !_jobs.ContainsKey(task) && IsMine(task)))
+        // Delete task statuses left by a worker that ended before it could delete them.
+        foreach (var task in _store.Statuses.TasksOf(connector).Select(index => new JobId(connector, index))
+            .Where(task => !_jobs.ContainsKey(task) && IsMine(task)))
         {
             _board.Forget(task);
         }

@@ -6,15 +6,16 @@ namespace Milena.Connect.Runtime;
 /// <summary>Durations among a worker's settings.</summary>
 internal static class WorkerTimes
 {
-    /// <summary>How long a plug-in has for its end.</summary>
-    /// <exception cref="ConfigException">It is no number.</exception>
+    /// <summary>How long a plug-in may take to stop.</summary>
+    /// <exception cref="ConfigException">The setting is not a number.</exception>
     public static TimeSpan GraceOf(IReadOnlyDictionary<string, string?> worker) => Read(worker, "task.shutdown.graceful.timeout.ms", 5000);
 
     /// <summary>How often offsets are stored.</summary>
-    /// <exception cref="ConfigException">It is no number.</exception>
+    /// <exception cref="ConfigException">The setting is not a number.</exception>
     public static TimeSpan FlushIntervalOf(IReadOnlyDictionary<string, string?> worker) => Read(worker, "offset.flush.interval.ms", 60_000);
 
-    private static TimeSpan Read(IReadOnlyDictionary<string, string?> worker, string name, int otherwiseMs) => worker.GetValueOrDefault(name) is not { } text ? TimeSpan.FromMilliseconds(otherwiseMs)
-        : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds) ? TimeSpan.FromMilliseconds(milliseconds)
-        : throw new ConfigException(name, text, "Not a number of type LONG");
+    private static TimeSpan Read(IReadOnlyDictionary<string, string?> worker, string name, int otherwiseMs) =>
+        worker.GetValueOrDefault(name) is not { } text ? TimeSpan.FromMilliseconds(otherwiseMs)
+            : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds) ? TimeSpan.FromMilliseconds(milliseconds)
+            : throw new ConfigException(name, text, "Not a number of type LONG");
 }

@@ -9,7 +9,8 @@ internal sealed class AvroConnectSchemas(bool isEnhanced)
     private readonly SchemaNesting<AvroType, Schema> _nesting = new("Avro");
 
     /// <exception cref="DataException">Connect has no such type.</exception>
-    public Schema Of(AvroType type) => AvroNames.FindOptional(type) is { } value ? Of(value).Optional() : _nesting.Find(type, type.BranchName, () => Make(type));
+    public Schema Of(AvroType type) =>
+        AvroNames.FindOptional(type) is { } value ? Of(value).Optional() : _nesting.Find(type, type.BranchName, () => Make(type));
 
     private Schema Make(AvroType type)
     {
@@ -23,7 +24,8 @@ internal sealed class AvroConnectSchemas(bool isEnhanced)
             AvroKind.String => Schema.String,
             AvroKind.Bytes or AvroKind.Fixed => AvroNames.ScaleOf(type) is { } scale ? LogicalTypes.DecimalSchema(scale) : Schema.Bytes,
             AvroKind.Enum => OfEnum(type),
-            AvroKind.Array when AvroNames.IsMapEntry(type.Parts[0]) => Schema.OfMap(Of(type.Parts[0].FieldsByName[AvroNames.Key].Type), Of(type.Parts[0].FieldsByName[AvroNames.Value].Type)),
+            AvroKind.Array when AvroNames.IsMapEntry(type.Parts[0]) =>
+                Schema.OfMap(Of(type.Parts[0].FieldsByName[AvroNames.Key].Type), Of(type.Parts[0].FieldsByName[AvroNames.Value].Type)),
             AvroKind.Array => Schema.OfArray(Of(type.Parts[0])),
             AvroKind.Map => Schema.OfMap(Schema.String, Of(type.Parts[0])),
             AvroKind.Record => OfRecord(type),
@@ -33,14 +35,15 @@ internal sealed class AvroConnectSchemas(bool isEnhanced)
         return WithMetaData(type, schema);
     }
 
-    private static Schema OfInt(AvroType type) => (AvroNames.TextOf(type, AvroNames.LogicalType), AvroNames.TextOf(type, AvroNames.ConnectType)) switch
-    {
-        (AvroNames.DateType, _) => LogicalTypes.DateSchema,
-        (AvroNames.TimeMillis, _) => LogicalTypes.TimeSchema,
-        (_, "int8") => Schema.Int8,
-        (_, "int16") => Schema.Int16,
-        _ => Schema.Int32,
-    };
+    private static Schema OfInt(AvroType type) =>
+        (AvroNames.TextOf(type, AvroNames.LogicalType), AvroNames.TextOf(type, AvroNames.ConnectType)) switch
+        {
+            (AvroNames.DateType, _) => LogicalTypes.DateSchema,
+            (AvroNames.TimeMillis, _) => LogicalTypes.TimeSchema,
+            (_, "int8") => Schema.Int8,
+            (_, "int16") => Schema.Int16,
+            _ => Schema.Int32,
+        };
 
     private static Schema OfEnum(AvroType type)
     {
@@ -73,7 +76,11 @@ internal sealed class AvroConnectSchemas(bool isEnhanced)
     private Schema OfUnion(AvroType type)
     {
         var union = Schema.OfStruct(
-            AvroNames.Union, [.. type.Parts.Where(branch => branch.Kind != AvroKind.Null).Select(branch => new Field(AvroNames.FieldOf(branch, isEnhanced), Of(branch).Optional()))]);
+            AvroNames.Union,
+            [
+                .. type.Parts.Where(branch => branch.Kind != AvroKind.Null)
+                    .Select(branch => new Field(AvroNames.FieldOf(branch, isEnhanced), Of(branch).Optional()))
+            ]);
         return type.Parts.Any(branch => branch.Kind == AvroKind.Null) ? union.Optional() : union;
     }
 
@@ -82,11 +89,16 @@ internal sealed class AvroConnectSchemas(bool isEnhanced)
         var parameters = schema.Parameters;
         if (type.Properties.TryGetValue(AvroNames.ConnectParameters, out var given) && given.Kind == JsonKind.Object)
         {
-            parameters = parameters.Concat(given.Members.Select(one => KeyValuePair.Create(one.Key, one.Value.Text))).GroupBy(one => one.Key).ToDictionary(group => group.Key, group => group.Last().Value);
+            parameters = parameters.Concat(given.Members.Select(one => KeyValuePair.Create(one.Key, one.Value.Text))).GroupBy(one => one.Key)
+                .ToDictionary(group => group.Key, group => group.Last().Value);
         }
-        else if (schema.Name == LogicalTypes.Decimal && AvroNames.NumberOf(type, AvroNames.Precision) is { } precision and not AvroNames.DefaultPrecision)
+        else if (schema.Name == LogicalTypes.Decimal
+            && AvroNames.NumberOf(type, AvroNames.Precision) is { } precision and not AvroNames.DefaultPrecision)
         {
-            parameters = new Dictionary<string, string>(parameters) { [AvroNames.PrecisionParameter] = precision.ToString(System.Globalization.CultureInfo.InvariantCulture) };
+            parameters = new Dictionary<string, string>(parameters)
+            {
+                [AvroNames.PrecisionParameter] = precision.ToString(System.Globalization.CultureInfo.InvariantCulture)
+            };
         }
 
         return schema with

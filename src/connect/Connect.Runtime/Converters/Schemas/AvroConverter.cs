@@ -7,8 +7,15 @@ namespace Milena.Connect.Runtime;
 /// <summary>Avro's binary encoding, with the schema in a registry.</summary>
 [Plugin("io.confluent.connect.avro.AvroConverter")]
 public sealed class AvroConverter() : SchemaConverter(
-    new ConfigKey(Enhanced, ConfigType.Boolean, "Whether texts that were enums become enums again, and fields of unions are called by full names.") { Default = "false" },
-    new ConfigKey(MetaData, ConfigType.Boolean, "Whether names, versions and parameters of Connect's schemas stand in the registered ones.") { Default = "true", Importance = ConfigImportance.Low })
+    new ConfigKey(Enhanced, ConfigType.Boolean, "Whether texts that were enums become enums again, and fields of unions are called by full names.")
+    {
+        Default = "false"
+    },
+    new ConfigKey(MetaData, ConfigType.Boolean, "Whether names, versions and parameters of Connect's schemas stand in the registered ones.")
+    {
+        Default = "true",
+        Importance = ConfigImportance.Low
+    })
 {
     private const string Enhanced = "enhanced.avro.schema.support";
     private const string MetaData = "connect.meta.data";

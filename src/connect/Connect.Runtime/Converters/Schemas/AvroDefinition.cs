@@ -25,7 +25,7 @@ internal sealed class AvroDefinition(bool isEnhanced, bool hasMetaData)
         return Encoding.UTF8.GetString(_text.WrittenSpan);
     }
 
-    /// <summary>The first branch of an optional value is that of its default.</summary>
+    /// <summary>Writes a schema. In the union of an optional value, the type of the default comes first.</summary>
     private void Write(Utf8JsonWriter json, Schema schema)
     {
         if (schema.Name == AvroNames.Union)
@@ -129,7 +129,7 @@ internal sealed class AvroDefinition(bool isEnhanced, bool hasMetaData)
                 break;
         }
 
-        // The order is Confluent's: registries take schemas for different ones that have another.
+        // Keep Confluent's order of properties: registries treat a schema with another order as a different schema.
         var isDecimal = schema.Name == LogicalTypes.Decimal && WriteDigits(json, schema);
         if (hasMetaData)
         {
@@ -150,13 +150,15 @@ internal sealed class AvroDefinition(bool isEnhanced, bool hasMetaData)
         json.WriteEndObject();
     }
 
-    private string NextDefaultName() => $"{AvroNames.Space}.{AvroNames.Default}{(++_unnamed > 1 ? _unnamed.ToString(CultureInfo.InvariantCulture) : "")}";
+    private string NextDefaultName() =>
+        $"{AvroNames.Space}.{AvroNames.Default}{(++_unnamed > 1 ? _unnamed.ToString(CultureInfo.InvariantCulture) : "")}";
 
-    /// <summary>A type is defined where it stands first, and only named from then on.</summary>
+    /// <summary>A type is defined at its first use, and referred to by name after that.</summary>
     private bool IsDefined(string name, Schema schema)
     {
         var bare = schema with { IsOptional = false, Default = null };
-        return !_named.TryAdd(name, bare) && (_named[name].Equals(bare) ? true : throw new DataException($"Two different types have the name {name}."));
+        return !_named.TryAdd(name, bare)
+            && (_named[name].Equals(bare) ? true : throw new DataException($"Two different types have the name {name}."));
     }
 
     private void WriteField(Utf8JsonWriter json, string name, Schema schema)
@@ -178,7 +180,7 @@ internal sealed class AvroDefinition(bool isEnhanced, bool hasMetaData)
         json.WriteEndObject();
     }
 
-    /// <summary>Avro's maps have texts for keys. Others are lists of keys and values.</summary>
+    /// <summary>Avro maps have string keys. Other maps are written as lists of key-value records.</summary>
     private void WriteMap(Utf8JsonWriter json, Schema schema)
     {
         if (schema is not { KeySchema: { } key, ValueSchema: { } value })
@@ -194,7 +196,7 @@ internal sealed class AvroDefinition(bool isEnhanced, bool hasMetaData)
             return;
         }
 
-        // Each has a name of its own, since their keys and values may differ.
+        // Each map's entry record gets its own name, because key and value types may differ between maps.
         var name = schema.Name ?? $"{AvroNames.Space}.{AvroNames.MapEntry}{(++_maps > 1 ? _maps.ToString(CultureInfo.InvariantCulture) : "")}";
         json.WriteString("type", "array");
         json.WriteStartObject("items");
@@ -212,11 +214,14 @@ internal sealed class AvroDefinition(bool isEnhanced, bool hasMetaData)
         json.WriteEndObject();
     }
 
-    /// <returns>False where Avro has no such decimal: one with more decimals than digits.</returns>
+    /// <returns>False if Avro cannot represent the decimal: its scale is negative or exceeds its precision.</returns>
     private static bool WriteDigits(Utf8JsonWriter json, Schema schema)
     {
         var scale = LogicalTypes.ScaleOf(schema);
-        var precision = schema.Parameters.TryGetValue(AvroNames.PrecisionParameter, out var text) && int.TryParse(text, CultureInfo.InvariantCulture, out var given) ? given : AvroNames.DefaultPrecision;
+        var precision = schema.Parameters.TryGetValue(AvroNames.PrecisionParameter, out var text)
+                && int.TryParse(text, CultureInfo.InvariantCulture, out var given)
+            ? given
+            : AvroNames.DefaultPrecision;
         if (scale < 0 || scale > precision)
         {
             return false;
@@ -250,7 +255,8 @@ internal sealed class AvroDefinition(bool isEnhanced, bool hasMetaData)
             json.WriteEndObject();
         }
 
-        // What has a name is defined once for all fields that have it: Confluent's converter would read null as this default in the others.
+        // Write no default into a named type: all fields of that type share its definition, and Confluent's converter would read null as this
+        // default in the other fields.
         if (schema.Default is not null && schema.Type != SchemaType.Struct && !IsEnum(schema))
         {
             json.WritePropertyName(AvroNames.ConnectDefault);
@@ -285,7 +291,10 @@ internal sealed class AvroDefinition(bool isEnhanced, bool hasMetaData)
                 json.WriteStringValue(Encoding.Latin1.GetString(bytes));
                 break;
             case float or double:
-                json.WriteRawValue(JavaText.Of(value) is var number && char.IsAsciiDigit(number[^1]) ? number : throw new DataException($"Avro has no default of {number}."));
+                json.WriteRawValue(
+                    JavaText.Of(value) is var number && char.IsAsciiDigit(number[^1])
+                        ? number
+                        : throw new DataException($"Avro has no default of {number}."));
                 break;
             case Struct fields:
                 json.WriteStartObject();

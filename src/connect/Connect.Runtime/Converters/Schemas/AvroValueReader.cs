@@ -7,7 +7,7 @@ namespace Milena.Connect.Runtime;
 /// <summary>Reads Avro's binary encoding as values of Connect.</summary>
 internal static class AvroValueReader
 {
-    /// <param name="schema">The type's own, from <see cref="AvroConnectSchemas"/>.</param>
+    /// <param name="schema">Connect's schema for the type, from <see cref="AvroConnectSchemas"/>.</param>
     /// <exception cref="FormatException">The data is damaged.</exception>
     /// <exception cref="DataException">A value lies outside of what its logical type can hold.</exception>
     public static object? Read(ref AvroDecoder data, AvroType type, Schema schema)

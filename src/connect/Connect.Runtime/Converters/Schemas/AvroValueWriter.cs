@@ -5,7 +5,9 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Writes values of Connect in Avro's binary encoding. The type need not be the one that follows from their schema: fields are found by name.</summary>
+/// <summary>
+/// Writes values of Connect in Avro's binary encoding. The type need not be the one that follows from their schema: fields are found by name.
+/// </summary>
 internal static class AvroValueWriter
 {
     private static readonly int Epoch = DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
@@ -26,7 +28,8 @@ internal static class AvroValueWriter
             case (AvroKind.Boolean, bool flag):
                 to.WriteBoolean(flag);
                 break;
-            case (AvroKind.Int or AvroKind.Long, not null) when FindWhole(type, value) is { } number && (type.Kind == AvroKind.Long || number == (int)number):
+            case (AvroKind.Int or AvroKind.Long, not null)
+                when FindWhole(type, value) is { } number && (type.Kind == AvroKind.Long || number == (int)number):
                 to.WriteLong(number);
                 break;
             case (AvroKind.Float, float number):
@@ -88,7 +91,9 @@ internal static class AvroValueWriter
                 WriteRecord(ref to, type, record);
                 break;
             default:
-                throw new DataException($"{(value is null ? "Null" : $"{JavaText.Of(value)} ({value.GetType().Name})")} is no value of the Avro type '{type.BranchName}'.");
+                throw new DataException(
+                    $"{(value is null ? "Null" : $"{JavaText.Of(value)} ({value.GetType().Name})")} is no value of the Avro type "
+                    + $"'{type.BranchName}'.");
         }
     }
 
@@ -104,7 +109,10 @@ internal static class AvroValueWriter
             var index = record.Schema.IndexOf(field.Name);
             if (index < 0)
             {
-                to.WriteFixed(field.Default is null ? throw new DataException($"The registered schema needs the field '{field.Name}', which {record.Schema} does not have.") : field.DefaultData);
+                to.WriteFixed(
+                    field.Default is null
+                        ? throw new DataException($"The registered schema needs the field '{field.Name}', which {record.Schema} does not have.")
+                        : field.DefaultData);
                 continue;
             }
 
@@ -119,7 +127,7 @@ internal static class AvroValueWriter
         }
     }
 
-    /// <param name="value">Of a struct that stands for a union, its only value.</param>
+    /// <param name="value">If it is a struct that stands for a union, it is replaced with that struct's only value.</param>
     private static int FindBranch(AvroType union, ref object? value)
     {
         if (value is Struct { Schema.Name: AvroNames.Union } choice)
@@ -143,7 +151,8 @@ internal static class AvroValueWriter
             }
         }
 
-        throw new DataException(value is null ? "A value is missing." : $"No branch of the union takes {JavaText.Of(value)} ({value.GetType().Name}).");
+        throw new DataException(
+            value is null ? "A value is missing." : $"No branch of the union takes {JavaText.Of(value)} ({value.GetType().Name}).");
     }
 
     private static bool Fits(AvroType type, object value) => type.Kind switch
@@ -167,8 +176,14 @@ internal static class AvroValueWriter
     {
         sbyte or short or int or long => Convert.ToInt64(value, CultureInfo.InvariantCulture),
         DateOnly date => date.DayNumber - Epoch,
-        TimeOnly time => time.Ticks / (AvroNames.TextOf(type, AvroNames.LogicalType) == AvroNames.TimeMicros ? TimeSpan.TicksPerMicrosecond : TimeSpan.TicksPerMillisecond),
-        DateTime moment => (long)Math.Floor((moment - DateTime.UnixEpoch).Ticks / (decimal)(AvroNames.TextOf(type, AvroNames.LogicalType) == AvroNames.TimestampMicros ? TimeSpan.TicksPerMicrosecond : TimeSpan.TicksPerMillisecond)),
+        TimeOnly time => time.Ticks / (AvroNames.TextOf(type, AvroNames.LogicalType) == AvroNames.TimeMicros
+            ? TimeSpan.TicksPerMicrosecond
+            : TimeSpan.TicksPerMillisecond),
+        DateTime moment => (long)Math.Floor(
+            (moment - DateTime.UnixEpoch).Ticks / (decimal)(
+                AvroNames.TextOf(type, AvroNames.LogicalType) == AvroNames.TimestampMicros
+                    ? TimeSpan.TicksPerMicrosecond
+                    : TimeSpan.TicksPerMillisecond)),
         _ => null,
     };
 

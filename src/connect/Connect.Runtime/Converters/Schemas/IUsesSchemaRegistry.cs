@@ -2,9 +2,11 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A converter that asks a schema registry. Plug-ins are made without arguments, so the worker gives it to them before it starts them.</summary>
+/// <summary>
+/// A converter that uses a schema registry. Plug-ins have no constructor arguments, so the worker sets the registry before it starts them.
+/// </summary>
 internal interface IUsesSchemaRegistry
 {
-    /// <summary>The worker's own, for configurations that name no other.</summary>
+    /// <summary>The worker's registry, used if the configuration names no other.</summary>
     ISchemaRegistry? WorkersRegistry { set; }
 }

@@ -50,7 +50,8 @@ internal sealed class JsonConnectSchemas(JsonSchemaValues values, bool isOptiona
         }
     }
 
-    private static string Short(JsonSchemaNode node) => JsonSchema.TextOf(node.Json) is { Length: > 200 } text ? $"{text[..200]}…" : JsonSchema.TextOf(node.Json);
+    private static string Short(JsonSchemaNode node) =>
+        JsonSchema.TextOf(node.Json) is { Length: > 200 } text ? $"{text[..200]}…" : JsonSchema.TextOf(node.Json);
 
     private Schema OfArray(JsonSchemaNode node)
     {
@@ -60,23 +61,30 @@ internal sealed class JsonConnectSchemas(JsonSchemaValues values, bool isOptiona
             : Schema.OfArray(Of(items));
     }
 
-    /// <summary>An object whose members have no names of their own is a map: so do other serializers write dictionaries.</summary>
+    /// <summary>An object without named properties is a map, because other serializers write dictionaries that way.</summary>
     private Schema OfObject(JsonSchemaNode node)
     {
         var properties = node.Json["properties"]?.Members;
-        if (node.Json.TextOf(JsonSchemaNames.Type) == JsonSchemaNames.Map || (properties is null or { Count: 0 } && node.Json["additionalProperties"]?.Kind == JsonKind.Object))
+        if (node.Json.TextOf(JsonSchemaNames.Type) == JsonSchemaNames.Map
+            || (properties is null or { Count: 0 } && node.Json["additionalProperties"]?.Kind == JsonKind.Object))
         {
             return Schema.OfMap(Schema.String, Of(node.At(node.Json["additionalProperties"])));
         }
 
         var required = node.Json["required"]?.Items.Select(name => name.Text).ToHashSet() ?? [];
-        var fields = properties?.Select((one, place) => (Place: IndexOf(one.Value) ?? place, Field: new Field(one.Key, OfProperty(one.Key, one.Value)))).OrderBy(one => one.Place).Select(one => one.Field);
+        var fields = properties?.Select(
+            (one, place) => (Place: IndexOf(one.Value) ?? place, Field: new Field(one.Key, OfProperty(one.Key, one.Value))))
+            .OrderBy(one => one.Place).Select(one => one.Field);
         return Schema.OfStruct(null, [.. fields ?? []]);
 
-        Schema OfProperty(string name, JsonData schema) => Of(node.At(schema)) is var found && isOptionalUnlessRequired && !required.Contains(name) ? found.Optional() : found;
+        Schema OfProperty(string name, JsonData schema) =>
+            Of(node.At(schema)) is var found && isOptionalUnlessRequired && !required.Contains(name) ? found.Optional() : found;
     }
 
-    private static int? IndexOf(JsonData schema) => schema[JsonSchemaNames.Index] is { Kind: JsonKind.Number } index && int.TryParse(index.Text, CultureInfo.InvariantCulture, out var place) ? place : null;
+    private static int? IndexOf(JsonData schema) =>
+        schema[JsonSchemaNames.Index] is { Kind: JsonKind.Number } index && int.TryParse(index.Text, CultureInfo.InvariantCulture, out var place)
+            ? place
+            : null;
 
     private Schema OfValues(JsonSchemaNode node)
     {
@@ -86,16 +94,20 @@ internal sealed class JsonConnectSchemas(JsonSchemaValues values, bool isOptiona
         {
             JsonKind.Text => Schema.String with
             {
-                Parameters = known.Select(value => KeyValuePair.Create($"{JsonSchemaNames.Enum}.{value.Text}", value.Text)).Prepend(KeyValuePair.Create(JsonSchemaNames.Enum, "")).DistinctBy(one => one.Key).ToDictionary(),
+                Parameters = known.Select(value => KeyValuePair.Create($"{JsonSchemaNames.Enum}.{value.Text}", value.Text))
+                    .Prepend(KeyValuePair.Create(JsonSchemaNames.Enum, "")).DistinctBy(one => one.Key).ToDictionary(),
             },
             JsonKind.Number => known.All(value => long.TryParse(value.Text, CultureInfo.InvariantCulture, out _)) ? Schema.Int64 : Schema.Float64,
             JsonKind.Boolean => Schema.Boolean,
             _ => null,
         } : null;
-        return WithMetaData(node, schema ?? throw new DataException($"Connect has no type for the values of the JSON Schema {Short(node)}")) with { IsOptional = known.Count < allowed.Count };
+        return WithMetaData(node, schema ?? throw new DataException($"Connect has no type for the values of the JSON Schema {Short(node)}")) with
+        {
+            IsOptional = known.Count < allowed.Count
+        };
     }
 
-    /// <summary>Several statements on one value: mostly a type and its bounds, or an object and the one that it extends.</summary>
+    /// <summary>Several schemas for one value: usually a type and its bounds, or an object and the object that it extends.</summary>
     private Schema OfAll(JsonSchemaNode node)
     {
         var parts = node.Parts.Where(part => part.Kind is not (JsonSchemaKind.Any or JsonSchemaKind.Not or JsonSchemaKind.Conditional)).ToList();
@@ -109,7 +121,8 @@ internal sealed class JsonConnectSchemas(JsonSchemaValues values, bool isOptiona
         {
             [var only] => only,
             [] => throw new DataException($"Connect has no type for the JSON Schema {Short(node)}"),
-            _ when schemas.All(schema => schema.Type == SchemaType.Struct) => schemas[^1] with { Fields = [.. schemas.SelectMany(schema => schema.Fields).DistinctBy(field => field.Name)] },
+            _ when schemas.All(schema => schema.Type == SchemaType.Struct) =>
+                schemas[^1] with { Fields = [.. schemas.SelectMany(schema => schema.Fields).DistinctBy(field => field.Name)] },
             _ when schemas.All(schema => schema.Type == schemas[0].Type) => schemas[0],
             _ => throw new DataException($"Connect has no type for several at once: {Short(node)}"),
         };
@@ -120,7 +133,13 @@ internal sealed class JsonConnectSchemas(JsonSchemaValues values, bool isOptiona
         var alternatives = node.Parts.Where(part => part.Kind != JsonSchemaKind.Null).ToList();
         var hasNull = alternatives.Count < node.Parts.Count;
         var schema = alternatives is [var only] ? Of(only)
-            : WithMetaData(node, Schema.OfStruct(null, [.. alternatives.Select((part, i) => new Field($"{JsonSchemaNames.OneOf}.field.{i}", Of(part).Optional()))])) with { Name = JsonSchemaNames.OneOf };
+            : WithMetaData(
+                node,
+                Schema.OfStruct(
+                    null, [.. alternatives.Select((part, i) => new Field($"{JsonSchemaNames.OneOf}.field.{i}", Of(part).Optional()))])) with
+            {
+                Name = JsonSchemaNames.OneOf
+            };
         return hasNull ? schema.Optional() : schema;
     }
 
@@ -130,9 +149,14 @@ internal sealed class JsonConnectSchemas(JsonSchemaValues values, bool isOptiona
         schema = schema with
         {
             Name = json.TextOf("title") ?? schema.Name,
-            Version = json[JsonSchemaNames.Version] is { Kind: JsonKind.Number } version && int.TryParse(version.Text, CultureInfo.InvariantCulture, out var number) ? number : null,
+            Version = json[JsonSchemaNames.Version] is { Kind: JsonKind.Number } version
+                    && int.TryParse(version.Text, CultureInfo.InvariantCulture, out var number)
+                ? number
+                : null,
             Doc = json.TextOf("description"),
-            Parameters = json[JsonSchemaNames.Parameters] is { Kind: JsonKind.Object } given ? given.Members.ToDictionary(one => one.Key, one => one.Value.Text) : schema.Parameters,
+            Parameters = json[JsonSchemaNames.Parameters] is { Kind: JsonKind.Object } given
+                ? given.Members.ToDictionary(one => one.Key, one => one.Value.Text)
+                : schema.Parameters,
         };
         if (json["default"] is not { Kind: not JsonKind.Null } otherwise)
         {

@@ -8,8 +8,16 @@ namespace Milena.Connect.Runtime;
 /// <summary>JSON, with its schema in a registry.</summary>
 [Plugin("io.confluent.connect.json.JsonSchemaConverter")]
 public sealed class JsonSchemaConverter() : SchemaConverter(
-    new ConfigKey(DecimalFormat, ConfigType.String, "Whether decimal numbers are written as BASE64 or as NUMERIC. Both are read.") { Default = "BASE64", Importance = ConfigImportance.Low, AllowedValues = ["BASE64", "NUMERIC"] },
-    new ConfigKey(OptionalUnlessRequired, ConfigType.Boolean, "Whether properties that the schema does not require may be missing.") { Default = "false" },
+    new ConfigKey(DecimalFormat, ConfigType.String, "Whether decimal numbers are written as BASE64 or as NUMERIC. Both are read.")
+    {
+        Default = "BASE64",
+        Importance = ConfigImportance.Low,
+        AllowedValues = ["BASE64", "NUMERIC"]
+    },
+    new ConfigKey(OptionalUnlessRequired, ConfigType.Boolean, "Whether properties that the schema does not require may be missing.")
+    {
+        Default = "false"
+    },
     new ConfigKey(FailInvalid, ConfigType.Boolean, "Whether written data is held against the registered schema.") { Default = "false" })
 {
     private const string DecimalFormat = "decimal.format";
@@ -17,7 +25,8 @@ public sealed class JsonSchemaConverter() : SchemaConverter(
     private const string FailInvalid = "json.fail.invalid.schema";
     private const int MaxDepth = 500;
 
-    private static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = MaxDepth, SkipValidation = true };
+    private static readonly JsonWriterOptions Writing =
+        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = MaxDepth, SkipValidation = true };
     private static readonly JsonReaderOptions Reading = new() { MaxDepth = MaxDepth };
 
     private JsonSchemaValues _values = new(isDecimalNumber: false);

@@ -19,7 +19,7 @@ internal sealed class JsonSchemaDefinition(JsonSchemaValues values)
         return Encoding.UTF8.GetString(text.WrittenSpan);
     }
 
-    /// <param name="index">Of a struct's field.</param>
+    /// <param name="index">The position of the field, if this is the schema of a struct's field.</param>
     private void Write(Utf8JsonWriter json, Schema schema, int? index)
     {
         json.WriteStartObject();

@@ -3,7 +3,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Values of Connect as the JSON of Confluent's converter. It differs from that of Kafka's in maps whose keys are no texts, and knows alternatives.</summary>
+/// <summary>
+/// Values of Connect in the JSON of Confluent's converter. It differs from Kafka's JSON for maps with non-string keys, and supports alternatives.
+/// </summary>
 internal sealed class JsonSchemaValues(bool isDecimalNumber)
 {
     private readonly JsonValues _single = new(isDecimalNumber, replaceNull: true);
@@ -14,7 +16,8 @@ internal sealed class JsonSchemaValues(bool isDecimalNumber)
         switch (schema.Type, value ?? schema.Default)
         {
             case (SchemaType.Struct, Struct choice) when schema.Name == JsonSchemaNames.OneOf:
-                var chosen = choice.Schema.Fields.FirstOrDefault(field => choice[field.Name] is not null) ?? throw new DataException("None of the alternatives has a value.");
+                var chosen = choice.Schema.Fields.FirstOrDefault(field => choice[field.Name] is not null)
+                    ?? throw new DataException("None of the alternatives has a value.");
                 Write(json, chosen.Schema, choice[chosen.Name]);
                 break;
             case (SchemaType.Struct, Struct fields):
@@ -73,7 +76,8 @@ internal sealed class JsonSchemaValues(bool isDecimalNumber)
         switch (schema.Type, json?.ValueKind)
         {
             case (SchemaType.Struct, not (null or JsonValueKind.Null)) when schema.Name == JsonSchemaNames.OneOf:
-                var chosen = schema.Fields.FirstOrDefault(field => Fits(field.Schema, json.Value)) ?? throw new DataException($"{json} is none of the alternatives.");
+                var chosen = schema.Fields.FirstOrDefault(field => Fits(field.Schema, json.Value))
+                    ?? throw new DataException($"{json} is none of the alternatives.");
                 return new Struct(schema) { [chosen.Name] = Read(chosen.Schema, json) };
             case (SchemaType.Struct, JsonValueKind.Object):
                 var fields = new Struct(schema);
@@ -107,7 +111,8 @@ internal sealed class JsonSchemaValues(bool isDecimalNumber)
         (SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64, JsonValueKind.Number) => json.TryGetInt64(out _),
         (SchemaType.Float32 or SchemaType.Float64, JsonValueKind.Number) => true,
         (SchemaType.Boolean, JsonValueKind.True or JsonValueKind.False) => true,
-        (SchemaType.String, JsonValueKind.String) => !schema.Parameters.ContainsKey(JsonSchemaNames.Enum) || schema.Parameters.ContainsKey($"{JsonSchemaNames.Enum}.{json.GetString()}"),
+        (SchemaType.String, JsonValueKind.String) =>
+            !schema.Parameters.ContainsKey(JsonSchemaNames.Enum) || schema.Parameters.ContainsKey($"{JsonSchemaNames.Enum}.{json.GetString()}"),
         (SchemaType.Bytes, JsonValueKind.String) => json.TryGetBytesFromBase64(out _),
         (SchemaType.Bytes, JsonValueKind.Number) => schema.Name == LogicalTypes.Decimal,
         (SchemaType.Array, JsonValueKind.Array) => true,
@@ -138,7 +143,8 @@ internal sealed class JsonSchemaValues(bool isDecimalNumber)
                 throw new DataException($"A map's entry has to be an object with '{JsonSchemaNames.Key}' and '{JsonSchemaNames.Value}'.");
             }
 
-            map[Read(schema.KeySchema!, key) ?? throw new DataException("A map has null for a key.")] = Read(schema.ValueSchema!, pair.TryGetProperty(JsonSchemaNames.Value, out var value) ? value : null);
+            map[Read(schema.KeySchema!, key) ?? throw new DataException("A map has null for a key.")] =
+                Read(schema.ValueSchema!, pair.TryGetProperty(JsonSchemaNames.Value, out var value) ? value : null);
         }
 
         return map;

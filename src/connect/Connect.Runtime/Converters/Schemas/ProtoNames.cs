@@ -7,16 +7,18 @@ internal static class ProtoNames
 {
     private const string Space = "io.confluent.connect.protobuf";
 
-    /// <summary>Begins the name of a struct with one field for each member of a oneof, of which one has a value.</summary>
+    /// <summary>The name prefix of a struct that stands for a oneof. It has one field per member, and one of them has a value.</summary>
     public const string Union = $"{Space}.Union.";
 
-    /// <summary>A parameter with the name of the enum that a text was. Those with the numbers of its constants begin like it.</summary>
+    /// <summary>
+    /// The schema parameter with the name of the enum that a string came from. Also the prefix of the parameters with its constants' numbers.
+    /// </summary>
     public const string Enum = $"{Space}.Enum";
 
     /// <summary>A parameter with the number of a field.</summary>
     public const string Tag = $"{Space}.Tag";
 
-    /// <summary>Of structs without a name, with a number behind it.</summary>
+    /// <summary>The name of an unnamed struct, to which a number is appended.</summary>
     public const string Default = "ConnectDefault";
 
     public const string Decimal = "confluent.type.Decimal";
@@ -31,7 +33,7 @@ internal static class ProtoNames
     private const string MetaOption = "(confluent.field_meta)";
     private const string Parameters = "params";
 
-    /// <summary>A parameter that stands in the options of a field.</summary>
+    /// <summary>Finds a parameter in the options of a field.</summary>
     public static string? Find(ProtoField field, string parameter)
     {
         foreach (var option in field.Options)
@@ -51,7 +53,8 @@ internal static class ProtoNames
         return null;
     }
 
-    /// <summary>Such options as a schema's text has them; empty for none.</summary>
+    /// <summary>Formats parameters as field options; empty if there are none.</summary>
     public static string Write(IReadOnlyCollection<(string Key, string Value)> parameters) => parameters.Count == 0 ? ""
-        : $" [{MetaOption} = {{ {Parameters}: [{string.Join(", ", parameters.Select(one => $"{{ key: \"{one.Key}\", value: \"{one.Value}\" }}"))}] }}]";
+        : $" [{MetaOption} = {{ {Parameters}: "
+            + $"[{string.Join(", ", parameters.Select(one => $"{{ key: \"{one.Key}\", value: \"{one.Value}\" }}"))}] }}]";
 }

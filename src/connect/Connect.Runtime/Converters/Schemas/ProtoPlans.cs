@@ -22,25 +22,25 @@ internal enum ProtoContent
     Timestamp,
 }
 
-/// <summary>How one field becomes one of a struct, and back.</summary>
-/// <param name="Schema">Of one value.</param>
+/// <summary>How a Protobuf field maps to a struct's field, and back.</summary>
+/// <param name="Schema">The schema of a single value.</param>
 /// <param name="Union">The field of the struct that stands for the oneof to which this one belongs; null for none.</param>
 internal sealed record ProtoFieldPlan(ProtoFieldShape Shape, ProtoContent Content, Schema Schema, string? Union = null)
 {
     public string Name => Shape.Name;
 
-    /// <summary>Of the struct's field, which also knows its number, and has a list of values where this one is repeated.</summary>
+    /// <summary>The schema of the struct's field. It includes the field number, and is an array for a repeated field.</summary>
     public Schema FieldSchema { get; init; } = Schema;
 
     public bool IsList => Shape.IsRepeated && !Shape.IsMap;
 
-    /// <summary>Of a struct.</summary>
+    /// <summary>The plan of the nested message, for a struct.</summary>
     public ProtoMessagePlan? Message { get; init; }
 
-    /// <summary>Of a map.</summary>
+    /// <summary>The plan of a map's keys.</summary>
     public ProtoFieldPlan? Key { get; init; }
 
-    /// <summary>Of a map, or within a wrapper.</summary>
+    /// <summary>The plan of a map's values, or of the value in a wrapper.</summary>
     public ProtoFieldPlan? Value { get; init; }
 }
 
@@ -71,12 +71,21 @@ internal sealed class ProtoPlans(ProtobufSchema schema, ProtoOptionals optionals
         }
 
         var plans = message.Fields.Select(field => WithField(OfField(type, field, shape.Find(field.Number)!)))
-            .Concat(message.OneOfs.SelectMany((union, i) => union.Fields.Select(field => WithField(OfField(type, field, shape.Find(field.Number)!) with { Union = UnionOf(union, i) }))))
+            .Concat(
+                message.OneOfs.SelectMany(
+                    (union, i) =>
+                        union.Fields.Select(field => WithField(OfField(type, field, shape.Find(field.Number)!) with { Union = UnionOf(union, i) }))))
             .OrderBy(plan => plan.Shape.Number).ToList();
         var unions = message.OneOfs.Select((union, i) => new Field(
-            UnionOf(union, i), Schema.OfStruct(ProtoNames.Union + union.Name, [.. plans.Where(plan => plan.Union == UnionOf(union, i)).Select(plan => new Field(plan.Name, plan.FieldSchema))]).Optional()));
+            UnionOf(union, i),
+            Schema.OfStruct(
+                ProtoNames.Union + union.Name,
+                [.. plans.Where(plan => plan.Union == UnionOf(union, i)).Select(plan => new Field(plan.Name, plan.FieldSchema))]).Optional()));
         return new ProtoMessagePlan(
-            Schema.OfStruct(isEnhanced ? type.FullName : message.Name, [.. unions, .. plans.Where(plan => plan.Union is null).Select(plan => new Field(plan.Name, plan.FieldSchema))]), plans);
+            Schema.OfStruct(
+                isEnhanced ? type.FullName : message.Name,
+                [.. unions, .. plans.Where(plan => plan.Union is null).Select(plan => new Field(plan.Name, plan.FieldSchema))]),
+            plans);
     }
 
     private static string UnionOf(ProtoOneOf union, int index) => $"{union.Name}_{index.ToString(CultureInfo.InvariantCulture)}";
@@ -84,13 +93,16 @@ internal sealed class ProtoPlans(ProtobufSchema schema, ProtoOptionals optionals
     /// <summary>Well-known types use each other without importing them.</summary>
     private ProtoType? Find(string name, string? scope) => schema.Types.Find(name, scope) ?? ProtoDescriptors.WellKnownTypes.Find(name, null);
 
-    /// <summary>Where optional fields have no mark, each may be one.</summary>
+    /// <summary>Adds the schema of the struct's field. If optional fields are not marked, every field is optional.</summary>
     private ProtoFieldPlan WithField(ProtoFieldPlan plan) => plan with
     {
         FieldSchema = (plan.IsList ? Schema.OfArray(plan.Schema) : plan.Schema) with
         {
             IsOptional = optionals == ProtoOptionals.Unmarked || plan.Shape.HasPresence,
-            Parameters = new Dictionary<string, string>(plan.IsList ? [] : plan.Schema.Parameters) { [ProtoNames.Tag] = plan.Shape.Number.ToString(CultureInfo.InvariantCulture) },
+            Parameters = new Dictionary<string, string>(plan.IsList ? [] : plan.Schema.Parameters)
+            {
+                [ProtoNames.Tag] = plan.Shape.Number.ToString(CultureInfo.InvariantCulture)
+            },
         },
     };
 
@@ -122,7 +134,8 @@ internal sealed class ProtoPlans(ProtobufSchema schema, ProtoOptionals optionals
                     ProtoKind.Double => Schema.Float64,
                     ProtoKind.Float => Schema.Float32,
                     ProtoKind.Bool => Schema.Boolean,
-                    ProtoKind.Int32 or ProtoKind.SInt32 or ProtoKind.SFixed32 => ProtoNames.Find(field, ProtoNames.ConnectType) switch { "int8" => Schema.Int8, "int16" => Schema.Int16, _ => Schema.Int32 },
+                    ProtoKind.Int32 or ProtoKind.SInt32 or ProtoKind.SFixed32 =>
+                        ProtoNames.Find(field, ProtoNames.ConnectType) switch { "int8" => Schema.Int8, "int16" => Schema.Int16, _ => Schema.Int32 },
                     _ => Schema.Int64,
                 });
         }
@@ -142,7 +155,8 @@ internal sealed class ProtoPlans(ProtobufSchema schema, ProtoOptionals optionals
         }
 
         var message = Of(name);
-        return optionals == ProtoOptionals.Wrapped && message.Fields is [{ Name: "value", Content: <= ProtoContent.Bytes } value] && name.StartsWith("google.protobuf.", StringComparison.Ordinal)
+        return optionals == ProtoOptionals.Wrapped && message.Fields is [{ Name: "value", Content: <= ProtoContent.Bytes } value]
+            && name.StartsWith("google.protobuf.", StringComparison.Ordinal)
             ? new ProtoFieldPlan(shape, ProtoContent.Wrapper, value.Schema) { Value = value }
             : new ProtoFieldPlan(shape, ProtoContent.Struct, message.Schema) { Message = message };
     }

@@ -10,8 +10,8 @@ namespace Milena.Connect.Runtime;
 /// <summary>Reads Protobuf messages as structs.</summary>
 internal static class ProtoStructReader
 {
-    /// <param name="schema">Of the message, or of the field that holds it.</param>
-    /// <param name="depth">Of the message within others.</param>
+    /// <param name="schema">The schema of the message, or of the field that holds it.</param>
+    /// <param name="depth">The nesting depth of the message.</param>
     /// <exception cref="DataException">The data is damaged, or a time or a number lies outside of what Connect's types hold.</exception>
     public static Struct Read(ProtoMessagePlan message, Schema schema, ReadOnlySpan<byte> data, int depth)
     {
@@ -82,7 +82,9 @@ internal static class ProtoStructReader
         return result;
     }
 
-    /// <summary>Empty and 0 are not written, unless the field tells them from null.</summary>
+    /// <summary>
+    /// The value of an absent field. Protobuf omits empty and zero values, unless the field has presence and so distinguishes them from null.
+    /// </summary>
     private static object? Missing(ProtoFieldPlan field) => field switch
     {
         { IsList: true } => new List<object?>(),
@@ -141,7 +143,7 @@ internal static class ProtoStructReader
         return (key ?? Empty(map.Key!)!, value ?? Empty(map.Value!));
     }
 
-    /// <summary>Within a map also what has no presence elsewhere may be left out.</summary>
+    /// <summary>The value of a key or value that a map entry omits. It is never null, even for a type that has presence elsewhere.</summary>
     private static object? Empty(ProtoFieldPlan field) => field.Content switch
     {
         ProtoContent.Text => "",
@@ -182,7 +184,8 @@ internal static class ProtoStructReader
                 case ProtoContent.Struct:
                     return Read(field.Message!, field.IsList ? field.Schema : field.FieldSchema, data, depth);
                 case ProtoContent.Wrapper:
-                    return ReadPair(new ProtoFieldPlan(field.Shape, ProtoContent.Map, field.Schema) { Key = field.Value, Value = field.Value }, data, depth).Key;
+                    return ReadPair(
+                        new ProtoFieldPlan(field.Shape, ProtoContent.Map, field.Schema) { Key = field.Value, Value = field.Value }, data, depth).Key;
                 case ProtoContent.Decimal:
                     var (unscaled, scale) = ReadDecimal(data);
                     return new BigDecimal(unscaled, scale).WithScale(LogicalTypes.ScaleOf(field.Schema));
@@ -191,7 +194,10 @@ internal static class ProtoStructReader
                     return new DateOnly((int)date[1], (int)date[2], (int)date[3]);
                 case ProtoContent.TimeOfDay:
                     var time = ReadNumbers(data);
-                    return new TimeOnly(checked((((time[1] * 60) + time[2]) * 60 * TimeSpan.TicksPerSecond) + (time[3] * TimeSpan.TicksPerSecond) + (time[4] / TimeSpan.NanosecondsPerTick)));
+                    return new TimeOnly(
+                        checked(
+                            (((time[1] * 60) + time[2]) * 60 * TimeSpan.TicksPerSecond) + (time[3] * TimeSpan.TicksPerSecond)
+                                + (time[4] / TimeSpan.NanosecondsPerTick)));
                 default:
                     var moment = ReadNumbers(data);
                     return DateTime.UnixEpoch.AddTicks(checked((moment[1] * TimeSpan.TicksPerSecond) + (moment[2] / TimeSpan.NanosecondsPerTick)));
@@ -225,7 +231,7 @@ internal static class ProtoStructReader
         return numbers;
     }
 
-    /// <summary>Bytes of the unscaled number, its digits, and how many of them are decimals.</summary>
+    /// <summary>Reads a decimal message: the bytes of the unscaled number, its precision (ignored) and its scale.</summary>
     private static (BigInteger Unscaled, int Scale) ReadDecimal(ReadOnlySpan<byte> data)
     {
         var (unscaled, scale) = (BigInteger.Zero, 0);

@@ -5,7 +5,9 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Writes structs as Protobuf messages. Fields are found by name, so that the schema need not be the one that follows from the struct's.</summary>
+/// <summary>
+/// Writes structs as Protobuf messages. Fields are found by name, so that the schema need not be the one that follows from the struct's.
+/// </summary>
 internal sealed class ProtoStructWriter(ProtoEncoder to)
 {
     private const int NanosecondsPerSecond = 1_000_000_000;
@@ -65,7 +67,9 @@ internal sealed class ProtoStructWriter(ProtoEncoder to)
     }
 
     private static DataException Wrong(ProtoFieldPlan field, object value) =>
-        new($"{JavaText.Of(value)} ({value.GetType().Name}) is no value of the Protobuf field '{field.Name}' ({field.Shape.Kind.ToString().ToLowerInvariant()}).");
+        new(
+            $"{JavaText.Of(value)} ({value.GetType().Name}) is no value of the Protobuf field '{field.Name}' "
+            + $"({field.Shape.Kind.ToString().ToLowerInvariant()}).");
 
     private static bool IsDefault(ProtoFieldPlan field, object value) => field.Content switch
     {
@@ -188,13 +192,15 @@ internal sealed class ProtoStructWriter(ProtoEncoder to)
                 return BitConverter.DoubleToUInt64Bits(Convert.ToDouble(value, CultureInfo.InvariantCulture));
             case (ProtoKind.Float, float number):
                 return BitConverter.SingleToUInt32Bits(number);
-            case (ProtoKind.Enum, string name) when field.Shape.Enum!.TryFind(name, out var constant) || int.TryParse(name, CultureInfo.InvariantCulture, out constant):
+            case (ProtoKind.Enum, string name)
+                when field.Shape.Enum!.TryFind(name, out var constant) || int.TryParse(name, CultureInfo.InvariantCulture, out constant):
                 return (ulong)(long)constant;
             case ( < ProtoKind.Bool and not (ProtoKind.Double or ProtoKind.Float), sbyte or short or int or long):
                 var whole = Convert.ToInt64(value, CultureInfo.InvariantCulture);
                 return kind switch
                 {
-                    ProtoKind.Int32 or ProtoKind.SFixed32 or ProtoKind.SInt32 when whole is < int.MinValue or > int.MaxValue => throw Wrong(field, value),
+                    ProtoKind.Int32 or ProtoKind.SFixed32 or ProtoKind.SInt32 when whole is < int.MinValue or > int.MaxValue =>
+                        throw Wrong(field, value),
                     ProtoKind.UInt32 or ProtoKind.Fixed32 when whole is < 0 or > uint.MaxValue => throw Wrong(field, value),
                     ProtoKind.SInt32 or ProtoKind.SInt64 => (ulong)((whole << 1) ^ (whole >> 63)),
                     _ => (ulong)whole,

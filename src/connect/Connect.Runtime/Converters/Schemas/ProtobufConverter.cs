@@ -8,8 +8,16 @@ namespace Milena.Connect.Runtime;
 [Plugin("io.confluent.connect.protobuf.ProtobufConverter")]
 public sealed class ProtobufConverter() : SchemaConverter(
     new ConfigKey(Enhanced, ConfigType.Boolean, "Whether structs are called by the full names of their messages.") { Default = "false" },
-    new ConfigKey(Optionals, ConfigType.Boolean, "Whether optional fields are written as such, so that null does not become 0 or an empty text.") { Default = "false" },
-    new ConfigKey(Wrappers, ConfigType.Boolean, "Whether optional fields are written as messages such as google.protobuf.StringValue, and these are read as their values.") { Default = "false" })
+    new ConfigKey(Optionals, ConfigType.Boolean, "Whether optional fields are written as such, so that null does not become 0 or an empty text.")
+    {
+        Default = "false"
+    },
+    new ConfigKey(
+        Wrappers, ConfigType.Boolean,
+        "Whether optional fields are written as messages such as google.protobuf.StringValue, and these are read as their values.")
+    {
+        Default = "false"
+    })
 {
     private const string Enhanced = "enhanced.protobuf.schema.support";
     private const string Optionals = "optional.for.nullables";
@@ -24,7 +32,9 @@ public sealed class ProtobufConverter() : SchemaConverter(
     {
         base.Start(config, isKey);
         _isEnhanced = config.GetBoolean(Enhanced);
-        _optionals = config.GetBoolean(Wrappers) ? ProtoOptionals.Wrapped : config.GetBoolean(Optionals) ? ProtoOptionals.Labelled : ProtoOptionals.Unmarked;
+        _optionals = config.GetBoolean(Wrappers) ? ProtoOptionals.Wrapped
+            : config.GetBoolean(Optionals) ? ProtoOptionals.Labelled
+            : ProtoOptionals.Unmarked;
     }
 
     private protected override string Define(Schema schema) => new ProtobufDefinition(_optionals).Write(schema);
@@ -35,7 +45,8 @@ public sealed class ProtobufConverter() : SchemaConverter(
         return (value, destination) =>
         {
             using var encoder = new ProtoEncoder();
-            new ProtoStructWriter(encoder).Write(message, value as Struct ?? throw new DataException($"Protobuf has messages only, and this is {value.GetType().Name}."));
+            new ProtoStructWriter(encoder)
+                .Write(message, value as Struct ?? throw new DataException($"Protobuf has messages only, and this is {value.GetType().Name}."));
             destination.Write(encoder.Written);
         };
     }
@@ -53,7 +64,7 @@ public sealed class ProtobufConverter() : SchemaConverter(
 /// <summary>How fields are written that may be null.</summary>
 internal enum ProtoOptionals
 {
-    /// <summary>As all others: null is read as 0 or an empty text.</summary>
+    /// <summary>Like all other fields: null is read as 0 or an empty string.</summary>
     Unmarked,
 
     /// <summary>With the word <c>optional</c>.</summary>

@@ -18,13 +18,14 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
     {
         if (schema.Type != SchemaType.Struct)
         {
-            throw new DataException($"Protobuf has messages only, and this schema is {schema}. The transform HoistField puts such values into a struct.");
+            throw new DataException(
+                $"Protobuf has messages only, and this schema is {schema}. The transform HoistField puts such values into a struct.");
         }
 
         var name = schema.Name ?? NextDefaultName();
         var dot = name.LastIndexOf('.');
         var package = dot < 0 ? "" : $"package {name[..dot]};\n";
-        // The messages of other structs stand within the first one, beside its fields.
+        // The messages of other structs are nested in the first one, so their names must not collide with its fields.
         _taken.UnionWith(schema.Fields.Select(field => field.Name));
         _taken.Add(name[(dot + 1)..]);
         var fields = FieldsOf(schema);
@@ -37,7 +38,8 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
     private string FieldsOf(Schema message)
     {
         var text = new StringBuilder();
-        var used = message.Fields.SelectMany(field => IsUnion(field.Schema) ? field.Schema.Fields : [field]).Select(field => NumberOf(field.Schema)).OfType<int>().ToHashSet();
+        var used = message.Fields.SelectMany(field => IsUnion(field.Schema) ? field.Schema.Fields : [field]).Select(field => NumberOf(field.Schema))
+            .OfType<int>().ToHashSet();
         var next = 1;
         foreach (var field in message.Fields)
         {
@@ -73,7 +75,10 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
     private static bool IsUnion(Schema schema) => schema.Name?.StartsWith(ProtoNames.Union, StringComparison.Ordinal) == true;
 
     /// <summary>Schemas that come from Protobuf know the numbers of their fields.</summary>
-    private static int? NumberOf(Schema schema) => schema.Parameters.TryGetValue(ProtoNames.Tag, out var text) && int.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : null;
+    private static int? NumberOf(Schema schema) =>
+        schema.Parameters.TryGetValue(ProtoNames.Tag, out var text) && int.TryParse(text, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : null;
 
     private Func<int, string> DeclarationOf(Field field, bool isMember)
     {
@@ -82,12 +87,17 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         string type;
         if (schema.Type == SchemaType.Map)
         {
-            if (schema.KeySchema is not { Type: SchemaType.String or SchemaType.Boolean or SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64, Name: null } key)
+            if (schema.KeySchema is not
+                {
+                    Type: SchemaType.String or SchemaType.Boolean or SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64,
+                    Name: null
+                } key)
             {
                 throw new DataException($"The map '{field.Name}' has keys that Protobuf cannot have: {schema.KeySchema}.");
             }
 
-            type = $"map<{TypeOf(field.Name, key with { IsOptional = false }, [])}, {TypeOf(field.Name, Single(field.Name, schema.ValueSchema!), [])}>";
+            type = $"map<{TypeOf(field.Name, key with { IsOptional = false }, [])}, "
+                + $"{TypeOf(field.Name, Single(field.Name, schema.ValueSchema!), [])}>";
         }
         else if (schema.Type == SchemaType.Array)
         {
@@ -180,7 +190,8 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
             {
                 if (parameter.StartsWith($"{ProtoNames.Enum}.", StringComparison.Ordinal))
                 {
-                    _inner.Append(parameter, ProtoNames.Enum.Length + 1, parameter.Length - ProtoNames.Enum.Length - 1).Append(" = ").Append(number).Append(";\n");
+                    _inner.Append(parameter, ProtoNames.Enum.Length + 1, parameter.Length - ProtoNames.Enum.Length - 1).Append(" = ").Append(number)
+                        .Append(";\n");
                 }
             }
 
@@ -193,7 +204,14 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
     /// <summary>A type that several fields have is defined once.</summary>
     private bool IsNew(string name, Schema schema)
     {
-        var bare = schema with { IsOptional = false, Default = null, Doc = null, Parameters = schema.Parameters.Where(one => one.Key != ProtoNames.Tag).ToDictionary() };
-        return _types.TryAdd(name, bare) || (_types[name].Equals(bare) ? false : throw new DataException($"Two different types have the name {name}."));
+        var bare = schema with
+        {
+            IsOptional = false,
+            Default = null,
+            Doc = null,
+            Parameters = schema.Parameters.Where(one => one.Key != ProtoNames.Tag).ToDictionary()
+        };
+        return _types.TryAdd(name, bare)
+            || (_types[name].Equals(bare) ? false : throw new DataException($"Two different types have the name {name}."));
     }
 }

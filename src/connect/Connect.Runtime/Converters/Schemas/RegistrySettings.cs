@@ -30,12 +30,14 @@ internal sealed class RegistrySettings
         _isKey = isKey;
         var strategy = config.GetString(isKey ? KeyStrategy : ValueStrategy);
         _strategy = strategy[(strategy.LastIndexOf('.') + 1)..];
-        (AutoRegister, UseLatest, Normalize, CacheSize) = (config.GetBoolean(AutoRegisterName), config.GetBoolean(UseLatestName), config.GetBoolean(NormalizeName), config.GetInt(CacheName));
+        (AutoRegister, UseLatest, Normalize, CacheSize) =
+            (config.GetBoolean(AutoRegisterName), config.GetBoolean(UseLatestName), config.GetBoolean(NormalizeName), config.GetInt(CacheName));
         if (config.Find(Url) is { Length: > 0 } urls)
         {
             try
             {
-                OwnClient = new SchemaRegistryClient(urls, new SchemaRegistryOptions { BasicAuth = NotEmpty(config.Find(User)), BearerToken = NotEmpty(config.Find(Token)) });
+                OwnClient = new SchemaRegistryClient(
+                    urls, new SchemaRegistryOptions { BasicAuth = NotEmpty(config.Find(User)), BearerToken = NotEmpty(config.Find(Token)) });
             }
             catch (Exception e) when (e is ArgumentException or UriFormatException)
             {
@@ -57,19 +59,31 @@ internal sealed class RegistrySettings
 
     public static IEnumerable<ConfigKey> Keys =>
     [
-        new(Url, ConfigType.String, "Comma-separated URLs of the schema registry. Without it, the worker's own is used.") { Default = "", Importance = ConfigImportance.High },
+        new(Url, ConfigType.String, "Comma-separated URLs of the schema registry. Without it, the worker's own is used.")
+        {
+            Default = "", Importance = ConfigImportance.High
+        },
         new(AutoRegisterName, ConfigType.Boolean, "Whether schemas that the registry does not have are registered.") { Default = "true" },
-        new(UseLatestName, ConfigType.Boolean, "Whether data is written with the newest schema of its subject.") { Default = "false", Importance = ConfigImportance.Low },
+        new(UseLatestName, ConfigType.Boolean, "Whether data is written with the newest schema of its subject.")
+        {
+            Default = "false", Importance = ConfigImportance.Low
+        },
         new(NormalizeName, ConfigType.Boolean, "Whether the registry ignores differences in the order of what has none.") { Default = "false" },
         StrategyKey(KeyStrategy, "keys"),
         StrategyKey(ValueStrategy, "values"),
-        new(Credentials, ConfigType.String, "Where the user and the password for the registry stand: URL, or USER_INFO for the next setting.") { Default = "URL", AllowedValues = ["URL", "USER_INFO"] },
+        new(Credentials, ConfigType.String, "Where the user and the password for the registry stand: URL, or USER_INFO for the next setting.")
+        {
+            Default = "URL", AllowedValues = ["URL", "USER_INFO"]
+        },
         new(User, ConfigType.Password, "The user and the password for the registry, as user:password.") { Default = "" },
         new(Token, ConfigType.Password, "The token that the registry is sent.") { Default = "" },
-        new(CacheName, ConfigType.Int, "How many schemas are remembered.") { Default = "1000", Importance = ConfigImportance.Low, FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null },
+        new(CacheName, ConfigType.Int, "How many schemas are remembered.")
+        {
+            Default = "1000", Importance = ConfigImportance.Low, FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null
+        },
     ];
 
-    /// <param name="name">Of the record or message; null where the schema has none.</param>
+    /// <param name="name">The name of the record or message; null if the schema has none.</param>
     /// <exception cref="DataException">The strategy needs a name.</exception>
     public string SubjectOf(string topic, string? name) => _strategy switch
     {
@@ -81,9 +95,12 @@ internal sealed class RegistrySettings
 
     private static string? NotEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
 
-    private static ConfigKey StrategyKey(string name, string what) => new(name, ConfigType.Class, $"How the subject of {what} is called: after the topic, the record, or both.")
-    {
-        Default = $"io.confluent.kafka.serializers.subject.{ByTopic}",
-        FindProblem = value => (string)value is var strategy && strategy[(strategy.LastIndexOf('.') + 1)..] is ByTopic or ByRecord or ByBoth ? null : $"It must be one of: {ByTopic}, {ByRecord}, {ByBoth}",
-    };
+    private static ConfigKey StrategyKey(string name, string what) =>
+        new(name, ConfigType.Class, $"How the subject of {what} is called: after the topic, the record, or both.")
+        {
+            Default = $"io.confluent.kafka.serializers.subject.{ByTopic}",
+            FindProblem = value => (string)value is var strategy && strategy[(strategy.LastIndexOf('.') + 1)..] is ByTopic or ByRecord or ByBoth
+                ? null
+                : $"It must be one of: {ByTopic}, {ByRecord}, {ByBoth}",
+        };
 }

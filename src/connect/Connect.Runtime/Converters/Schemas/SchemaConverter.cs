@@ -31,19 +31,22 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     public override void Start(ConfigValues config, bool isKey)
     {
         _settings = new RegistrySettings(config, isKey);
-        _registry = _settings.OwnClient ?? _workersRegistry ?? throw new ConfigException("schema.registry.url is missing, and the worker has no schema registry of its own.");
+        _registry = _settings.OwnClient ?? _workersRegistry
+            ?? throw new ConfigException("schema.registry.url is missing, and the worker has no schema registry of its own.");
         (_targets, _readers) = (new(_settings.CacheSize), new(_settings.CacheSize));
         _header = isKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
     }
 
-    public sealed override async ValueTask<byte[]?> WriteAsync(string topic, IList<KeyValuePair<string, byte[]?>> headers, SchemaAndValue data, CancellationToken cancellation)
+    public sealed override async ValueTask<byte[]?> WriteAsync(
+        string topic, IList<KeyValuePair<string, byte[]?>> headers, SchemaAndValue data, CancellationToken cancellation)
     {
         if (data.Value is null)
         {
             return null;
         }
 
-        var schema = data.Schema ?? PlainSchemas.Find(data.Value) ?? throw new DataException($"{Name} cannot write a {data.Value.GetType().Name} that has no schema. Its source has to give one.");
+        var schema = data.Schema ?? PlainSchemas.Find(data.Value)
+            ?? throw new DataException($"{Name} cannot write a {data.Value.GetType().Name} that has no schema. Its source has to give one.");
         try
         {
             var target = await FindTargetAsync(topic, schema, cancellation);
@@ -68,7 +71,8 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         }
     }
 
-    public sealed override async ValueTask<SchemaAndValue> ReadAsync(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation)
+    public sealed override async ValueTask<SchemaAndValue> ReadAsync(
+        string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation)
     {
         if (bytes is null)
         {
@@ -76,7 +80,8 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         }
 
         var at = 0;
-        if (!(headers.LastOrDefault(header => header.Key == _header).Value is { } header && SchemaFrame.TryRead(header, Format, out var frame, out _)) && !SchemaFrame.TryRead(bytes, Format, out frame, out at))
+        if (!(headers.LastOrDefault(header => header.Key == _header).Value is { } header && SchemaFrame.TryRead(header, Format, out var frame, out _))
+            && !SchemaFrame.TryRead(bytes, Format, out frame, out at))
         {
             throw new DataException($"{Name} cannot read a record of the topic {topic}: it does not begin with the id of a schema.");
         }
@@ -86,11 +91,16 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
             var slot = _readers.GetOrAdd((frame!.Id, frame.Guid, string.Join(',', frame.MessageIndexes)), _ => new Slot<DataReader>());
             if (slot.Value is not { } reader)
             {
-                var registered = Checked(frame.Id is { } id ? await _registry.GetAsync(id, cancellation: cancellation) : await _registry.GetAsync(frame.Guid!.Value, cancellation));
+                var registered = Checked(
+                    frame.Id is { } id
+                        ? await _registry.GetAsync(id, cancellation: cancellation)
+                        : await _registry.GetAsync(frame.Guid!.Value, cancellation));
                 slot.Value = reader = CreateReader(registered.Schema, frame.MessageIndexes) with { Rules = DataRules.Of(registered, RuleMode.Read) };
             }
 
-            return new SchemaAndValue(reader.Schema, reader.Read(reader.Rules is null ? bytes.AsSpan(at) : reader.Rules.Run(bytes.AsMemory(at), frame.MessageIndexes).Span));
+            return new SchemaAndValue(
+                reader.Schema,
+                reader.Read(reader.Rules is null ? bytes.AsSpan(at) : reader.Rules.Run(bytes.AsMemory(at), frame.MessageIndexes).Span));
         }
         catch (Exception e) when (Explain(e, $"A record of the topic {topic}") is { } explained)
         {
@@ -108,18 +118,21 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     /// <exception cref="DataException">The format cannot hold it.</exception>
     private protected abstract string Define(Schema schema);
 
-    /// <param name="target">With which the data is written: the schema's own definition, or the newest of its subject.</param>
+    /// <param name="target">The schema to write with: the value's own definition, or the newest version of its subject.</param>
     private protected abstract WriteData CreateWriter(Schema schema, ParsedSchema target);
 
     /// <exception cref="DataException">The schema has what Connect's types cannot hold.</exception>
     private protected abstract DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes);
 
-    /// <summary>Errors that the framework can treat: those of the record, and those that may pass.</summary>
+    /// <summary>Maps an error to one that the worker can handle, such as a data error or a retriable error.</summary>
     private static ConnectException? Explain(Exception e, string subject) => e switch
     {
-        RegistryException { ErrorCode: 0 or >= 50000 or 500 or 503 } => new RetriableException($"{subject} has to wait for the schema registry: {e.Message}", e),
-        RegistryException { ErrorCode: 401 or 403 or (>= 40100 and < 40400) } => new ConnectException($"The schema registry refuses the converter: {e.Message}", e),
-        RegistryException or InvalidSchemaException or FormatException or OverflowException => new DataException($"{subject} cannot be converted: {e.Message}", e),
+        RegistryException { ErrorCode: 0 or >= 50000 or 500 or 503 } =>
+            new RetriableException($"{subject} has to wait for the schema registry: {e.Message}", e),
+        RegistryException { ErrorCode: 401 or 403 or (>= 40100 and < 40400) } =>
+            new ConnectException($"The schema registry refuses the converter: {e.Message}", e),
+        RegistryException or InvalidSchemaException or FormatException or OverflowException =>
+            new DataException($"{subject} cannot be converted: {e.Message}", e),
         _ => null,
     };
 
@@ -150,14 +163,15 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
 
         var frame = new ArrayBufferWriter<byte>();
         SchemaFrame.OfId(registered.Id, Format == SchemaFormat.Protobuf ? [0] : []).Write(frame);
-        return slot.Value = new Target(subject, registered.Id, frame.WrittenSpan.ToArray(), CreateWriter(schema, registered.Schema), DataRules.Of(registered, RuleMode.Write));
+        return slot.Value = new Target(
+            subject, registered.Id, frame.WrittenSpan.ToArray(), CreateWriter(schema, registered.Schema), DataRules.Of(registered, RuleMode.Write));
     }
 
     private RegisteredSchema Checked(RegisteredSchema registered) => registered.Schema.Format == Format
         ? registered
         : throw new DataException($"The schema {registered.Id} is one of {registered.Schema.Format}, and {Name} needs one of {Format}.");
 
-    /// <summary>Where values with one schema go in a topic.</summary>
+    /// <summary>How values with one schema are written to one topic.</summary>
     private sealed record Target(string Subject, int Id, byte[] Frame, WriteData Write, DataRules? Rules);
 
     /// <summary>Filled by the first record that needs it. When several come at once, each asks the registry, and gets the same answer.</summary>

@@ -8,14 +8,14 @@ namespace Milena.Connect.Runtime;
 /// <exception cref="DataException">The value does not fit the schema.</exception>
 internal delegate void WriteData(object value, IBufferWriter<byte> destination);
 
-/// <exception cref="DataException">The bytes are no data of the schema.</exception>
+/// <exception cref="DataException">The bytes do not match the schema.</exception>
 /// <exception cref="FormatException">Likewise.</exception>
 internal delegate object? ReadData(ReadOnlySpan<byte> data);
 
 /// <summary>How data of one registered schema is read.</summary>
-/// <param name="Schema">Of what is read.</param>
+/// <param name="Schema">The schema of the values that are read.</param>
 internal sealed record DataReader(Schema Schema, ReadData Read)
 {
-    /// <summary>What the data's schema has done to it before; null where that is nothing.</summary>
+    /// <summary>The rules of the schema that run on the data before it is read; null if there are none.</summary>
     public DataRules? Rules { get; init; }
 }

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Finds the schema of each type once: types that hold several of the same would otherwise double the work with each level.</summary>
+/// <summary>Caches the schema of each type. Otherwise types that contain the same type twice would double the work at each level.</summary>
 internal sealed class SchemaNesting<TType, TSchema>(string format)
     where TType : class
 {
