@@ -1,9 +1,11 @@
 namespace Milena.Connect.Api;
 
-/// <summary>A connector or a task cannot go on. The message stands in its status.</summary>
+/// <summary>A connector or task cannot continue. The message is shown in its status.</summary>
 public class ConnectException(string message, Exception? inner = null) : Exception(message, inner);
 
-/// <summary>The same call may work later: it is repeated with growing pauses, for no longer than <c>errors.retry.timeout</c> where that is set.</summary>
+/// <summary>
+/// The same call may work later: it is repeated with growing pauses, for no longer than <c>errors.retry.timeout</c> where that is set.
+/// </summary>
 public class RetriableException(string message, Exception? inner = null) : ConnectException(message, inner);
 
 /// <summary>A value does not fit its schema, or bytes cannot be read. <c>errors.tolerance</c> decides what becomes of the record.</summary>

@@ -19,7 +19,7 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
 
     public int Count => _keys.Count;
 
-    /// <exception cref="ArgumentException">There is one of that name.</exception>
+    /// <exception cref="ArgumentException">A setting with that name is already defined.</exception>
     public void Add(ConfigKey key)
     {
         _byName.Add(key.Name, key);
@@ -36,7 +36,7 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
 
     public ConfigKey? Find(string name) => _byName.GetValueOrDefault(name);
 
-    /// <summary>Reads settings as users write them. Unknown ones are left alone: others may take them.</summary>
+    /// <summary>Parses settings as users write them. Unknown settings are ignored, because other components may use them.</summary>
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     public ConfigValues Parse(IReadOnlyDictionary<string, string?> settings)
     {
@@ -44,7 +44,7 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
         return results.FirstOrDefault(result => result.Errors.Count > 0) is { } wrong ? throw new ConfigException(wrong.Errors[0]) : values;
     }
 
-    /// <summary>Looks at every setting, and names all that is wrong.</summary>
+    /// <summary>Checks every setting, and reports all errors.</summary>
     public IReadOnlyList<ConfigResult> Validate(IReadOnlyDictionary<string, string?> settings) => Check(settings, out _);
 
     public IEnumerator<ConfigKey> GetEnumerator() => _keys.GetEnumerator();
@@ -81,7 +81,7 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
     }
 }
 
-/// <summary>What a check says of one setting.</summary>
+/// <summary>The result of validating one setting.</summary>
 /// <param name="Value">As it was given, or its default.</param>
 /// <param name="Errors">Empty where nothing is wrong.</param>
 public sealed record ConfigResult(ConfigKey Key, string? Value, IReadOnlyList<string> Errors, IReadOnlyList<string> Recommended, bool IsVisible);

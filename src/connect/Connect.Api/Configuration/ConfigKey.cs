@@ -37,15 +37,15 @@ public sealed record ConfigKey(string Name, ConfigType Type, string Documentatio
     /// <summary>Whether a value must be given. Settings with neither this nor a default are null when they are left out.</summary>
     public bool IsRequired { get; init; }
 
-    /// <summary>As a user would write it; null for none.</summary>
+    /// <summary>The default value as a user would write it; null for none.</summary>
     public string? Default { get; init; }
 
     public ConfigImportance Importance { get; init; } = ConfigImportance.Medium;
 
-    /// <summary>The part of a form in which it stands; null for none.</summary>
+    /// <summary>The section of a form in which the setting appears; null for none.</summary>
     public string? Group { get; init; }
 
-    /// <summary>What a form calls it; null for its name.</summary>
+    /// <summary>The label in a form; null to use the name.</summary>
     public string? DisplayName { get; init; }
 
     public ConfigWidth Width { get; init; } = ConfigWidth.Medium;
@@ -53,7 +53,7 @@ public sealed record ConfigKey(string Name, ConfigType Type, string Documentatio
     /// <summary>Settings whose recommendations or visibility depend on this one.</summary>
     public IReadOnlyList<string> Dependents { get; init; } = [];
 
-    /// <summary>The values that are allowed, in any letter case; empty for every one.</summary>
+    /// <summary>The allowed values, compared without regard to case; empty to allow any value.</summary>
     public IReadOnlyList<string> AllowedValues { get; init; } = [];
 
     /// <summary>Says what is wrong with a value; null where nothing is.</summary>

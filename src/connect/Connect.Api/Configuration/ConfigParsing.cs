@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Milena.Connect.Api;
 
-/// <summary>Reads one setting, with the messages of Kafka's own parser: users look for them.</summary>
+/// <summary>Parses one setting. The error messages are Kafka's, because users search for them.</summary>
 internal static class ConfigParsing
 {
     /// <exception cref="ConfigException">It is missing or wrong.</exception>
@@ -26,7 +26,9 @@ internal static class ConfigParsing
             }
         }
 
-        return key.FindProblem?.Invoke(value) is { } problem ? throw new ConfigException(key.Name, key.Type == ConfigType.Password ? Password.Hidden : text, problem) : value;
+        return key.FindProblem?.Invoke(value) is { } problem
+            ? throw new ConfigException(key.Name, key.Type == ConfigType.Password ? Password.Hidden : text, problem)
+            : value;
     }
 
     private static object Read(ConfigKey key, string text)
@@ -34,9 +36,12 @@ internal static class ConfigParsing
         return key.Type switch
         {
             ConfigType.Boolean => bool.TryParse(text, out var value) ? value : throw Wrong("Expected value to be either true or false"),
-            ConfigType.Int => int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) ? value : throw NoNumber(),
-            ConfigType.Short => short.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) ? value : throw NoNumber(),
-            ConfigType.Long => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) ? value : throw NoNumber(),
+            ConfigType.Int =>
+                int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) ? value : throw NoNumber(),
+            ConfigType.Short =>
+                short.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) ? value : throw NoNumber(),
+            ConfigType.Long =>
+                long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) ? value : throw NoNumber(),
             ConfigType.Double => double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) ? value : throw NoNumber(),
             ConfigType.List => text.Length == 0 ? Array.Empty<string>() : text.Split(',', StringSplitOptions.TrimEntries),
             ConfigType.Password => new Password(text),

@@ -14,7 +14,7 @@ public sealed class ConfigValues
     /// <summary>All settings as they were given, also those that the plug-in does not define.</summary>
     public IReadOnlyDictionary<string, string?> Settings { get; }
 
-    /// <summary>The value of a text, a class or a password; null where there is none.</summary>
+    /// <summary>The value of a string, class or password setting; null if it has none.</summary>
     public string? Find(string name) => ValueOf(name) switch
     {
         null => null,
@@ -24,30 +24,33 @@ public sealed class ConfigValues
     };
 
     /// <inheritdoc cref="Find"/>
-    /// <exception cref="ConfigException">There is none.</exception>
+    /// <exception cref="ConfigException">The setting has no value.</exception>
     public string GetString(string name) => Find(name) ?? throw Missing(name);
 
-    /// <exception cref="ConfigException">There is none.</exception>
+    /// <exception cref="ConfigException">The setting has no value.</exception>
     public bool GetBoolean(string name) => ValueOf(name) as bool? ?? throw Missing(name);
 
-    /// <summary>Of the types Short, Int and Long.</summary>
-    /// <exception cref="ConfigException">There is none.</exception>
+    /// <summary>The value of a setting of type Short, Int or Long.</summary>
+    /// <exception cref="ConfigException">The setting has no value.</exception>
     public long GetLong(string name) => Convert.ToInt64(ValueOf(name) ?? throw Missing(name), CultureInfo.InvariantCulture);
 
     /// <inheritdoc cref="GetLong"/>
     public int GetInt(string name) => checked((int)GetLong(name));
 
-    /// <summary>A number of milliseconds.</summary>
-    /// <exception cref="ConfigException">There is none.</exception>
+    /// <summary>Reads a number of milliseconds as a duration.</summary>
+    /// <exception cref="ConfigException">The setting has no value.</exception>
     public TimeSpan GetMs(string name) => TimeSpan.FromMilliseconds(GetLong(name));
 
-    /// <exception cref="ConfigException">There is none.</exception>
+    /// <exception cref="ConfigException">The setting has no value.</exception>
     public double GetDouble(string name) => Convert.ToDouble(ValueOf(name) ?? throw Missing(name), CultureInfo.InvariantCulture);
 
-    /// <summary>Empty where there is none.</summary>
+    /// <summary>The items of a list; empty if the setting has no value.</summary>
     public IReadOnlyList<string> GetList(string name) => ValueOf(name) as IReadOnlyList<string> ?? [];
 
-    private object? ValueOf(string name) => _definition.Find(name) is null ? throw new ArgumentException($"The setting '{name}' is not defined.", nameof(name)) : _values.GetValueOrDefault(name);
+    private object? ValueOf(string name) =>
+        _definition.Find(name) is null
+            ? throw new ArgumentException($"The setting '{name}' is not defined.", nameof(name))
+            : _values.GetValueOrDefault(name);
 
     private static ConfigException Missing(string name) => new($"Missing required configuration \"{name}\" which has no default value.");
 }

@@ -3,7 +3,10 @@ using System.Numerics;
 
 namespace Milena.Connect.Api;
 
-/// <summary>A decimal number of any size: databases have more digits than <see cref="decimal"/>. Its value is <paramref name="Unscaled"/> divided by ten to the power of <paramref name="Scale"/>.</summary>
+/// <summary>
+/// A decimal number of any size: databases have more digits than <see cref="decimal"/>. Its value is <paramref name="Unscaled"/> divided by ten to
+/// the power of <paramref name="Scale"/>.
+/// </summary>
 /// <remarks>As in Java, 1.0 and 1.00 are not equal: the scale is part of the number.</remarks>
 public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
 {
@@ -18,17 +21,21 @@ public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
     }
 
     /// <exception cref="OverflowException">It has more digits than a <see cref="decimal"/>.</exception>
-    public static explicit operator decimal(BigDecimal value) => decimal.Parse(value.ToString(), NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture);
+    public static explicit operator decimal(BigDecimal value) =>
+        decimal.Parse(value.ToString(), NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture);
 
-    /// <exception cref="FormatException">The text is no number such as -12.50 or 1.2E3.</exception>
-    public static BigDecimal Parse(string text) => TryParse(text, out var value) ? value : throw new FormatException($"'{text}' is no decimal number.");
+    /// <exception cref="FormatException">The string is not a number such as -12.50 or 1.2E3.</exception>
+    public static BigDecimal Parse(string text) =>
+        TryParse(text, out var value) ? value : throw new FormatException($"'{text}' is no decimal number.");
 
     public static bool TryParse(string text, out BigDecimal value)
     {
         value = default;
         var exponentAt = text.IndexOfAny(['e', 'E']);
         var exponent = 0;
-        if (exponentAt >= 0 && !(int.TryParse(text.AsSpan(exponentAt + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent) && Math.Abs(exponent) <= MaxScale))
+        if (exponentAt >= 0
+            && !(int.TryParse(text.AsSpan(exponentAt + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent)
+            && Math.Abs(exponent) <= MaxScale))
         {
             return false;
         }
@@ -36,7 +43,9 @@ public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
         var digits = exponentAt >= 0 ? text[..exponentAt] : text;
         var point = digits.IndexOf('.');
         var decimals = point < 0 ? 0 : digits.Length - point - 1;
-        if (decimals > MaxScale || !BigInteger.TryParse(point < 0 ? digits : digits.Remove(point, 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled))
+        if (decimals > MaxScale
+            || !BigInteger.TryParse(
+                point < 0 ? digits : digits.Remove(point, 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled))
         {
             return false;
         }

@@ -1,20 +1,21 @@
 namespace Milena.Connect.Api;
 
-/// <summary>Values as their schemas want them.</summary>
+/// <summary>Compares values, and checks them against their schemas.</summary>
 public static class DataValues
 {
-    /// <summary>Compares what arrays, maps and bytes hold.</summary>
+    /// <summary>Compares values; arrays, maps and bytes by their content.</summary>
     public static bool AreEqual(object? left, object? right) => (left, right) switch
     {
         (null, null) => true,
         (byte[] a, byte[] b) => a.AsSpan().SequenceEqual(b),
-        (IReadOnlyDictionary<object, object?> a, IReadOnlyDictionary<object, object?> b) => a.Count == b.Count && a.All(one => b.TryGetValue(one.Key, out var value) && AreEqual(one.Value, value)),
+        (IReadOnlyDictionary<object, object?> a, IReadOnlyDictionary<object, object?> b) =>
+            a.Count == b.Count && a.All(one => b.TryGetValue(one.Key, out var value) && AreEqual(one.Value, value)),
         (string a, string b) => a == b,
         (IReadOnlyList<object?> a, IReadOnlyList<object?> b) => a.Count == b.Count && a.Zip(b).All(pair => AreEqual(pair.First, pair.Second)),
         _ => Equals(left, right),
     };
 
-    /// <param name="place">Of the value, for the message: a field's name.</param>
+    /// <param name="place">The name of the field that holds the value, for the error message.</param>
     /// <exception cref="DataException">The value is not of the schema's type.</exception>
     public static void Check(Schema schema, object? value, string? place = null)
     {
@@ -55,7 +56,7 @@ public static class DataValues
         }
     }
 
-    /// <summary>Without what a field says of its value beyond that.</summary>
+    /// <summary>The schema without the optionality and default that a field adds to it.</summary>
     private static Schema ShapeOf(Schema schema) => schema with { IsOptional = true, Default = null };
 
     private static bool IsOfType(Schema schema, object value) => (schema.Name, schema.Type) switch

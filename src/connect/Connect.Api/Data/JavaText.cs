@@ -2,20 +2,22 @@ using System.Globalization;
 
 namespace Milena.Connect.Api;
 
-/// <summary>Values as Java writes them into texts: other programs read what Kafka's workers have written, and compare.</summary>
+/// <summary>Formats values as Java does, because other programs compare the output with that of Kafka's workers.</summary>
 public static class JavaText
 {
     public const string DateFormat = "yyyy-MM-dd";
     public const string TimeFormat = "HH:mm:ss.fff'Z'";
     public const string TimestampFormat = "yyyy-MM-dd'T'HH:mm:ss.fff'Z'";
 
-    /// <summary>Numbers with more digits before their point have an exponent.</summary>
+    /// <summary>Numbers with more digits before the point are written with an exponent.</summary>
     private const int MostPlain = 7;
 
-    /// <summary>And so have numbers with as many zeros after it.</summary>
+    /// <summary>Numbers with this many leading zeros after the point (the count is negated) are written with an exponent.</summary>
     private const int LeastPlain = -3;
 
-    /// <summary>Bytes as Base64, times in ISO 8601: there Java's own texts say nothing, or depend on the machine.</summary>
+    /// <summary>
+    /// Formats a value. Bytes become Base64 and times ISO 8601, because Java's own strings for them are useless or depend on the machine.
+    /// </summary>
     public static string Of(object? value) => value switch
     {
         null => "null",
@@ -27,19 +29,22 @@ public static class JavaText
         DateOnly date => date.ToString(DateFormat, CultureInfo.InvariantCulture),
         TimeOnly time => time.ToString(TimeFormat, CultureInfo.InvariantCulture),
         DateTime moment => moment.ToString(TimestampFormat, CultureInfo.InvariantCulture),
-        Struct fields => $"Struct{{{string.Join(',', fields.Schema.Fields.Select((field, index) => (field.Name, Value: fields[index])).Where(one => one.Value is not null).Select(one => $"{one.Name}={Of(one.Value)}"))}}}",
+        Struct fields => $"Struct{{{string.Join(',', fields.Schema.Fields.Select((field, index) => (field.Name, Value: fields[index]))
+            .Where(one => one.Value is not null).Select(one => $"{one.Name}={Of(one.Value)}"))}}}",
         IReadOnlyDictionary<object, object?> map => $"{{{string.Join(", ", map.Select(one => $"{Of(one.Key)}={Of(one.Value)}"))}}}",
         IReadOnlyList<object?> list => $"[{string.Join(", ", list.Select(Of))}]",
         _ => Convert.ToString(value, CultureInfo.InvariantCulture) ?? "",
     };
 
-    public static string Of(double number) => double.IsFinite(number) ? WithPoint(number.ToString("R", CultureInfo.InvariantCulture)) : NotFinite(number);
+    public static string Of(double number) =>
+        double.IsFinite(number) ? WithPoint(number.ToString("R", CultureInfo.InvariantCulture)) : NotFinite(number);
 
-    public static string Of(float number) => float.IsFinite(number) ? WithPoint(number.ToString("R", CultureInfo.InvariantCulture)) : NotFinite(number);
+    public static string Of(float number) =>
+        float.IsFinite(number) ? WithPoint(number.ToString("R", CultureInfo.InvariantCulture)) : NotFinite(number);
 
     private static string NotFinite(double number) => double.IsNaN(number) ? "NaN" : number > 0 ? "Infinity" : "-Infinity";
 
-    /// <param name="shortest">The fewest digits that make out the number, as .NET writes them: 1E+20, 0.5, 12.</param>
+    /// <param name="shortest">The shortest round-trip form of the number, as .NET writes it: 1E+20, 0.5, 12.</param>
     private static string WithPoint(string shortest)
     {
         var sign = shortest[0] == '-' ? "-" : "";

@@ -3,7 +3,9 @@ using System.Globalization;
 
 namespace Milena.Connect.Api;
 
-/// <summary>Types whose schema has a name that Kafka Connect knows. Their values are .NET's own types; converters write them as the type below.</summary>
+/// <summary>
+/// Types whose schema has a name that Kafka Connect knows. Their values are .NET types; converters write them as the underlying type.
+/// </summary>
 public static class LogicalTypes
 {
     /// <summary>A <see cref="BigDecimal"/>, in bytes.</summary>
@@ -30,11 +32,14 @@ public static class LogicalTypes
     {
         Name = Decimal,
         Version = 1,
-        Parameters = new ReadOnlyDictionary<string, string>(new Dictionary<string, string> { [Scale] = scale.ToString(CultureInfo.InvariantCulture) }),
+        Parameters = new ReadOnlyDictionary<string, string>(
+            new Dictionary<string, string> { [Scale] = scale.ToString(CultureInfo.InvariantCulture) }),
     };
 
-    /// <exception cref="DataException">The schema does not say it.</exception>
-    public static int ScaleOf(Schema schema) => schema.Parameters.TryGetValue(Scale, out var text) && int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var scale)
-        ? scale
-        : throw new DataException($"The schema {schema} has no parameter '{Scale}'.");
+    /// <exception cref="DataException">The schema has no scale.</exception>
+    public static int ScaleOf(Schema schema) =>
+        schema.Parameters.TryGetValue(Scale, out var text)
+            && int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var scale)
+            ? scale
+            : throw new DataException($"The schema {schema} has no parameter '{Scale}'.");
 }

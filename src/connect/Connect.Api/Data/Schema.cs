@@ -22,10 +22,10 @@ public sealed record Schema(SchemaType Type)
 
     private readonly Dictionary<string, int> _indexes = [];
 
-    /// <summary>Whether null is a value.</summary>
+    /// <summary>Whether the value may be null.</summary>
     public bool IsOptional { get; init; }
 
-    /// <summary>Of a struct, or of a logical type such as <see cref="LogicalTypes.Timestamp"/>; null for none.</summary>
+    /// <summary>The name of a struct, or of a logical type such as <see cref="LogicalTypes.Timestamp"/>; null for none.</summary>
     public string? Name { get; init; }
 
     public int? Version { get; init; }
@@ -37,13 +37,13 @@ public sealed record Schema(SchemaType Type)
 
     public IReadOnlyDictionary<string, string> Parameters { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
-    /// <summary>Of a map.</summary>
+    /// <summary>The schema of a map's keys.</summary>
     public Schema? KeySchema { get; init; }
 
-    /// <summary>Of an array's elements, or of a map's values.</summary>
+    /// <summary>The schema of an array's elements, or of a map's values.</summary>
     public Schema? ValueSchema { get; init; }
 
-    /// <summary>Of a struct.</summary>
+    /// <summary>The fields of a struct.</summary>
     public IReadOnlyList<Field> Fields
     {
         get;
@@ -79,11 +79,13 @@ public sealed record Schema(SchemaType Type)
 
     public bool Equals(Schema? other) =>
         ReferenceEquals(this, other)
-        || (other is not null && Type == other.Type && IsOptional == other.IsOptional && Version == other.Version && Name == other.Name && Doc == other.Doc
+        || (other is not null && Type == other.Type && IsOptional == other.IsOptional && Version == other.Version && Name == other.Name
+            && Doc == other.Doc
             && DataValues.AreEqual(Default, other.Default)
             && Equals(KeySchema, other.KeySchema) && Equals(ValueSchema, other.ValueSchema)
             && Fields.SequenceEqual(other.Fields)
-            && Parameters.Count == other.Parameters.Count && Parameters.All(one => other.Parameters.TryGetValue(one.Key, out var value) && value == one.Value));
+            && Parameters.Count == other.Parameters.Count
+            && Parameters.All(one => other.Parameters.TryGetValue(one.Key, out var value) && value == one.Value));
 
     public override int GetHashCode() => HashCode.Combine(Type, IsOptional, Name, Version, Fields.Count, ValueSchema);
 

@@ -11,7 +11,7 @@ public sealed class Struct : IEquatable<Struct>
 {
     private readonly object?[] _values;
 
-    /// <exception cref="DataException">The schema is no struct's.</exception>
+    /// <exception cref="DataException">The schema is not a struct schema.</exception>
     public Struct(Schema schema)
     {
         Schema = schema.Type == SchemaType.Struct ? schema : throw new DataException($"A struct needs the schema of one, and not {schema}.");
@@ -49,17 +49,22 @@ public sealed class Struct : IEquatable<Struct>
         }
     }
 
-    public bool Equals(Struct? other) => other is not null && Schema.Equals(other.Schema) && _values.Zip(other._values).All(pair => DataValues.AreEqual(pair.First, pair.Second));
+    public bool Equals(Struct? other) =>
+        other is not null && Schema.Equals(other.Schema) && _values.Zip(other._values).All(pair => DataValues.AreEqual(pair.First, pair.Second));
 
     public override bool Equals(object? obj) => Equals(obj as Struct);
 
     public override int GetHashCode() => HashCode.Combine(Schema, _values.Length);
 
-    public override string ToString() => $"Struct{{{string.Join(',', Schema.Fields.Select((field, index) => (field.Name, Value: this[index])).Where(one => one.Value is not null).Select(one => $"{one.Name}={one.Value}"))}}}";
+    public override string ToString() =>
+        $"Struct{{{string.Join(',', Schema.Fields.Select((field, index) => (field.Name, Value: this[index]))
+            .Where(one => one.Value is not null).Select(one => $"{one.Name}={one.Value}"))}}}";
 
     private int IndexOf(string field)
     {
         var index = Schema.IndexOf(field);
-        return index >= 0 ? index : throw new DataException($"{Schema} has no field '{field}'. It has {string.Join(", ", Schema.Fields.Select(one => one.Name))}.");
+        return index >= 0
+            ? index
+            : throw new DataException($"{Schema} has no field '{field}'. It has {string.Join(", ", Schema.Fields.Select(one => one.Name))}.");
     }
 }

@@ -9,12 +9,12 @@ public abstract class Connector : IAsyncDisposable
     {
     }
 
-    /// <summary>That of its assembly, unless a connector knows better.</summary>
+    /// <summary>The connector's version. By default, that of its assembly.</summary>
     public virtual string Version => GetType().Assembly.GetName().Version?.ToString(3) ?? "0";
 
     public abstract ConfigDefinition Config { get; }
 
-    /// <summary>Checks what one setting alone does not tell, such as whether a server answers.</summary>
+    /// <summary>Checks what cannot be decided from a single setting, such as whether a server answers.</summary>
     /// <returns>Problems by setting; empty where there are none.</returns>
     public virtual ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) => new([]);
 
@@ -22,7 +22,7 @@ public abstract class Connector : IAsyncDisposable
     public virtual Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation) => Task.CompletedTask;
 
     /// <summary>The settings of each task. Called again after <see cref="IConnectorContext.RequestNewTasks"/>.</summary>
-    /// <param name="max">No more than so many (<c>tasks.max</c>).</param>
+    /// <param name="max">The maximum number of tasks (<c>tasks.max</c>).</param>
     public abstract ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation);
 
     public virtual ValueTask DisposeAsync()
@@ -37,16 +37,20 @@ public abstract class SourceConnector : Connector
 {
     public abstract SourceTask CreateTask();
 
-    /// <summary>Whether tasks with these settings go on exactly behind the last offset that was stored, so that no record is left out or read twice. Asked where a user requires it
-    /// (<c>exactly.once.support=required</c>).</summary>
-    /// <returns>Null where the connector does not say.</returns>
+    /// <summary>
+    /// Whether tasks with these settings continue exactly after the last stored offset, so that no record is skipped or read twice. Called if the
+    /// user sets <c>exactly.once.support=required</c>.
+    /// </summary>
+    /// <returns>Null if unknown.</returns>
     public virtual bool? IsExactlyOnce(ConfigValues config) => null;
 
-    /// <summary>Whether its tasks can say where transactions end, with <see cref="ISourceTaskContext.Transactions"/> (<c>transaction.boundary=connector</c>).</summary>
+    /// <summary>
+    /// Whether its tasks can say where transactions end, with <see cref="ISourceTaskContext.Transactions"/> (<c>transaction.boundary=connector</c>).
+    /// </summary>
     public virtual bool DefinesTransactions(ConfigValues config) => false;
 
     /// <summary>Checks offsets that a user sets, and may bring them into the form that its tasks write.</summary>
-    /// <exception cref="ConnectException">No task could go on from there.</exception>
+    /// <exception cref="ConnectException">A task could not continue from this offset.</exception>
     public virtual void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
     }
@@ -58,10 +62,10 @@ public abstract class SinkConnector : Connector
     public abstract SinkTask CreateTask();
 }
 
-/// <param name="Name">Of a setting.</param>
+/// <param name="Name">The name of the setting.</param>
 public sealed record ConfigProblem(string Name, string Message);
 
-/// <summary>What surrounds a connector or a task.</summary>
+/// <summary>What the worker provides to a connector or task.</summary>
 public interface IPluginContext
 {
     /// <summary>The name that the user gave to the connector.</summary>
@@ -69,15 +73,17 @@ public interface IPluginContext
 
     ILogger Logger { get; }
 
-    /// <summary>Shows a sentence in the connector's status: a default that was chosen, or what is waited for. The next call with the same subject replaces it.</summary>
+    /// <summary>
+    /// Shows a sentence in the connector's status: a default that was chosen, or what is waited for. The next call with the same subject replaces it.
+    /// </summary>
     /// <param name="subject">Such as <c>mode</c>.</param>
-    /// <param name="sentence">Null takes the last one back.</param>
+    /// <param name="sentence">Null removes the sentence on this subject.</param>
     void Tell(string subject, string? sentence);
 }
 
 public interface IConnectorContext : IPluginContext
 {
-    /// <summary>Has <see cref="Connector.DivideAsync"/> called again, because there is something new to divide.</summary>
+    /// <summary>Asks the worker to call <see cref="Connector.DivideAsync"/> again, because the work has changed.</summary>
     void RequestNewTasks();
 
     /// <summary>Ends the connector with the state FAILED.</summary>

@@ -12,13 +12,15 @@ public abstract class Converter : IDisposable
     /// <param name="isKey">Whether it is for keys.</param>
     public abstract void Start(ConfigValues config, bool isKey);
 
-    /// <param name="headers">Of the record; a converter may add to them.</param>
-    /// <returns>Null for null.</returns>
+    /// <param name="headers">The record's headers; a converter may add to them.</param>
+    /// <returns>Null for a null value.</returns>
     /// <exception cref="DataException">The value does not fit.</exception>
-    public abstract ValueTask<byte[]?> WriteAsync(string topic, IList<KeyValuePair<string, byte[]?>> headers, SchemaAndValue data, CancellationToken cancellation);
+    public abstract ValueTask<byte[]?> WriteAsync(
+        string topic, IList<KeyValuePair<string, byte[]?>> headers, SchemaAndValue data, CancellationToken cancellation);
 
     /// <exception cref="DataException">The bytes cannot be read.</exception>
-    public abstract ValueTask<SchemaAndValue> ReadAsync(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation);
+    public abstract ValueTask<SchemaAndValue> ReadAsync(
+        string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation);
 
     public virtual void Dispose() => GC.SuppressFinalize(this);
 }

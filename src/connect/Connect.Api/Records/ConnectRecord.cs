@@ -5,7 +5,8 @@ namespace Milena.Connect.Api;
 /// <param name="Partition">Null lets the producer choose.</param>
 /// <param name="KeySchema">Null where none is known, and so is <paramref name="ValueSchema"/>.</param>
 /// <param name="Timestamp">Null for the time of sending.</param>
-public abstract record ConnectRecord(string Topic, int? Partition, Schema? KeySchema, object? Key, Schema? ValueSchema, object? Value, DateTimeOffset? Timestamp)
+public abstract record ConnectRecord(
+    string Topic, int? Partition, Schema? KeySchema, object? Key, Schema? ValueSchema, object? Value, DateTimeOffset? Timestamp)
 {
     public IReadOnlyList<Header> Headers { get; init; } = [];
 
@@ -14,8 +15,8 @@ public abstract record ConnectRecord(string Topic, int? Partition, Schema? KeySc
 }
 
 /// <summary>A record that a source has read somewhere.</summary>
-/// <param name="SourcePartition">What it was read from, such as a file or a table: numbers, texts, booleans and null.</param>
-/// <param name="SourceOffset">Where to go on after this record, when it has arrived in its topic.</param>
+/// <param name="SourcePartition">What it was read from, such as a file or a table: numbers, strings, booleans and null.</param>
+/// <param name="SourceOffset">Where to continue after this record, once it has arrived in its topic.</param>
 public sealed record SourceRecord(
     IReadOnlyDictionary<string, object?> SourcePartition,
     IReadOnlyDictionary<string, object?> SourceOffset,
@@ -28,10 +29,13 @@ public sealed record SourceRecord(
     DateTimeOffset? Timestamp = null)
     : ConnectRecord(Topic, Partition, KeySchema, Key, ValueSchema, Value, Timestamp)
 {
-    /// <summary>Whether this stands for no record, and only tells how far the source has come.</summary>
+    /// <summary>Whether this carries only an offset, and no record.</summary>
     public bool IsOffsetAlone { get; private init; }
 
-    /// <summary>Stores an offset soon after all records before it have arrived. It counts as arrived when it is stored: then a source may forget what comes before it.</summary>
+    /// <summary>
+    /// Stores an offset soon after all records before it have arrived. It counts as arrived when it is stored: then a source may
+    /// forget what comes before it.
+    /// </summary>
     public static SourceRecord OfOffset(IReadOnlyDictionary<string, object?> sourcePartition, IReadOnlyDictionary<string, object?> sourceOffset) =>
         new(sourcePartition, sourceOffset, "", null, null) { IsOffsetAlone = true };
 }
@@ -42,7 +46,9 @@ public sealed record SinkRecord : ConnectRecord
     public SinkRecord(RecordOrigin origin, Schema? keySchema, object? key, Schema? valueSchema, object? value, DateTimeOffset? timestamp = null)
         : base(origin.Topic, origin.Partition, keySchema, key, valueSchema, value, timestamp) => Origin = origin;
 
-    /// <summary>Where the record was read, whatever transforms have made of its topic: what a sink notes for exactly-once, and what it commits.</summary>
+    /// <summary>
+    /// Where the record was read, even if transforms changed its topic. A sink stores this for exactly-once delivery, and commits it.
+    /// </summary>
     public RecordOrigin Origin { get; }
 }
 
