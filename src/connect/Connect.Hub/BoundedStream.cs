@@ -1,6 +1,6 @@
 namespace Milena.Connect.Hub;
 
-/// <summary>Writes into another stream, and no more than so many bytes: a small package may unpack to any size.</summary>
+/// <summary>Writes to another stream, up to a limit, because a small package may unpack to any size.</summary>
 internal sealed class BoundedStream(Stream inner, long max, string what) : Stream
 {
     public const long MaxPackage = 1L << 30;
@@ -35,7 +35,8 @@ internal sealed class BoundedStream(Stream inner, long max, string what) : Strea
         return inner.WriteAsync(buffer, cancellationToken);
     }
 
-    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     public override void Flush() => inner.Flush();
 
@@ -55,5 +56,6 @@ internal sealed class BoundedStream(Stream inner, long max, string what) : Strea
         base.Dispose(disposing);
     }
 
-    private void Count(int bytes) => _written = _written + bytes <= max ? _written + bytes : throw new HubException($"{what} is refused: it has more than {max >> 20} MiB.");
+    private void Count(int bytes) =>
+        _written = _written + bytes <= max ? _written + bytes : throw new HubException($"{what} is refused: it has more than {max >> 20} MiB.");
 }

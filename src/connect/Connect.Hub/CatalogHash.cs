@@ -6,11 +6,12 @@ using NuGet.Protocol.Core.Types;
 
 namespace Milena.Connect.Hub;
 
-/// <summary>Finds the hash under which a feed has published a package: the catalog has it, where a feed keeps one as nuget.org does.</summary>
+/// <summary>Finds the hash that a feed has published for a package. Feeds such as nuget.org keep it in their catalog.</summary>
 internal static class CatalogHash
 {
     /// <returns>SHA-512; null where the feed has none.</returns>
-    public static async Task<byte[]?> FindAsync(SourceRepository feed, PackageIdentity package, SourceCacheContext cache, CancellationToken cancellation)
+    public static async Task<byte[]?> FindAsync(
+        SourceRepository feed, PackageIdentity package, SourceCacheContext cache, CancellationToken cancellation)
     {
         if (await feed.GetResourceAsync<RegistrationResourceV3>(cancellation) is not { } registrations
             || await registrations.GetPackageMetadata(package, cache, NullLogger.Instance, cancellation) is not { } entry)
@@ -23,8 +24,9 @@ internal static class CatalogHash
             return hash;
         }
 
-        // Its document in the catalog, where the feed's own index leaves the hash out.
-        if (!Uri.TryCreate((string?)entry["@id"], UriKind.Absolute, out var leaf) || (leaf.Scheme != Uri.UriSchemeHttps && leaf.Authority != feed.PackageSource.SourceUri.Authority))
+        // The feed's index has no hash: read the package's catalog document.
+        if (!Uri.TryCreate((string?)entry["@id"], UriKind.Absolute, out var leaf)
+            || (leaf.Scheme != Uri.UriSchemeHttps && leaf.Authority != feed.PackageSource.SourceUri.Authority))
         {
             return null;
         }
@@ -35,5 +37,7 @@ internal static class CatalogHash
     }
 
     private static byte[]? HashIn(JObject entry) =>
-        (string?)entry["packageHash"] is { } hash && "SHA512".Equals((string?)entry["packageHashAlgorithm"], StringComparison.OrdinalIgnoreCase) ? Convert.FromBase64String(hash) : null;
+        (string?)entry["packageHash"] is { } hash && "SHA512".Equals((string?)entry["packageHashAlgorithm"], StringComparison.OrdinalIgnoreCase)
+            ? Convert.FromBase64String(hash)
+            : null;
 }

@@ -3,7 +3,9 @@ using NuGet.Frameworks;
 
 namespace Milena.Connect.Hub;
 
-/// <summary>Chooses the files of a package that this machine needs: assemblies for its framework, and libraries for its system and processor.</summary>
+/// <summary>
+/// Chooses the files of a package that this machine needs: assemblies for its framework, and libraries for its system and processor.
+/// </summary>
 internal static class MachineFiles
 {
     private const string Library = "lib";
@@ -12,11 +14,11 @@ internal static class MachineFiles
 
     private static readonly NuGetFramework Framework = NuGetFramework.Parse($"net{Environment.Version.ToString(2)}");
 
-    /// <summary>From the most special to the most general one.</summary>
+    /// <summary>This machine's runtime identifiers, from the most specific to the most general.</summary>
     private static readonly string[] Systems = FindSystems();
 
-    /// <param name="files">All of the package, with slashes.</param>
-    /// <returns>Those to install, by the name that they get.</returns>
+    /// <param name="files">All paths in the package, with forward slashes.</param>
+    /// <returns>The paths to install, by target file name.</returns>
     public static Dictionary<string, string> Choose(IEnumerable<string> files)
     {
         var parts = files.Select(file => (Path: file, Parts: file.Split('/'))).ToList();
@@ -24,8 +26,10 @@ internal static class MachineFiles
         Add(Nearest(parts.Where(one => one.Parts is [Library, _, _]).Select(one => (one.Parts[1], one.Path))));
         foreach (var system in Systems.Reverse())
         {
-            // Those for a more special system take the place of others.
-            Add(Nearest(parts.Where(one => one.Parts is [Runtimes, var name, Library, _, _] && name == system).Select(one => (one.Parts[3], one.Path))));
+            // Files for a more specific system replace the others.
+            Add(
+                Nearest(
+                    parts.Where(one => one.Parts is [Runtimes, var name, Library, _, _] && name == system).Select(one => (one.Parts[3], one.Path))));
         }
 
         if (Systems.FirstOrDefault(system => parts.Exists(one => one.Parts is [Runtimes, var name, Native, _] && name == system)) is { } own)
@@ -46,7 +50,8 @@ internal static class MachineFiles
 
     private static IEnumerable<string> Nearest(IEnumerable<(string Framework, string Path)> files)
     {
-        var groups = files.GroupBy(one => one.Framework).Select(group => (Framework: NuGetFramework.ParseFolder(group.Key), Paths: group.Select(one => one.Path))).ToList();
+        var groups = files.GroupBy(one => one.Framework)
+            .Select(group => (Framework: NuGetFramework.ParseFolder(group.Key), Paths: group.Select(one => one.Path))).ToList();
         var nearest = new FrameworkReducer().GetNearest(Framework, groups.Select(group => group.Framework));
         return groups.Where(group => group.Framework.Equals(nearest)).SelectMany(group => group.Paths);
     }
@@ -54,8 +59,12 @@ internal static class MachineFiles
     private static string[] FindSystems()
     {
         var processor = RuntimeInformation.ProcessArchitecture.ToString().ToLowerInvariant();
-        var isMusl = RuntimeInformation.RuntimeIdentifier is var name && (name.Contains("musl", StringComparison.Ordinal) || name.StartsWith("alpine", StringComparison.Ordinal));
-        string[] own = OperatingSystem.IsWindows() ? ["win"] : OperatingSystem.IsMacOS() ? ["osx", "unix"] : isMusl ? ["linux-musl", "linux", "unix"] : ["linux", "unix"];
+        var isMusl = RuntimeInformation.RuntimeIdentifier is var name
+            && (name.Contains("musl", StringComparison.Ordinal) || name.StartsWith("alpine", StringComparison.Ordinal));
+        string[] own = OperatingSystem.IsWindows() ? ["win"]
+            : OperatingSystem.IsMacOS() ? ["osx", "unix"]
+            : isMusl ? ["linux-musl", "linux", "unix"]
+            : ["linux", "unix"];
         return [.. own.SelectMany(system => new[] { $"{system}-{processor}", system }), "any"];
     }
 }

@@ -14,45 +14,56 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
 {
     private const int PageSize = 100;
 
-    /// <summary>A feed that has more connectors than this is searched with words.</summary>
+    /// <summary>The limit of a search. A feed with more connectors must be searched by keyword.</summary>
     private const int MaxFound = 2000;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private readonly SourceRepository _repository = new(source, Repository.Provider.GetCoreV3());
 
-    /// <summary>Versions are asked for anew each time: a package may have been published a minute ago.</summary>
+    /// <summary>Disables caching, because a package may have been published a minute ago.</summary>
     private readonly SourceCacheContext _cache = new() { NoCache = true, DirectDownload = true };
 
     public string Name => source.Source;
 
     /// <summary>All packages that have the tag of plug-ins, in their newest version.</summary>
     /// <exception cref="FeedException">The feed does not answer.</exception>
-    public Task<List<PluginPackage>> FindPluginsAsync(CancellationToken cancellation) => AskAsync<PackageSearchResource, List<PluginPackage>>(Patience, cancellation, async (search, patience) =>
-    {
-        var found = new List<PluginPackage>();
-        for (var skip = 0; skip < MaxFound; skip += PageSize)
+    public Task<List<PluginPackage>> FindPluginsAsync(CancellationToken cancellation) =>
+        AskAsync<PackageSearchResource, List<PluginPackage>>(Patience, cancellation, async (search, patience) =>
         {
-            var page = (await search.SearchAsync(PluginPackage.Tag, new SearchFilter(includePrerelease: true), skip, PageSize, NullLogger.Instance, patience)).ToList();
-            found.AddRange(page.Select(one => PluginPackage.Of(one.Identity.Id, one.Identity.Version.ToNormalizedString(), one.Description, one.Tags)).OfType<PluginPackage>());
-            if (page.Count < PageSize)
+            var found = new List<PluginPackage>();
+            for (var skip = 0; skip < MaxFound; skip += PageSize)
             {
-                break;
+                var page = (await search.SearchAsync(
+                    PluginPackage.Tag, new SearchFilter(includePrerelease: true), skip, PageSize, NullLogger.Instance, patience)).ToList();
+                found.AddRange(
+                    page.Select(one => PluginPackage.Of(one.Identity.Id, one.Identity.Version.ToNormalizedString(), one.Description, one.Tags))
+                        .OfType<PluginPackage>());
+                if (page.Count < PageSize)
+                {
+                    break;
+                }
             }
-        }
 
-        // A folder gives each version.
-        return [.. found.GroupBy(one => one.Id, StringComparer.OrdinalIgnoreCase).Select(versions => versions.MaxBy(one => NuGetVersion.Parse(one.Version))!)];
-    });
+            // A folder feed returns every version; keep the newest.
+            return
+            [
+                .. found.GroupBy(one => one.Id, StringComparer.OrdinalIgnoreCase)
+                    .Select(versions => versions.MaxBy(one => NuGetVersion.Parse(one.Version))!)
+            ];
+        });
 
     /// <returns>Empty where the feed does not have the package.</returns>
     /// <exception cref="FeedException">The feed does not answer.</exception>
-    public Task<List<NuGetVersion>> VersionsAsync(string id, CancellationToken cancellation) => AskAsync<FindPackageByIdResource, List<NuGetVersion>>(Patience, cancellation, async (packages, patience) =>
-        [.. (await packages.GetAllVersionsAsync(id, _cache, NullLogger.Instance, patience) ?? []).Distinct().Order()]);
+    public Task<List<NuGetVersion>> VersionsAsync(string id, CancellationToken cancellation) =>
+        AskAsync<FindPackageByIdResource, List<NuGetVersion>>(Patience, cancellation, async (packages, patience) =>
+            [.. (await packages.GetAllVersionsAsync(id, _cache, NullLogger.Instance, patience) ?? []).Distinct().Order()]);
 
     /// <exception cref="FeedException">The feed does not answer.</exception>
-    public Task<FindPackageByIdDependencyInfo> DependenciesAsync(PackageIdentity package, CancellationToken cancellation) => AskAsync<FindPackageByIdResource, FindPackageByIdDependencyInfo>(Patience, cancellation, async (packages, patience) =>
-        await packages.GetDependencyInfoAsync(package.Id, package.Version, _cache, NullLogger.Instance, patience) ?? throw new FeedException($"{Name} lists {package}, and does not have it."));
+    public Task<FindPackageByIdDependencyInfo> DependenciesAsync(PackageIdentity package, CancellationToken cancellation) =>
+        AskAsync<FindPackageByIdResource, FindPackageByIdDependencyInfo>(Patience, cancellation, async (packages, patience) =>
+            await packages.GetDependencyInfoAsync(package.Id, package.Version, _cache, NullLogger.Instance, patience)
+                ?? throw new FeedException($"{Name} lists {package}, and does not have it."));
 
     /// <summary>Copies a package into a file, and compares it with the hash that the feed has for it.</summary>
     /// <exception cref="HubException">The feed does not answer, or the package is not the one that was published.</exception>
@@ -61,7 +72,9 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
         await AskAsync<FindPackageByIdResource, bool>(Timeout.InfiniteTimeSpan, cancellation, async (packages, patience) =>
         {
             await using var stream = new BoundedStream(File.Create(file), BoundedStream.MaxPackage, package.ToString());
-            return await packages.CopyNupkgToStreamAsync(package.Id, package.Version, stream, _cache, NullLogger.Instance, patience) ? true : throw new FeedException($"{Name} lists {package}, and does not give it.");
+            return await packages.CopyNupkgToStreamAsync(package.Id, package.Version, stream, _cache, NullLogger.Instance, patience)
+                ? true
+                : throw new FeedException($"{Name} lists {package}, and does not give it.");
         });
         if (await FindHashAsync(package, cancellation) is { } expected)
         {
@@ -69,7 +82,9 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
             var actual = await SHA512.HashDataAsync(stream, cancellation);
             if (!expected.SequenceEqual(actual))
             {
-                throw new HubException($"{package} from {Name} does not have the hash that was published for it, and is not installed. Try again later, or another --source.");
+                throw new HubException(
+                    $"{package} from {Name} does not have the hash that was published for it, and is not installed. Try again later, "
+                    + "or another --source.");
             }
         }
     }
@@ -90,11 +105,15 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
         return await GuardAsync(Patience, cancellation, patience => CatalogHash.FindAsync(_repository, package, _cache, patience));
     }
 
-    private Task<TResult> AskAsync<TResource, TResult>(TimeSpan patience, CancellationToken cancellation, Func<TResource, CancellationToken, Task<TResult>> ask)
+    private Task<TResult> AskAsync<TResource, TResult>(
+        TimeSpan patience, CancellationToken cancellation, Func<TResource, CancellationToken, Task<TResult>> ask)
         where TResource : class, INuGetResource => GuardAsync(patience, cancellation, async limited =>
-        await ask(await _repository.GetResourceAsync<TResource>(limited) ?? throw new FeedException($"{Name} is no NuGet feed, or one that cannot be searched."), limited));
+        await ask(
+            await _repository.GetResourceAsync<TResource>(limited)
+                ?? throw new FeedException($"{Name} is no NuGet feed, or one that cannot be searched."),
+            limited));
 
-    /// <param name="patience">For the whole answer.</param>
+    /// <param name="patience">The timeout for the whole answer.</param>
     private async Task<T> GuardAsync<T>(TimeSpan patience, CancellationToken cancellation, Func<CancellationToken, Task<T>> ask)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -105,9 +124,12 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw new FeedException($"{Name} does not answer within {patience.TotalSeconds:0} s. Check the network, or name another feed or a folder with --source.");
+            throw new FeedException(
+                $"{Name} does not answer within {patience.TotalSeconds:0} s. Check the network, or name another feed or a folder with --source.");
         }
-        catch (Exception e) when (e is NuGetProtocolException or HttpRequestException or IOException or UnauthorizedAccessException or InvalidDataException or FormatException or JsonException)
+        catch (Exception e)
+            when (e is NuGetProtocolException or HttpRequestException or IOException or UnauthorizedAccessException or InvalidDataException
+                or FormatException or JsonException)
         {
             var cause = e;
             while (cause.InnerException is { } inner)
@@ -115,7 +137,8 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
                 cause = inner;
             }
 
-            throw new FeedException($"{Name} cannot be used: {cause.Message.TrimEnd('.')}. Check the network, or name another feed or a folder with --source.", e);
+            throw new FeedException(
+                $"{Name} cannot be used: {cause.Message.TrimEnd('.')}. Check the network, or name another feed or a folder with --source.", e);
         }
     }
 }

@@ -8,8 +8,10 @@ namespace Milena.Connect.Hub;
 internal sealed record ChosenPackage(PackageIdentity Identity, PackageFeed Feed, IReadOnlyList<PackageDependency> Dependencies);
 
 /// <summary>Chooses one version of each package that a plug-in needs: the lowest that all of them accept, as a build does.</summary>
-/// <param name="feeds">For each package, the first that has it counts. No other feed can then slip in a newer version under its name.</param>
-/// <param name="pluginFeeds">So many of them, from the first on, are asked for the plug-in itself.</param>
+/// <param name="feeds">
+/// Each package comes from the first feed that has it, so that a later feed cannot slip in a newer version under its name.
+/// </param>
+/// <param name="pluginFeeds">How many of the first feeds are searched for the plug-in itself.</param>
 /// <param name="provided">Packages that the host gives to plug-ins, with their versions; null for any version.</param>
 internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginFeeds, IReadOnlyDictionary<string, string?> provided)
 {
@@ -41,8 +43,8 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
         throw new HubException($"The packages that {root} needs do not fit together.");
     }
 
-    /// <summary>Goes through all that is needed with the versions chosen so far.</summary>
-    /// <returns>Null where a version was raised, so that others may be needed now.</returns>
+    /// <summary>Walks the dependencies with the versions chosen so far.</summary>
+    /// <returns>Null if a version was raised, because the dependencies may now differ.</returns>
     private async Task<List<ChosenPackage>?> WalkAsync(PackageIdentity root, Dictionary<string, NuGetVersion> chosen, CancellationToken cancellation)
     {
         var needs = new Dictionary<string, List<(PackageIdentity By, VersionRange Range)>>(StringComparer.OrdinalIgnoreCase);
@@ -77,7 +79,8 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
         return packages;
     }
 
-    private async Task<NuGetVersion> ChooseAsync(string id, List<(PackageIdentity By, VersionRange Range)> needs, NuGetVersion? atLeast, CancellationToken cancellation)
+    private async Task<NuGetVersion> ChooseAsync(
+        string id, List<(PackageIdentity By, VersionRange Range)> needs, NuGetVersion? atLeast, CancellationToken cancellation)
     {
         var (_, versions) = await VersionsOfAsync(id, feeds, cancellation);
         if (versions.Count == 0)
@@ -85,13 +88,18 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
             throw new HubException($"{needs[0].By} needs {id}, which no source has. Name a feed or a folder that has it with another --source.");
         }
 
-        return versions.Where(version => (atLeast is null || version >= atLeast) && needs.TrueForAll(need => need.Range.Satisfies(version))).OrderBy(version => version.IsPrerelease).FirstOrDefault()
-            ?? throw new HubException($"No version of {id} fits: {string.Join(", ", needs.Select(need => $"{need.By} needs {need.Range.PrettyPrint()}"))}. There is: {string.Join(", ", versions.TakeLast(10))}");
+        return versions.Where(version => (atLeast is null || version >= atLeast) && needs.TrueForAll(need => need.Range.Satisfies(version)))
+            .OrderBy(version => version.IsPrerelease).FirstOrDefault()
+            ?? throw new HubException(
+                $"No version of {id} fits: {string.Join(", ", needs.Select(need => $"{need.By} needs {need.Range.PrettyPrint()}"))}. There is: "
+                + $"{string.Join(", ", versions.TakeLast(10))}");
     }
 
     private async Task<PackageIdentity> FindRootAsync(string id, string? version, CancellationToken cancellation)
     {
-        var wanted = version is null ? null : NuGetVersion.TryParse(version, out var parsed) ? parsed : throw new HubException($"'{version}' is no version, such as 1.2.0.");
+        var wanted = version is null ? null
+            : NuGetVersion.TryParse(version, out var parsed) ? parsed
+            : throw new HubException($"'{version}' is no version, such as 1.2.0.");
         var own = feeds.Take(pluginFeeds).ToList();
         var (_, versions) = await VersionsOfAsync(id, own, cancellation);
         if (versions.Count == 0)
@@ -100,10 +108,12 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
         }
 
         var found = wanted is null ? versions.OrderBy(one => !one.IsPrerelease).ThenBy(one => one).Last() : versions.Find(one => one == wanted);
-        return new PackageIdentity(id, found ?? throw new HubException($"{id} has no version {wanted}. There is: {string.Join(", ", versions.TakeLast(10))}"));
+        return new PackageIdentity(
+            id, found ?? throw new HubException($"{id} has no version {wanted}. There is: {string.Join(", ", versions.TakeLast(10))}"));
     }
 
-    private async Task<(PackageFeed? Feed, List<NuGetVersion> Versions)> VersionsOfAsync(string id, IReadOnlyList<PackageFeed> among, CancellationToken cancellation)
+    private async Task<(PackageFeed? Feed, List<NuGetVersion> Versions)> VersionsOfAsync(
+        string id, IReadOnlyList<PackageFeed> among, CancellationToken cancellation)
     {
         if (_versions.TryGetValue(id, out var known))
         {
@@ -134,7 +144,7 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
         return package;
     }
 
-    /// <exception cref="HubException">The host has it, and in a version that is too old.</exception>
+    /// <exception cref="HubException">The host provides the package, but in a version that does not fit.</exception>
     private bool IsProvided(PackageIdentity by, PackageDependency dependency)
     {
         if (!provided.TryGetValue(dependency.Id, out var version))
@@ -144,6 +154,8 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
 
         return version is null || dependency.VersionRange.Satisfies(NuGetVersion.Parse(version))
             ? true
-            : throw new HubException($"{by} needs {dependency.Id} {dependency.VersionRange.PrettyPrint()}, and this program has {version}. Install another version of either.");
+            : throw new HubException(
+                $"{by} needs {dependency.Id} {dependency.VersionRange.PrettyPrint()}, and this program has {version}. "
+                + "Install another version of either.");
     }
 }

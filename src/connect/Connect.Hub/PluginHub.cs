@@ -8,7 +8,9 @@ public sealed class PluginHub : IDisposable
 {
     private readonly List<PackageFeed> _feeds;
 
-    /// <param name="sources">Addresses of feeds, and folders. Those that NuGet is configured with are asked after them: a plug-in may need packages from there.</param>
+    /// <param name="sources">
+    /// Addresses of feeds, and folders. Those that NuGet is configured with are asked after them: a plug-in may need packages from there.
+    /// </param>
     /// <exception cref="HubException">A folder does not exist, or NuGet's configuration cannot be read.</exception>
     public PluginHub(IReadOnlyList<string> sources)
         : this(sources, LoadConfigured())
@@ -22,12 +24,15 @@ public sealed class PluginHub : IDisposable
         GivenCount = given.Count;
     }
 
-    /// <summary>Plug-ins are taken from these alone, where there are any. The other feeds give what a plug-in needs.</summary>
+    /// <summary>
+    /// The number of explicitly given feeds. If there are any, plug-ins come only from them, and the other feeds supply dependencies.
+    /// </summary>
     private int GivenCount { get; }
 
     /// <summary>Finds the packages that have the tag <see cref="PluginPackage.Tag"/>.</summary>
     /// <returns>What was found, and the problems of feeds that could not be asked.</returns>
-    public async Task<(IReadOnlyList<PluginPackage> Packages, IReadOnlyList<FeedException> Problems)> FindAsync(CancellationToken cancellation = default)
+    public async Task<(IReadOnlyList<PluginPackage> Packages, IReadOnlyList<FeedException> Problems)> FindAsync(
+        CancellationToken cancellation = default)
     {
         var (packages, problems) = (new List<PluginPackage>(), new List<FeedException>());
         foreach (var feed in GivenCount > 0 ? _feeds.Take(GivenCount) : _feeds)
@@ -48,10 +53,11 @@ public sealed class PluginHub : IDisposable
     /// <summary>Installs a package with all that it needs, or nothing.</summary>
     /// <param name="version">Null for the newest.</param>
     /// <param name="provided">Packages that the host gives to plug-ins, with their versions; null for any version. They are not installed.</param>
-    /// <param name="findProblem">Looks at the installed files before workers see them: says why they are no plug-in, or null.</param>
+    /// <param name="findProblem">Inspects the installed files before workers see them. Returns why they are not a plug-in, or null.</param>
     /// <exception cref="HubException">There is no such package, it is refused, or it cannot be written.</exception>
     public async Task<InstalledPlugin> InstallAsync(
-        string id, string? version, PluginInstaller into, IReadOnlyDictionary<string, string?> provided, Func<string, string?> findProblem, CancellationToken cancellation = default)
+        string id, string? version, PluginInstaller into, IReadOnlyDictionary<string, string?> provided, Func<string, string?> findProblem,
+        CancellationToken cancellation = default)
     {
         if (!PackageIdValidator.IsValidPackageId(id))
         {
@@ -68,7 +74,10 @@ public sealed class PluginHub : IDisposable
     {
         try
         {
-            return [.. PackageSourceProvider.LoadPackageSources(Settings.LoadDefaultSettings(Directory.GetCurrentDirectory())).Where(one => one.IsEnabled)];
+            return
+            [
+                .. PackageSourceProvider.LoadPackageSources(Settings.LoadDefaultSettings(Directory.GetCurrentDirectory())).Where(one => one.IsEnabled)
+            ];
         }
         catch (NuGetConfigurationException e)
         {

@@ -13,13 +13,15 @@ public sealed class PluginInstaller(string root)
 {
     private const string Description = ".nuspec";
 
-    /// <summary>Workers pass over folders that begin with a dot.</summary>
+    /// <summary>The prefix of unfinished folders. Workers skip folders whose names start with a dot.</summary>
     private const string Unfinished = ".installing-";
 
-    /// <summary>Held open while a plug-in is installed: what a killed process has left behind can be told from what another one is doing.</summary>
+    /// <summary>
+    /// A file that is held open during an installation. It distinguishes the leftovers of a killed process from a running installation.
+    /// </summary>
     private const string Mark = "installing";
 
-    /// <summary>By name and version. Folders that were filled in another way are left out.</summary>
+    /// <summary>The installed plug-ins, ordered by name and version. Folders that were not installed from a package are skipped.</summary>
     public IReadOnlyList<InstalledPlugin> List() => !Directory.Exists(root) ? [] :
     [
         .. Directory.EnumerateDirectories(root).Where(folder => !Path.GetFileName(folder).StartsWith('.')).Select(Read).OfType<InstalledPlugin>()
@@ -33,18 +35,21 @@ public sealed class PluginInstaller(string root)
     public IReadOnlyList<InstalledPlugin> Remove(string id, string? version)
     {
         var installed = List();
-        var found = installed.Where(one => one.Package.Id.Equals(id, StringComparison.OrdinalIgnoreCase) && (version is null || one.Package.Version == version)).ToList();
+        var found = installed.Where(
+            one => one.Package.Id.Equals(id, StringComparison.OrdinalIgnoreCase) && (version is null || one.Package.Version == version)).ToList();
         if (found.Count == 0)
         {
             throw new HubException($"{id}{(version is null ? "" : $" {version}")} is not installed in {root}. "
-                + (installed.Count == 0 ? "Nothing is." : $"There is: {string.Join(", ", installed.Select(one => $"{one.Package.Id} {one.Package.Version}"))}"));
+                + (installed.Count == 0
+                    ? "Nothing is."
+                    : $"There is: {string.Join(", ", installed.Select(one => $"{one.Package.Id} {one.Package.Version}"))}"));
         }
 
         foreach (var one in found)
         {
             try
             {
-                // Out of the workers' sight at once, so that none finds half of it.
+                // Hide the folder with one rename, so that no worker finds it half deleted.
                 var hidden = Path.Combine(root, Unfinished + Guid.NewGuid().ToString("N"));
                 Directory.Move(one.Folder, hidden);
                 Directory.Delete(hidden, recursive: true);
@@ -59,15 +64,18 @@ public sealed class PluginInstaller(string root)
     }
 
     /// <summary>Installs a package with all that it needs, or nothing.</summary>
-    /// <param name="findProblem">Looks at the folder before it gets its name: says why it is no plug-in, or null.</param>
+    /// <param name="findProblem">Inspects the folder before it gets its final name. Returns why it is not a plug-in, or null.</param>
     /// <exception cref="HubException">It is there already, is refused, or cannot be written.</exception>
-    internal async Task<InstalledPlugin> InstallAsync(IReadOnlyList<ChosenPackage> packages, Func<string, string?> findProblem, CancellationToken cancellation)
+    internal async Task<InstalledPlugin> InstallAsync(
+        IReadOnlyList<ChosenPackage> packages, Func<string, string?> findProblem, CancellationToken cancellation)
     {
         var identity = packages[0].Identity;
         var target = Path.Combine(root, $"{identity.Id}.{identity.Version.ToNormalizedString()}");
         if (Directory.Exists(target))
         {
-            throw new HubException($"{identity.Id} {identity.Version.ToNormalizedString()} is installed already, in {target}. To install it anew, remove it first: milena connect remove {identity.Id}");
+            throw new HubException(
+                $"{identity.Id} {identity.Version.ToNormalizedString()} is installed already, in {target}. To install it anew, remove it first: "
+                + $"milena connect remove {identity.Id}");
         }
 
         var unfinished = Path.Combine(root, Unfinished + Guid.NewGuid().ToString("N"));
@@ -151,9 +159,15 @@ public sealed class PluginInstaller(string root)
         }
 
         var room = BoundedStream.MaxPackage;
-        foreach (var (name, path) in MachineFiles.Choose(files).Append(withDescription ? new(package.Identity.Id + Description, files.First(one => !one.Contains('/') && one.EndsWith(Description, StringComparison.OrdinalIgnoreCase))) : default))
+        foreach (var (name, path) in MachineFiles.Choose(files)
+            .Append(
+                withDescription
+                    ? new(
+                        package.Identity.Id + Description,
+                        files.First(one => !one.Contains('/') && one.EndsWith(Description, StringComparison.OrdinalIgnoreCase)))
+                    : default))
         {
-            // Of two packages with a file of the same name, the nearer one counts.
+            // If two packages have a file of the same name, the package nearer to the plug-in wins.
             if (name is not null && !File.Exists(Path.Combine(folder, name)))
             {
                 await using var target = new BoundedStream(File.Create(Path.Combine(folder, name)), room, package.Identity.ToString());
@@ -165,7 +179,8 @@ public sealed class PluginInstaller(string root)
     }
 
     private static bool Leaves(string path) =>
-        path.Contains('\\', StringComparison.Ordinal) || path.Contains(':', StringComparison.Ordinal) || path.StartsWith('/') || path.Split('/').Contains("..");
+        path.Contains('\\', StringComparison.Ordinal) || path.Contains(':', StringComparison.Ordinal) || path.StartsWith('/')
+            || path.Split('/').Contains("..");
 
     /// <returns>Null for a folder without the description of a package.</returns>
     private static InstalledPlugin? Read(string folder)
@@ -177,7 +192,8 @@ public sealed class PluginInstaller(string root)
 
         var description = new NuspecReader(file);
         var (id, version) = (description.GetId(), description.GetVersion().ToNormalizedString());
-        // It was installed by its name, so that it need not have the tag.
-        return new InstalledPlugin(PluginPackage.Of(id, version, description.GetDescription(), $"{PluginPackage.Tag} {description.GetTags()}")!, folder);
+        // Add the tag: a package that was installed by name need not have it.
+        return new InstalledPlugin(
+            PluginPackage.Of(id, version, description.GetDescription(), $"{PluginPackage.Tag} {description.GetTags()}")!, folder);
     }
 }

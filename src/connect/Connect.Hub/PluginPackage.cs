@@ -25,12 +25,14 @@ public sealed record PluginPackage(string Id, string Version, string Description
     public static PluginPackage? Of(string id, string version, string? description, string? tags)
     {
         var all = (tags ?? "").Split(Separators, StringSplitOptions.RemoveEmptyEntries).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        // Anybody may write a tag. The names are Milena's own.
+        // Any publisher can set a tag, so also require Milena's own id prefix.
         var isBuiltIn = all.Contains(BuiltInTag) && id.StartsWith(BuiltInIds, StringComparison.OrdinalIgnoreCase);
         return all.Contains(Tag)
-            ? new PluginPackage(id, version, OneLine(description), [.. AllKinds.Where(all.Contains)], isBuiltIn ? SupportLevel.BuiltIn : SupportLevel.Community)
+            ? new PluginPackage(
+                id, version, OneLine(description), [.. AllKinds.Where(all.Contains)], isBuiltIn ? SupportLevel.BuiltIn : SupportLevel.Community)
             : null;
     }
 
-    private static string OneLine(string? text) => string.Join(' ', (text ?? "").Split(Separators[3..].Append(' ').ToArray(), StringSplitOptions.RemoveEmptyEntries));
+    private static string OneLine(string? text) =>
+        string.Join(' ', (text ?? "").Split(Separators[3..].Append(' ').ToArray(), StringSplitOptions.RemoveEmptyEntries));
 }
