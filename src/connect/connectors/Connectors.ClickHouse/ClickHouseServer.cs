@@ -7,18 +7,19 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.ClickHouse;
 
 /// <summary>The server has answered with an error of its own.</summary>
-/// <param name="code">As ClickHouse counts them: 60 is a missing table.</param>
+/// <param name="code">ClickHouse's error code; for example, 60 is a missing table.</param>
 internal sealed class ClickHouseException(int code, string message) : Exception(message)
 {
     public int Code => code;
 
     /// <summary>The records are not the cause, and the same call may work later.</summary>
-    public bool IsPassing => code is 159 or 160 or 202 or 203 or 209 or 210 or 225 or 241 or 242 or 243 or 252 or 285 or 286 or 319 or 394 or 425 or 999;
+    public bool IsPassing =>
+        code is 159 or 160 or 202 or 203 or 209 or 210 or 225 or 241 or 242 or 243 or 252 or 285 or 286 or 319 or 394 or 425 or 999;
 
-    /// <summary>The user, the rights or the database are the cause.</summary>
+    /// <summary>The user, the permissions or the database are the cause.</summary>
     public bool IsRefusal => code is 81 or 115 or 164 or 192 or 193 or 194 or 195 or 497 or 516;
 
-    /// <summary>The table has changed since its columns were asked for.</summary>
+    /// <summary>The table has changed since its columns were read.</summary>
     public bool IsAboutTables => code is 16 or 20 or 44 or 47 or 60;
 }
 
@@ -37,7 +38,8 @@ internal sealed partial class ClickHouseServer : IDisposable
         Database = config.GetString(ClickHouseSinkConnector.Database);
         _http = new HttpClient
         {
-            BaseAddress = new UriBuilder(isSecure ? "https" : "http", config.GetString(ClickHouseSinkConnector.Host), config.GetInt(ClickHouseSinkConnector.Port)).Uri,
+            BaseAddress = new UriBuilder(
+                isSecure ? "https" : "http", config.GetString(ClickHouseSinkConnector.Host), config.GetInt(ClickHouseSinkConnector.Port)).Uri,
             Timeout = TimeSpan.FromSeconds(config.GetInt(ClickHouseSinkConnector.Timeout)),
         };
         _http.DefaultRequestHeaders.TryAddWithoutValidation("X-ClickHouse-User", config.GetString(ClickHouseSinkConnector.User));
@@ -46,7 +48,7 @@ internal sealed partial class ClickHouseServer : IDisposable
             _http.DefaultRequestHeaders.TryAddWithoutValidation("X-ClickHouse-Key", password);
         }
 
-        // Times with a zone are read by this setting alone. Those of the user come last, and so they count.
+        // Only this setting makes the server read times with a zone. The user's settings come last, so they can override it.
         _settings = string.Concat(ClickHouseSinkConnector.PairsOf(config, ClickHouseSinkConnector.ServerSettings)
             .Prepend(KeyValuePair.Create("date_time_input_format", "best_effort"))
             .GroupBy(one => one.Key).Select(group => $"&{Uri.EscapeDataString(group.Key)}={Uri.EscapeDataString(group.Last().Value)}"));
@@ -56,23 +58,27 @@ internal sealed partial class ClickHouseServer : IDisposable
 
     public string Database { get; }
 
-    /// <summary>Whether the server's version has a setting: older ones refuse what they do not know.</summary>
+    /// <summary>Whether the server's version has a setting. Older servers refuse settings that they do not know.</summary>
     public async ValueTask<bool> HasSettingAsync(string name, CancellationToken cancellation)
     {
         _known ??= [.. (await QueryAsync("SELECT name FROM system.settings", cancellation)).Select(row => row[0])];
         return _known.Contains(name);
     }
 
-    /// <summary>The rows of an answer, as texts.</summary>
+    /// <summary>Runs a query and returns its rows as strings.</summary>
     public async Task<IReadOnlyList<IReadOnlyList<string>>> QueryAsync(string query, CancellationToken cancellation)
     {
         using var answer = JsonDocument.Parse(await SendAsync(System.Text.Encoding.UTF8.GetBytes($"{query} FORMAT JSONCompact"), "", cancellation));
-        return [.. answer.RootElement.GetProperty("data").EnumerateArray().Select(row => (IReadOnlyList<string>)[.. row.EnumerateArray().Select(value => value.ToString())])];
+        return
+        [
+            .. answer.RootElement.GetProperty("data").EnumerateArray()
+                .Select(row => (IReadOnlyList<string>)[.. row.EnumerateArray().Select(value => value.ToString())])
+        ];
     }
 
-    /// <param name="settings">For this statement: <c>&amp;name=value</c>.</param>
+    /// <param name="settings">Settings for this statement only: <c>&amp;name=value</c>.</param>
     /// <exception cref="ClickHouseException">The server answers with an error.</exception>
-    /// <exception cref="HttpRequestException">There is no answer, or one of something else in between.</exception>
+    /// <exception cref="HttpRequestException">There is no answer, or it comes from something else, such as a proxy.</exception>
     public async Task<byte[]> SendAsync(ReadOnlyMemory<byte> statement, string settings, CancellationToken cancellation)
     {
         using var content = new ReadOnlyMemoryContent(statement);
@@ -87,7 +93,8 @@ internal sealed partial class ClickHouseServer : IDisposable
         var error = Error().Match(text);
         text = text[..Math.Min(text.Length, LongestReason)];
         throw error.Success ? new ClickHouseException(int.Parse(error.Groups[1].Value, CultureInfo.InvariantCulture), text)
-            : response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden ? new ClickHouseException(516, $"HTTP {(int)response.StatusCode} {text}")
+            : response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
+                ? new ClickHouseException(516, $"HTTP {(int)response.StatusCode} {text}")
             : new HttpRequestException($"HTTP {(int)response.StatusCode} {text}", null, response.StatusCode);
     }
 

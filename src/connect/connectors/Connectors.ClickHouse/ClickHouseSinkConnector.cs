@@ -25,18 +25,49 @@ public sealed class ClickHouseSinkConnector : SinkConnector
     public override ConfigDefinition Config { get; } =
     [
         new(Host, ConfigType.String, "The server's name.") { IsRequired = true, Importance = ConfigImportance.High, Group = "Connection" },
-        new(Port, ConfigType.Int, "The port of its HTTP interface: mostly 8443 with TLS, and 8123 without.") { Default = "8443", Importance = ConfigImportance.High, Group = "Connection", FindProblem = value => (int)value is < 1 or > 65535 ? "Value must be between 1 and 65535" : null },
-        new(Ssl, ConfigType.Boolean, "Whether the connection uses TLS.") { Default = "true", Importance = ConfigImportance.High, Group = "Connection" },
-        new(Database, ConfigType.String, "The database with the tables.") { Default = "default", Importance = ConfigImportance.High, Group = "Connection" },
+        new(Port, ConfigType.Int, "The port of its HTTP interface: mostly 8443 with TLS, and 8123 without.")
+        {
+            Default = "8443", Importance = ConfigImportance.High, Group = "Connection",
+            FindProblem = value => (int)value is < 1 or > 65535 ? "Value must be between 1 and 65535" : null
+        },
+        new(Ssl, ConfigType.Boolean, "Whether the connection uses TLS.")
+        {
+            Default = "true", Importance = ConfigImportance.High, Group = "Connection"
+        },
+        new(Database, ConfigType.String, "The database with the tables.")
+        {
+            Default = "default", Importance = ConfigImportance.High, Group = "Connection"
+        },
         new(User, ConfigType.String, "The user's name.") { Default = "default", Importance = ConfigImportance.High, Group = "Connection" },
         new(Secret, ConfigType.Password, "The user's password.") { Importance = ConfigImportance.High, Group = "Connection" },
-        new(Timeout, ConfigType.Int, "How long to wait for an answer.") { Default = "30", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null },
-        new(ServerSettings, ConfigType.String, "Settings for the statements: name=value,name=value.") { Default = "", Group = "Connection", Importance = ConfigImportance.Low },
+        new(Timeout, ConfigType.Int, "How long to wait for an answer.")
+        {
+            Default = "30", Group = "Connection", Importance = ConfigImportance.Low,
+            FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null
+        },
+        new(ServerSettings, ConfigType.String, "Settings for the statements: name=value,name=value.")
+        {
+            Default = "", Group = "Connection", Importance = ConfigImportance.Low
+        },
         new(TableMap, ConfigType.String, "Tables with other names than their topics: topic=table,topic=table.") { Default = "", Group = "Tables" },
-        new(RefreshEvery, ConfigType.Long, "After how many seconds the columns of the tables are asked for again; 0 for only after an error.") { Default = "0", Group = "Tables", Importance = ConfigImportance.Low, FindProblem = value => (long)value < 0 ? "Value must be at least 0" : null },
-        new(SkipsMissingTables, ConfigType.Boolean, "Leave out records whose table is missing, rather than end the task.") { Default = "false", Group = "Tables", Importance = ConfigImportance.Low },
+        new(RefreshEvery, ConfigType.Long, "After how many seconds the columns of the tables are asked for again; 0 for only after an error.")
+        {
+            Default = "0", Group = "Tables", Importance = ConfigImportance.Low,
+            FindProblem = value => (long)value < 0 ? "Value must be at least 0" : null
+        },
+        new(SkipsMissingTables, ConfigType.Boolean, "Leave out records whose table is missing, rather than end the task.")
+        {
+            Default = "false", Group = "Tables", Importance = ConfigImportance.Low
+        },
         new(CreatesTables, ConfigType.Boolean, "Create tables that are missing. The records need a schema.") { Default = "false", Group = "Tables" },
-        new(ExactlyOnce, ConfigType.Boolean, "Repeated batches are always marked, so that servers can leave them out. After a crash, batches have other limits, and some records may come twice.") { Default = "false", Group = "Tables", Importance = ConfigImportance.Low },
+        new(
+            ExactlyOnce,
+            ConfigType.Boolean,
+            "Repeated batches are always marked, so that servers can leave them out. After a crash, batches have other limits, "
+            + "and some records may come twice.")
+        {
+            Default = "false", Group = "Tables", Importance = ConfigImportance.Low
+        },
     ];
 
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
@@ -60,11 +91,15 @@ public sealed class ClickHouseSinkConnector : SinkConnector
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        context.Tell(ExactlyOnce, config.GetBoolean(ExactlyOnce) ? $"{ExactlyOnce}: a batch that is tried again is written once. After a crash, some records may come twice." : null);
+        context.Tell(
+            ExactlyOnce,
+            config.GetBoolean(ExactlyOnce)
+                ? $"{ExactlyOnce}: a batch that is tried again is written once. After a crash, some records may come twice."
+                : null);
         return Task.CompletedTask;
     }
 
-    /// <summary>Keys are not used, so that they may be anything.</summary>
+    /// <summary>Defaults the key converter to bytes: the sink does not use keys, so they may be in any format.</summary>
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation)
     {
         var settings = _settings.ToDictionary();
@@ -74,9 +109,10 @@ public sealed class ClickHouseSinkConnector : SinkConnector
 
     public override SinkTask CreateTask() => new ClickHouseSinkTask();
 
-    /// <exception cref="ConfigException">The text has another form than name=value,name=value.</exception>
+    /// <exception cref="ConfigException">The setting is not of the form name=value,name=value.</exception>
     internal static IReadOnlyList<KeyValuePair<string, string>> PairsOf(ConfigValues config, string name) =>
-        [.. (config.Find(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(pair => pair.Split('=', 2, StringSplitOptions.TrimEntries) is { Length: 2 } parts && parts[0].Length > 0
+        [.. (config.Find(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .Select(pair => pair.Split('=', 2, StringSplitOptions.TrimEntries) is { Length: 2 } parts && parts[0].Length > 0
             ? KeyValuePair.Create(parts[0], parts[1])
             : throw new ConfigException(name, pair, "A pair looks like name=value"))];
 }

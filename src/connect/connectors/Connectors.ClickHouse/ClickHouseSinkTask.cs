@@ -4,13 +4,16 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.ClickHouse;
 
-/// <summary>Inserts records with one statement for each table. Where the server refuses one, halves of it are tried, until the records that are wrong stand alone and are rejected.</summary>
+/// <summary>
+/// Inserts records with one statement per table. If the server refuses a statement, its records are split in halves until the bad ones are
+/// isolated and rejected.
+/// </summary>
 internal sealed class ClickHouseSinkTask : SinkTask
 {
     private const string TokenSetting = "insert_deduplication_token";
     private const string NamedTuples = "input_format_json_named_tuples_as_objects";
 
-    /// <summary>Records of a batch that is given again which are in their tables already.</summary>
+    /// <summary>The records of the current batch that are already written or rejected, so that a retry skips them.</summary>
     private readonly HashSet<RecordOrigin> _written = [];
 
     private readonly Dictionary<string, string> _names = [];
@@ -24,14 +27,15 @@ internal sealed class ClickHouseSinkTask : SinkTask
     private bool _createsTables;
     private bool _isWaiting;
 
-    /// <summary>Whether the tables were asked for again since the last batch that was written.</summary>
+    /// <summary>Whether the tables were read again since the last batch that was written.</summary>
     private bool _hasLookedAgain;
 
     public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         (_context, _server) = (context, new ClickHouseServer(config));
         _tables = new TableCatalog(_server, TimeSpan.FromSeconds(config.GetLong(ClickHouseSinkConnector.RefreshEvery)));
-        (_skipsMissingTables, _createsTables) = (config.GetBoolean(ClickHouseSinkConnector.SkipsMissingTables), config.GetBoolean(ClickHouseSinkConnector.CreatesTables));
+        (_skipsMissingTables, _createsTables) =
+            (config.GetBoolean(ClickHouseSinkConnector.SkipsMissingTables), config.GetBoolean(ClickHouseSinkConnector.CreatesTables));
         foreach (var (topic, table) in ClickHouseSinkConnector.PairsOf(config, ClickHouseSinkConnector.TableMap))
         {
             _names[topic] = table;
@@ -52,7 +56,9 @@ internal sealed class ClickHouseSinkTask : SinkTask
             _writer ??= new ValueWriter(await _server.HasSettingAsync(NamedTuples, cancellation));
             await WriteAsync([.. records.Where(record => !record.IsTombstone && !_written.Contains(record.Origin))], cancellation);
         }
-        catch (Exception e) when (e is HttpRequestException or ClickHouseException { IsPassing: true } || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
+        catch (Exception e)
+            when (e is HttpRequestException or ClickHouseException { IsPassing: true }
+                || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
             _isWaiting = true;
             var reason = e is OperationCanceledException ? "it does not answer in time" : e.GetBaseException().Message;
@@ -98,7 +104,7 @@ internal sealed class ClickHouseSinkTask : SinkTask
             }
         }
 
-        // Columns that a statement names and a row leaves out would become zero, and not their default. So each set of columns has its own.
+        // Use one statement per set of columns: a column that the statement names but a row omits would become zero instead of its default.
         foreach (var group in rows.GroupBy(row => (row.Table, row.Columns)))
         {
             await InsertAsync([.. group], cancellation);
@@ -109,14 +115,17 @@ internal sealed class ClickHouseSinkTask : SinkTask
     private async ValueTask<Row?> MakeRowAsync(SinkRecord record, CancellationToken cancellation)
     {
         var name = _names.GetValueOrDefault(record.Topic, record.Topic);
-        var fields = ValueWriter.FieldsOf(record.Value) ?? throw new DataException("The value has no fields. Its converter must bring some, as org.apache.kafka.connect.json.JsonConverter does.");
+        var fields = ValueWriter.FieldsOf(record.Value)
+            ?? throw new DataException(
+                "The value has no fields. Its converter must bring some, as org.apache.kafka.connect.json.JsonConverter does.");
         var table = await _tables.FindAsync(name, cancellation) ?? await CreateAsync(name, record, cancellation);
         if (table is null)
         {
             var problem = $"The database {_server.Database} has no table '{name}'.";
             if (!_skipsMissingTables)
             {
-                throw new ConnectException($"{problem} Create it, name another in {ClickHouseSinkConnector.TableMap}, or set {ClickHouseSinkConnector.CreatesTables}=true.");
+                throw new ConnectException(
+                    $"{problem} Create it, name another in {ClickHouseSinkConnector.TableMap}, or set {ClickHouseSinkConnector.CreatesTables}=true.");
             }
 
             if (_missing.Add(name))
@@ -145,7 +154,8 @@ internal sealed class ClickHouseSinkTask : SinkTask
             }
         }
 
-        return known.Count == 0 ? throw new DataException($"No field has a column in the table {name}, which has {string.Join(", ", table.Columns.Keys)}.")
+        return known.Count == 0
+            ? throw new DataException($"No field has a column in the table {name}, which has {string.Join(", ", table.Columns.Keys)}.")
             : new Row(record, name, string.Join(", ", known.Select(one => Sql.Name(one.Column))), _writer!.Write(known));
     }
 
@@ -158,7 +168,8 @@ internal sealed class ClickHouseSinkTask : SinkTask
 
         if (fields.Add(field))
         {
-            _context.Tell($"columns of {table}", $"The table {table} has no columns for these fields, which are left out: {string.Join(", ", fields)}");
+            _context.Tell(
+                $"columns of {table}", $"The table {table} has no columns for these fields, which are left out: {string.Join(", ", fields)}");
         }
     }
 
@@ -220,19 +231,19 @@ internal sealed class ClickHouseSinkTask : SinkTask
         _written.Add(record.Origin);
     }
 
-    /// <summary>The same for the same records, so that a server which has them already leaves them out.</summary>
+    /// <summary>The deduplication token. It is the same for the same records, so that a server that already has them skips them.</summary>
     private string TokenOf(IReadOnlyList<Row> rows)
     {
         var text = new StringBuilder(_context.ConnectorName);
         foreach (var row in rows)
         {
-            // With the time, since a topic that was made anew has the same offsets.
+            // Include the timestamp, because a topic that was deleted and created again has the same offsets.
             text.Append('\n').Append(row.Record.Origin).Append(' ').Append(row.Record.Timestamp?.UtcTicks);
         }
 
         return Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString())));
     }
 
-    /// <param name="Columns">Their names, as the statement has them.</param>
+    /// <param name="Columns">The column names, as written in the statement.</param>
     private sealed record Row(SinkRecord Record, string Table, string Columns, byte[] Line);
 }

@@ -2,10 +2,10 @@ namespace Milena.Connectors.ClickHouse;
 
 /// <summary>The type of a column, as <c>system.columns</c> writes it: <c>Array(Nullable(Decimal(18, 4)))</c>.</summary>
 /// <param name="Name">Its first word.</param>
-/// <param name="Arguments">What stands in parentheses, one by one.</param>
+/// <param name="Arguments">The arguments in its parentheses.</param>
 internal sealed record ColumnType(string Name, IReadOnlyList<string> Arguments, bool IsNullable)
 {
-    /// <summary>Of an array's elements, of a map's keys and values, or of a tuple's elements, with their names where they have some.</summary>
+    /// <summary>The types of an array's elements, a map's keys and values, or a tuple's elements, with their names if they have any.</summary>
     public IReadOnlyList<(string? Name, ColumnType Type)> Parts { get; private init; } = [];
 
     public static ColumnType Parse(string text)
@@ -15,7 +15,7 @@ internal sealed record ColumnType(string Name, IReadOnlyList<string> Arguments, 
         var arguments = begin < 0 ? [] : Divide(text[(begin + 1)..^1]);
         return name switch
         {
-            // These say how a value is kept, and not what it is.
+            // These wrappers say how a value is stored, not what type it has.
             "Nullable" => Parse(arguments[0]) with { IsNullable = true },
             "LowCardinality" => Parse(arguments[0]),
             "SimpleAggregateFunction" => Parse(arguments[^1]),
@@ -30,10 +30,12 @@ internal sealed record ColumnType(string Name, IReadOnlyList<string> Arguments, 
         // "price Decimal(18, 4)" has a name, "Decimal(18, 4)" has none.
         var quoted = text[0] == '`' ? text.IndexOf('`', 1) + 1 : 0;
         var space = text.IndexOf(' ', quoted);
-        return space > 0 && (quoted > 0 || text.AsSpan(0, space).IndexOf('(') < 0) ? (text[..space].Trim('`'), Parse(text[(space + 1)..])) : (null, Parse(text));
+        return space > 0 && (quoted > 0 || text.AsSpan(0, space).IndexOf('(') < 0)
+            ? (text[..space].Trim('`'), Parse(text[(space + 1)..]))
+            : (null, Parse(text));
     }
 
-    /// <summary>Divides at commas that stand in no parentheses and no quotes.</summary>
+    /// <summary>Splits at commas outside parentheses and quotes.</summary>
     private static List<string> Divide(string text)
     {
         var parts = new List<string>();

@@ -3,8 +3,8 @@ namespace Milena.Connectors.ClickHouse;
 /// <summary>A table, with the columns that values can be written to.</summary>
 internal sealed record Table(string Name, IReadOnlyDictionary<string, ColumnType> Columns);
 
-/// <summary>The tables of the database, asked for when they are first needed.</summary>
-/// <param name="refreshEvery">After how long they are asked for again; zero for never.</param>
+/// <summary>The tables of the database, read when they are first needed.</summary>
+/// <param name="refreshEvery">After how long they are read again; zero for never.</param>
 internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshEvery)
 {
     private readonly Dictionary<string, Table?> _tables = [];
@@ -21,7 +21,9 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshEver
         if (!_tables.TryGetValue(name, out var table))
         {
             var columns = await server.QueryAsync(
-                $"SELECT name, type FROM system.columns WHERE database = {Sql.Text(server.Database)} AND table = {Sql.Text(name)} AND default_kind NOT IN ('MATERIALIZED', 'ALIAS')", cancellation);
+                $"SELECT name, type FROM system.columns WHERE database = {Sql.Text(server.Database)} AND table = {Sql.Text(name)} AND default_kind "
+                + "NOT IN ('MATERIALIZED', 'ALIAS')",
+                cancellation);
             table = columns.Count == 0 ? null : new Table(name, columns.ToDictionary(column => column[0], column => ColumnType.Parse(column[1])));
             _tables[name] = table;
         }
@@ -29,7 +31,7 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshEver
         return table;
     }
 
-    /// <summary>Tables that are missing may be there the next time.</summary>
+    /// <summary>Forgets which tables were missing, because they may exist by the next batch.</summary>
     public void ForgetMissing()
     {
         foreach (var name in _tables.Where(one => one.Value is null).Select(one => one.Key).ToList())
@@ -45,7 +47,7 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshEver
     }
 }
 
-/// <summary>Names and texts of users in statements.</summary>
+/// <summary>Quotes names and strings from users for use in statements.</summary>
 internal static class Sql
 {
     public static string Name(string name) => $"`{Escape(name).Replace("`", "\\`", StringComparison.Ordinal)}`";

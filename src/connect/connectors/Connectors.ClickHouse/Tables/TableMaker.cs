@@ -7,9 +7,11 @@ internal static class TableMaker
 {
     private const int MostDigits = 38;
 
-    /// <param name="hasMaps">Whether the server knows maps, and times with parts of seconds.</param>
+    /// <param name="hasMaps">Whether the server supports maps, and times with fractions of a second.</param>
     public static string StatementFor(string table, Schema schema, bool hasMaps) =>
-        $"CREATE TABLE IF NOT EXISTS {Sql.Name(table)} ({string.Join(", ", schema.Fields.Select(field => $"{Sql.Name(field.Name)} {TypeOf(field.Schema, hasMaps)}"))}) ENGINE = MergeTree() ORDER BY tuple()";
+        $"CREATE TABLE IF NOT EXISTS {Sql.Name(table)} "
+        + $"({string.Join(", ", schema.Fields.Select(field => $"{Sql.Name(field.Name)} {TypeOf(field.Schema, hasMaps)}"))}) ENGINE = "
+        + "MergeTree() ORDER BY tuple()";
 
     private static string TypeOf(Schema schema, bool hasMaps)
     {
@@ -26,9 +28,12 @@ internal static class TableMaker
             (_, SchemaType.Float64) => "Float64",
             (_, SchemaType.Boolean) => "UInt8",
             (_, SchemaType.Array) when schema.ValueSchema is { } element => $"Array({TypeOf(element, hasMaps)})",
-            (_, SchemaType.Map) when hasMaps && schema is { KeySchema: { } key, ValueSchema: { } value } => $"Map({TypeOf(key with { IsOptional = false }, hasMaps)}, {TypeOf(value, hasMaps)})",
+            (_, SchemaType.Map) when hasMaps && schema is { KeySchema: { } key, ValueSchema: { } value } =>
+                $"Map({TypeOf(key with { IsOptional = false }, hasMaps)}, {TypeOf(value, hasMaps)})",
             _ => "String",
         };
-        return schema.IsOptional && !type.StartsWith("Array", StringComparison.Ordinal) && !type.StartsWith("Map", StringComparison.Ordinal) ? $"Nullable({type})" : type;
+        return schema.IsOptional && !type.StartsWith("Array", StringComparison.Ordinal) && !type.StartsWith("Map", StringComparison.Ordinal)
+            ? $"Nullable({type})"
+            : type;
     }
 }

@@ -8,8 +8,8 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.ClickHouse;
 
-/// <summary>Writes values as the types of their columns want them in <c>JSONEachRow</c>.</summary>
-/// <remarks>Servers cut numbers that are too large, and take a missing value for zero. Such values are refused here.</remarks>
+/// <summary>Writes values in <c>JSONEachRow</c> as the types of their columns require.</summary>
+/// <remarks>The server would truncate numbers that are too large, and treat a missing value as zero. Such values are refused here.</remarks>
 /// <param name="namesElements">Whether the server reads tuples whose elements have names as objects: newer ones do.</param>
 internal sealed class ValueWriter(bool namesElements)
 {
@@ -17,7 +17,7 @@ internal sealed class ValueWriter(bool namesElements)
 
     private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
-    /// <summary>A row's line. Its columns must be those of the table.</summary>
+    /// <summary>Writes one row as a line of JSON. The columns must be those of the table.</summary>
     /// <exception cref="DataException">A value does not fit its column.</exception>
     public byte[] Write(IEnumerable<(string Column, ColumnType Type, object? Value)> fields)
     {
@@ -86,8 +86,14 @@ internal sealed class ValueWriter(bool namesElements)
                 json.WriteBooleanValue(value as bool? ?? !IntegerOf(value).IsZero);
                 break;
             case "Float32" or "Float64" or "BFloat16":
-                var number = value is string text ? double.Parse(text, CultureInfo.InvariantCulture) : value is BigDecimal exact ? double.Parse(exact.ToString(), CultureInfo.InvariantCulture) : Convert.ToDouble(value, CultureInfo.InvariantCulture);
-                json.WriteRawValue(double.IsNaN(number) ? "\"nan\"" : double.IsInfinity(number) ? (number > 0 ? "\"inf\"" : "\"-inf\"") : value is float single ? single.ToString("R", CultureInfo.InvariantCulture) : number.ToString("R", CultureInfo.InvariantCulture));
+                var number = value is string text ? double.Parse(text, CultureInfo.InvariantCulture)
+                    : value is BigDecimal exact ? double.Parse(exact.ToString(), CultureInfo.InvariantCulture)
+                    : Convert.ToDouble(value, CultureInfo.InvariantCulture);
+                json.WriteRawValue(
+                    double.IsNaN(number) ? "\"nan\""
+                        : double.IsInfinity(number) ? (number > 0 ? "\"inf\"" : "\"-inf\"")
+                        : value is float single ? single.ToString("R", CultureInfo.InvariantCulture)
+                        : number.ToString("R", CultureInfo.InvariantCulture));
                 break;
             case "Decimal" or "Decimal32" or "Decimal64" or "Decimal128" or "Decimal256":
                 json.WriteRawValue(DecimalOf(value).WithScale(int.Parse(type.Arguments[^1], CultureInfo.InvariantCulture)).ToString());
@@ -105,7 +111,10 @@ internal sealed class ValueWriter(bool namesElements)
                 if (RangeOf(type.Name) is { } range)
                 {
                     var whole = IntegerOf(value);
-                    json.WriteRawValue(whole >= range.Least && whole <= range.Most ? whole.ToString(CultureInfo.InvariantCulture) : throw new DataException($"{whole} is not between {range.Least} and {range.Most}."));
+                    json.WriteRawValue(
+                        whole >= range.Least && whole <= range.Most
+                            ? whole.ToString(CultureInfo.InvariantCulture)
+                            : throw new DataException($"{whole} is not between {range.Least} and {range.Most}."));
                 }
                 else
                 {
@@ -141,7 +150,7 @@ internal sealed class ValueWriter(bool namesElements)
                 json.WritePropertyName(name!);
             }
 
-            // Elements without a name are known by their number, from 1 on.
+            // Unnamed elements are looked up by their number, starting at 1.
             Write(json, part, list is not null ? list[index] : fields!.GetValueOrDefault(name ?? (index + 1).ToString(CultureInfo.InvariantCulture)));
         }
 
@@ -155,7 +164,7 @@ internal sealed class ValueWriter(bool namesElements)
         }
     }
 
-    /// <summary>Bytes are written as they are: a String of ClickHouse may hold any.</summary>
+    /// <summary>Bytes are written unchanged, because a ClickHouse String may hold any bytes.</summary>
     private static void WriteText(Utf8JsonWriter json, object value)
     {
         if (value is not byte[] bytes)
@@ -268,20 +277,25 @@ internal sealed class ValueWriter(bool namesElements)
         {
             DateTime exact => exact,
             DateOnly day => day.ToDateTime(default),
-            // As ClickHouse itself takes numbers: seconds, or the parts of a second that the column counts.
-            _ when IntegerOf(value) is var number && (digits > 0 || number <= uint.MaxValue) => DateTime.UnixEpoch.AddTicks((long)(number * TimeSpan.TicksPerSecond / BigInteger.Pow(10, digits))),
-            // A DateTime holds no more seconds. JSON without a schema brings times in milliseconds.
+            // Read numbers as ClickHouse does: as seconds, or in the fraction of a second that the column uses.
+            _ when IntegerOf(value) is var number && (digits > 0 || number <= uint.MaxValue) =>
+                DateTime.UnixEpoch.AddTicks((long)(number * TimeSpan.TicksPerSecond / BigInteger.Pow(10, digits))),
+            // The number is too large for the seconds of a DateTime, so it is in milliseconds, as in JSON without a schema.
             _ => DateTime.UnixEpoch.AddMilliseconds((long)IntegerOf(value)),
         };
-        return time.ToString($"yyyy-MM-dd'T'HH:mm:ss{(digits > 0 ? "." + new string('f', Math.Min(digits, 7)) : "")}'Z'", CultureInfo.InvariantCulture);
+        return time.ToString(
+            $"yyyy-MM-dd'T'HH:mm:ss{(digits > 0 ? "." + new string('f', Math.Min(digits, 7)) : "")}'Z'", CultureInfo.InvariantCulture);
     }
 
-    /// <summary>JSON without a schema brings days as their number since 1970, and times in milliseconds. No date has so many days.</summary>
+    /// <summary>
+    /// JSON without a schema gives dates as days since 1970, and times in milliseconds. A number too large for days is read as milliseconds.
+    /// </summary>
     private static DateOnly DateOf(object value) => value switch
     {
         DateOnly day => day,
         DateTime time => DateOnly.FromDateTime(time),
-        _ when IntegerOf(value) is var number && BigInteger.Abs(number) > MostDays => DateOnly.FromDateTime(DateTime.UnixEpoch.AddMilliseconds((long)number)),
+        _ when IntegerOf(value) is var number && BigInteger.Abs(number) > MostDays =>
+            DateOnly.FromDateTime(DateTime.UnixEpoch.AddMilliseconds((long)number)),
         _ => DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays((int)IntegerOf(value)),
     };
 
@@ -299,18 +313,20 @@ internal sealed class ValueWriter(bool namesElements)
         bool flag => flag ? 1 : 0,
         string text => BigInteger.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
         BigDecimal exact => exact.WithScale(0).Unscaled,
-        float or double when Convert.ToDouble(value, CultureInfo.InvariantCulture) is var number && number == Math.Truncate(number) => new BigInteger(number),
+        float or double when Convert.ToDouble(value, CultureInfo.InvariantCulture) is var number && number == Math.Truncate(number) =>
+            new BigInteger(number),
         DateTime time => new DateTimeOffset(time.Ticks, TimeSpan.Zero).ToUnixTimeMilliseconds(),
         DateOnly day => day.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber,
         TimeOnly time => (long)time.ToTimeSpan().TotalMilliseconds,
         _ => throw Misfit(value),
     };
 
-    /// <returns>Null for a type that is no whole number.</returns>
+    /// <returns>Null if the type is not an integer type.</returns>
     private static (BigInteger Least, BigInteger Most)? RangeOf(string type)
     {
         var isUnsigned = type.StartsWith("UInt", StringComparison.Ordinal);
-        if (!(isUnsigned || type.StartsWith("Int", StringComparison.Ordinal)) || !int.TryParse(type.AsSpan(isUnsigned ? 4 : 3), NumberStyles.None, CultureInfo.InvariantCulture, out var bits))
+        if (!(isUnsigned || type.StartsWith("Int", StringComparison.Ordinal))
+            || !int.TryParse(type.AsSpan(isUnsigned ? 4 : 3), NumberStyles.None, CultureInfo.InvariantCulture, out var bits))
         {
             return null;
         }
