@@ -10,7 +10,8 @@ public sealed class ElasticsearchSinkConnector : SinkConnector
 
     public override ConfigDefinition Config => SinkKeys.Definition;
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) => new([.. SinkProblems.Of(config)]);
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
+        new([.. SinkProblems.Of(config)]);
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -23,7 +24,9 @@ public sealed class ElasticsearchSinkConnector : SinkConnector
 
     public override SinkTask CreateTask() => new ElasticsearchSinkTask(TimeProvider.System, config => (config, new Targets(config)));
 
-    /// <summary>Keys that are not used may be anything. A transform may use them, though.</summary>
+    /// <summary>
+    /// Defaults the key converter to bytes if keys are ignored, so that they may be in any format. Not if a transform might use them.
+    /// </summary>
     internal static IReadOnlyDictionary<string, string?> SettingsOfTasks(ConfigValues config, bool ignoresKeys)
     {
         var settings = config.Settings.ToDictionary();

@@ -3,12 +3,15 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>Collects documents, and has several requests with them on their way at a time. Offsets are committed when all have ended.</summary>
-/// <param name="read">Brings the settings into Confluent's words.</param>
-/// <remarks>A failure ends the task. Records since the last commit then come again, and their versions and ids keep them from changing what is newer.</remarks>
+/// <summary>Collects documents into bulk requests, and keeps several requests in flight. Offsets are committed when all have completed.</summary>
+/// <param name="read">Translates the settings to Confluent's names.</param>
+/// <remarks>
+/// A failure ends the task. The records since the last commit are then delivered again; their ids and versions keep them from
+/// overwriting newer documents.
+/// </remarks>
 internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<ConfigValues, (ConfigValues Config, Targets Targets)> read) : SinkTask
 {
-    /// <summary>A task without new records is called so often.</summary>
+    /// <summary>How often the worker calls a task that has no new records.</summary>
     private static readonly TimeSpan CalledEvery = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _ending = new();
@@ -44,12 +47,15 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         _maker = new OperationMaker(config, _targets.AreStreams);
         _batchSize = config.GetInt(SinkKeys.BatchSize);
         _batchBytes = config.GetLong(SinkKeys.BulkBytes) is var bytes and >= 0 ? bytes : long.MaxValue;
-        // Changes of single fields have no versions that would put them in order.
-        _mostRequests = config.GetString(SinkKeys.WriteMethod).Equals(SinkKeys.Upsert, StringComparison.OrdinalIgnoreCase) ? 1 : config.GetInt(SinkKeys.InFlight);
+        // Send upserts one request at a time, because they have no versions that would keep them in order.
+        _mostRequests = config.GetString(SinkKeys.WriteMethod).Equals(SinkKeys.Upsert, StringComparison.OrdinalIgnoreCase)
+            ? 1
+            : config.GetInt(SinkKeys.InFlight);
         _mostHeld = config.GetInt(SinkKeys.Buffered);
         (_linger, _flushTimeout) = (config.GetMs(SinkKeys.Linger), config.GetMs(SinkKeys.FlushTimeout));
         (_dropsInvalid, _onMalformed) = (config.GetBoolean(SinkKeys.DropInvalid), config.GetString(SinkKeys.OnMalformed).ToLowerInvariant());
-        _reports = config.Settings.GetValueOrDefault("errors.deadletterqueue.topic.name") is { Length: > 0 } || (bool.TryParse(config.Settings.GetValueOrDefault("errors.log.enable"), out var logs) && logs);
+        _reports = config.Settings.GetValueOrDefault("errors.deadletterqueue.topic.name") is { Length: > 0 }
+            || (bool.TryParse(config.Settings.GetValueOrDefault("errors.log.enable"), out var logs) && logs);
         return Task.CompletedTask;
     }
 
@@ -87,10 +93,11 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         }
     }
 
-    /// <summary>What has not been sent of lost partitions is another task's.</summary>
+    /// <summary>Drops the unsent records of these partitions, which now belong to another task.</summary>
     public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
     {
-        _held -= _waiting.RemoveAll(operation => partitions.Contains(new SinkPartition(operation.Record.Origin.Topic, operation.Record.Origin.Partition)));
+        _held -= _waiting.RemoveAll(
+            operation => partitions.Contains(new SinkPartition(operation.Record.Origin.Topic, operation.Record.Origin.Partition)));
         _waitingBytes = _waiting.Sum(operation => (long)operation.Lines.Length);
         return ValueTask.CompletedTask;
     }
@@ -98,14 +105,14 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
     public override async ValueTask DisposeAsync()
     {
         await _ending.CancelAsync();
-        // Their failures have no consequence any more: nothing is committed.
+        // Ignore failures of these requests: nothing is committed any more.
         await ((Task)Task.WhenAll(_requests)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _ending.Dispose();
         _server?.Dispose();
         await base.DisposeAsync();
     }
 
-    /// <returns>Null for a record that is passed over.</returns>
+    /// <returns>Null for a skipped record.</returns>
     private async ValueTask<Operation?> MakeAsync(SinkRecord record, CancellationToken cancellation)
     {
         try
@@ -123,7 +130,9 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         {
             if (!_dropsInvalid)
             {
-                throw new ConnectException($"The record at {Describe(record)} cannot become a document: {e.Message} {SinkKeys.DropInvalid}=true passes over such records.", e);
+                throw new ConnectException(
+                    $"The record at {Describe(record)} cannot become a document: {e.Message} {SinkKeys.DropInvalid}=true passes over such records.",
+                    e);
             }
 
             await ReportAsync(record, e, cancellation);
@@ -185,7 +194,8 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         }
         catch (TimeoutException e)
         {
-            throw new ConnectException($"{_server.Name} has not written documents within {_flushTimeout.TotalSeconds} s ({SinkKeys.FlushTimeout}).", e);
+            throw new ConnectException(
+                $"{_server.Name} has not written documents within {_flushTimeout.TotalSeconds} s ({SinkKeys.FlushTimeout}).", e);
         }
     }
 
@@ -198,7 +208,9 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         {
             if (_onMalformed == SinkKeys.Fail)
             {
-                throw new ConnectException($"{_server.Name} refuses the document of the record at {Describe(record)}: {reason}. {SinkKeys.OnMalformed}={SinkKeys.Ignore} passes over such records.");
+                throw new ConnectException(
+                    $"{_server.Name} refuses the document of the record at {Describe(record)}: {reason}. "
+                    + $"{SinkKeys.OnMalformed}={SinkKeys.Ignore} passes over such records.");
             }
 
             if (_onMalformed == SinkKeys.Warn)
@@ -210,8 +222,9 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         }
     }
 
-    /// <summary>Where the user wants neither dead letters nor lines in the log, a record that may be passed over leaves no trace.</summary>
-    private ValueTask ReportAsync(SinkRecord record, Exception cause, CancellationToken cancellation) => _reports ? _context.RejectAsync(record, cause, cancellation) : ValueTask.CompletedTask;
+    /// <summary>Reports a skipped record only if a dead letter queue or error logging is configured.</summary>
+    private ValueTask ReportAsync(SinkRecord record, Exception cause, CancellationToken cancellation) =>
+        _reports ? _context.RejectAsync(record, cause, cancellation) : ValueTask.CompletedTask;
 
     private static string Describe(SinkRecord record) => $"{record.Origin.Topic}-{record.Origin.Partition}@{record.Origin.Offset}";
 

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>The settings of Aiven's connector for OpenSearch, and what they are in Confluent's words.</summary>
+/// <summary>The settings of Aiven's connector for OpenSearch, and their translation to Confluent's names.</summary>
 internal static class OpenSearchKeys
 {
     private const string TlsPrefix = "connection.";
@@ -19,14 +19,17 @@ internal static class OpenSearchKeys
     private const string Timestamp = "@timestamp";
     private const string NoTemplate = "It is not supported: create the template yourself, or leave it out for one that is made";
 
-    /// <summary>They mean the same in both.</summary>
+    /// <summary>The settings that mean the same in both connectors.</summary>
     private static readonly string[] Shared =
     [
-        SinkKeys.Urls, SinkKeys.User, SinkKeys.Secret, SinkKeys.BatchSize, SinkKeys.InFlight, SinkKeys.Buffered, SinkKeys.Linger, SinkKeys.FlushTimeout, SinkKeys.Retries, SinkKeys.Backoff, SinkKeys.ConnectTimeout, SinkKeys.ReadTimeout,
-        SinkKeys.IgnoreKey, SinkKeys.IgnoreKeyTopics, SinkKeys.IgnoreSchema, SinkKeys.IgnoreSchemaTopics, SinkKeys.CompactMaps, SinkKeys.DropInvalid, SinkKeys.OnNull,
+        SinkKeys.Urls, SinkKeys.User, SinkKeys.Secret, SinkKeys.BatchSize, SinkKeys.InFlight, SinkKeys.Buffered, SinkKeys.Linger,
+        SinkKeys.FlushTimeout, SinkKeys.Retries, SinkKeys.Backoff, SinkKeys.ConnectTimeout, SinkKeys.ReadTimeout,
+        SinkKeys.IgnoreKey, SinkKeys.IgnoreKeyTopics, SinkKeys.IgnoreSchema, SinkKeys.IgnoreSchemaTopics, SinkKeys.CompactMaps, SinkKeys.DropInvalid,
+        SinkKeys.OnNull,
     ];
 
-    private static readonly Dictionary<string, string> OtherDefaults = new() { [SinkKeys.FlushTimeout] = "10000", [SinkKeys.OnNull] = SinkKeys.Ignore };
+    private static readonly Dictionary<string, string> OtherDefaults =
+        new() { [SinkKeys.FlushTimeout] = "10000", [SinkKeys.OnNull] = SinkKeys.Ignore };
 
     private static readonly Dictionary<string, string> ResourceTypes = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -39,21 +42,57 @@ internal static class OpenSearchKeys
 
     public static ConfigDefinition Definition { get; } =
     [
-        .. Shared.Select(name => SinkKeys.Definition.Find(name)!).Select(key => OtherDefaults.TryGetValue(key.Name, out var value) ? key with { Default = value } : key),
-        .. SinkKeys.Definition.Where(key => key.Name.StartsWith(SinkKeys.TlsPrefix, StringComparison.Ordinal)).Select(key => key with { Name = TlsPrefix + key.Name[SinkKeys.TlsPrefix.Length..] }),
-        new(WriteMethod, ConfigType.String, "insert replaces documents, upsert changes the fields that a record has.") { Default = "insert", Importance = ConfigImportance.Low, AllowedValues = ["insert", "upsert"] },
-        new(IdStrategy, ConfigType.String, "Where ids come from when the key is ignored; none lets the server choose them.") { Default = ByOrigin, Importance = ConfigImportance.Low, AllowedValues = [Generated, ByKey, ByOrigin] },
-        new(SinkKeys.OnMalformed, ConfigType.String, "What becomes of records whose document the server refuses.") { Default = SinkKeys.Fail, Importance = ConfigImportance.Low, AllowedValues = [SinkKeys.Ignore, SinkKeys.Warn, SinkKeys.Fail, Report] },
-        new("behavior.on.version.conflict", ConfigType.String, "Records that come again or late change nothing, whatever this says.") { Default = SinkKeys.Fail, Importance = ConfigImportance.Low, AllowedValues = [SinkKeys.Ignore, SinkKeys.Warn, SinkKeys.Fail] },
+        .. Shared.Select(name => SinkKeys.Definition.Find(name)!)
+            .Select(key => OtherDefaults.TryGetValue(key.Name, out var value) ? key with { Default = value } : key),
+        .. SinkKeys.Definition.Where(key => key.Name.StartsWith(SinkKeys.TlsPrefix, StringComparison.Ordinal))
+            .Select(key => key with { Name = TlsPrefix + key.Name[SinkKeys.TlsPrefix.Length..] }),
+        new(WriteMethod, ConfigType.String, "insert replaces documents, upsert changes the fields that a record has.")
+        {
+            Default = "insert", Importance = ConfigImportance.Low, AllowedValues = ["insert", "upsert"]
+        },
+        new(IdStrategy, ConfigType.String, "Where ids come from when the key is ignored; none lets the server choose them.")
+        {
+            Default = ByOrigin, Importance = ConfigImportance.Low, AllowedValues = [Generated, ByKey, ByOrigin]
+        },
+        new(SinkKeys.OnMalformed, ConfigType.String, "What becomes of records whose document the server refuses.")
+        {
+            Default = SinkKeys.Fail, Importance = ConfigImportance.Low, AllowedValues = [SinkKeys.Ignore, SinkKeys.Warn, SinkKeys.Fail, Report]
+        },
+        new("behavior.on.version.conflict", ConfigType.String, "Records that come again or late change nothing, whatever this says.")
+        {
+            Default = SinkKeys.Fail, Importance = ConfigImportance.Low, AllowedValues = [SinkKeys.Ignore, SinkKeys.Warn, SinkKeys.Fail]
+        },
         new(HasStreams, ConfigType.Boolean, "Write to data streams, and not to indices.") { Default = "false" },
         new(StreamPrefix, ConfigType.String, "What stands before the topic in a data stream's name."),
-        new(SinkKeys.StreamTimestamp, ConfigType.String, "The field with a document's time. Documents without it get the record's.") { Default = Timestamp, AllowedValues = [Timestamp] },
-        new(ResourceType, ConfigType.String, "What the names in topic.to.existing.resource.mapping stand for.") { Default = "none", Importance = ConfigImportance.Low, AllowedValues = [.. ResourceTypes.Keys] },
-        new(ResourceMap, ConfigType.List, "Existing indices, data streams or aliases that topics go to: topic:name,topic:name.") { Default = "", Importance = ConfigImportance.Low },
-        new("routing.type", ConfigType.String, "Documents are always routed by their id.") { Default = "none", Importance = ConfigImportance.Low, AllowedValues = ["none"] },
-        new("connection.trust.all.certificates", ConfigType.Boolean, "Name the trusted ones in connection.ssl.truststore.location.") { Default = "false", Importance = ConfigImportance.Low, FindProblem = value => (bool)value ? "It is not supported: name the trusted ones in connection.ssl.truststore.location" : null },
-        new("data.streams.existing.index.template.name", ConfigType.String, NoTemplate) { Importance = ConfigImportance.Low, FindProblem = _ => NoTemplate },
-        new("aws.region", ConfigType.String, "Signatures for AWS are not supported.") { Importance = ConfigImportance.Low, FindProblem = _ => "Signatures for AWS are not supported: log in with a name and a password" },
+        new(SinkKeys.StreamTimestamp, ConfigType.String, "The field with a document's time. Documents without it get the record's.")
+        {
+            Default = Timestamp, AllowedValues = [Timestamp]
+        },
+        new(ResourceType, ConfigType.String, "What the names in topic.to.existing.resource.mapping stand for.")
+        {
+            Default = "none", Importance = ConfigImportance.Low, AllowedValues = [.. ResourceTypes.Keys]
+        },
+        new(ResourceMap, ConfigType.List, "Existing indices, data streams or aliases that topics go to: topic:name,topic:name.")
+        {
+            Default = "", Importance = ConfigImportance.Low
+        },
+        new("routing.type", ConfigType.String, "Documents are always routed by their id.")
+        {
+            Default = "none", Importance = ConfigImportance.Low, AllowedValues = ["none"]
+        },
+        new("connection.trust.all.certificates", ConfigType.Boolean, "Name the trusted ones in connection.ssl.truststore.location.")
+        {
+            Default = "false", Importance = ConfigImportance.Low,
+            FindProblem = value => (bool)value ? "It is not supported: name the trusted ones in connection.ssl.truststore.location" : null
+        },
+        new("data.streams.existing.index.template.name", ConfigType.String, NoTemplate)
+        {
+            Importance = ConfigImportance.Low, FindProblem = _ => NoTemplate
+        },
+        new("aws.region", ConfigType.String, "Signatures for AWS are not supported.")
+        {
+            Importance = ConfigImportance.Low, FindProblem = _ => "Signatures for AWS are not supported: log in with a name and a password"
+        },
     ];
 
     /// <exception cref="ConfigException">Settings do not go together.</exception>
@@ -73,14 +112,19 @@ internal static class OpenSearchKeys
 
         settings[SinkKeys.Protocol] = tls.Count > 0 ? SinkKeys.Ssl : "PLAINTEXT";
         settings[SinkKeys.WriteMethod] = config.GetString(WriteMethod);
-        settings[SinkKeys.OnMalformed] = config.GetString(SinkKeys.OnMalformed) is var behavior && behavior.Equals(Report, StringComparison.OrdinalIgnoreCase) ? SinkKeys.Ignore : behavior;
+        settings[SinkKeys.OnMalformed] = config.GetString(SinkKeys.OnMalformed) is var behavior
+                && behavior.Equals(Report, StringComparison.OrdinalIgnoreCase)
+            ? SinkKeys.Ignore
+            : behavior;
         switch (config.GetString(IdStrategy).ToLowerInvariant())
         {
             case ByKey:
                 (settings[SinkKeys.IgnoreKey], settings[SinkKeys.IgnoreKeyTopics]) = ("false", "");
                 break;
             case Generated when config.GetList(SinkKeys.IgnoreKeyTopics).Count > 0:
-                throw new ConfigException(IdStrategy, Generated, $"It is supported for all topics together: set {SinkKeys.IgnoreKey}=true, and not {SinkKeys.IgnoreKeyTopics}");
+                throw new ConfigException(
+                    IdStrategy, Generated,
+                    $"It is supported for all topics together: set {SinkKeys.IgnoreKey}=true, and not {SinkKeys.IgnoreKeyTopics}");
             case Generated:
                 settings[SinkKeys.GeneratedIds] = config.Find(SinkKeys.IgnoreKey);
                 break;
@@ -88,9 +132,11 @@ internal static class OpenSearchKeys
 
         settings[SinkKeys.ResourceUsage] = ResourceTypes[config.GetString(ResourceType)];
         settings[SinkKeys.ResourceMap] = config.Find(ResourceMap);
-        // The record's own time, where the field is missing.
+        // The empty second entry falls back to the record's timestamp if the field is missing.
         settings[SinkKeys.StreamTimestamp] = $"{Timestamp},";
         var read = SinkKeys.Definition.Parse(settings);
-        return (read, config.GetBoolean(HasStreams) ? new Targets(config.Find(StreamPrefix) is { Length: > 0 } prefix ? $"{prefix}-" : "") : new Targets(read));
+        return (
+            read,
+            config.GetBoolean(HasStreams) ? new Targets(config.Find(StreamPrefix) is { Length: > 0 } prefix ? $"{prefix}-" : "") : new Targets(read));
     }
 }

@@ -31,7 +31,11 @@ public sealed class OpenSearchSinkConnector : SinkConnector
     }
 
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
-        new([.. Enumerable.Repeat(ElasticsearchSinkConnector.SettingsOfTasks(_config, OpenSearchKeys.Read(_config).Config.GetBoolean(SinkKeys.IgnoreKey)), max)]);
+        new(
+            [
+                .. Enumerable.Repeat(
+                    ElasticsearchSinkConnector.SettingsOfTasks(_config, OpenSearchKeys.Read(_config).Config.GetBoolean(SinkKeys.IgnoreKey)), max)
+            ]);
 
     public override SinkTask CreateTask() => new ElasticsearchSinkTask(TimeProvider.System, OpenSearchKeys.Read);
 }

@@ -66,68 +66,198 @@ internal static class SinkKeys
 
     public static ConfigDefinition Definition { get; } =
     [
-        new(Urls, ConfigType.List, "Where Elasticsearch or OpenSearch answers: http://host:9200,http://other:9200. The next one is used when one does not answer.")
+        new(
+            Urls, ConfigType.List,
+            "Where Elasticsearch or OpenSearch answers: http://host:9200,http://other:9200. The next one is used when one does not answer.")
         {
-            IsRequired = true, Importance = ConfigImportance.High, Group = Connector, FindProblem = value => ((IReadOnlyList<string>)value) is { Count: > 0 } urls ? urls.Select(WrongUrl).FirstOrDefault(problem => problem is not null) : "It must name a server",
+            IsRequired = true, Importance = ConfigImportance.High, Group = Connector,
+            FindProblem = value => ((IReadOnlyList<string>)value) is { Count: > 0 } urls
+                ? urls.Select(WrongUrl).FirstOrDefault(problem => problem is not null)
+                : "It must name a server",
         },
         new(User, ConfigType.String, "The user's name.") { Group = Connector },
         new(Secret, ConfigType.Password, "The user's password.") { Group = Connector },
-        new(ResourceUsage, ConfigType.String, "What the names in topic.to.external.resource.mapping stand for. By default indices and data streams are made for the topics.")
+        new(
+            ResourceUsage, ConfigType.String,
+            "What the names in topic.to.external.resource.mapping stand for. By default indices and data streams are made for the topics.")
         {
-            Default = Disabled, Importance = ConfigImportance.High, Group = Connector, AllowedValues = ["INDEX", "DATASTREAM", "ALIAS_INDEX", "ALIAS_DATASTREAM", Disabled],
+            Default = Disabled, Importance = ConfigImportance.High, Group = Connector,
+            AllowedValues = ["INDEX", "DATASTREAM", "ALIAS_INDEX", "ALIAS_DATASTREAM", Disabled],
         },
-        new(ResourceMap, ConfigType.List, "Existing indices, data streams or aliases that topics go to: topic:name,topic:name.") { Default = "", Importance = ConfigImportance.High, Group = Connector },
-        new(MostResources, ConfigType.Int, "The most entries of topic.to.external.resource.mapping.") { Default = "15", Group = Connector, FindProblem = AtLeast(1) },
-        new(StreamType, ConfigType.String, "The kind of data stream that records go to, in place of an index.") { Default = None, Importance = ConfigImportance.Low, Group = Connector, AllowedValues = ["LOGS", "METRICS", None] },
-        new(StreamDataset, ConfigType.String, "The second part of a data stream's name.") { Default = "", Importance = ConfigImportance.Low, Group = Connector, FindProblem = value => WrongPart((string)value) },
-        new(StreamNamespace, ConfigType.String, "The third part of a data stream's name.") { Default = TopicVariable, Importance = ConfigImportance.Low, Group = Connector, FindProblem = value => WrongPart((string)value) },
-        new(StreamTimestamp, ConfigType.List, "The fields that may hold @timestamp; the first that a record has counts. An empty name stands for the record's own time, as does an empty list.") { Default = "", Importance = ConfigImportance.Low, Group = Connector },
-        new(BatchSize, ConfigType.Int, "The most documents in a request.") { Default = "2000", Group = Connector, FindProblem = Between(1, 1_000_000) },
-        new(BulkBytes, ConfigType.Long, "The most bytes in a request of several documents; -1 for no limit.") { Default = "5242880", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(-1, int.MaxValue) },
-        new(InFlight, ConfigType.Int, "The most requests at the same time. With write.method=UPSERT, it is one.") { Default = "5", Group = Connector, FindProblem = Between(1, 1000) },
-        new(Buffered, ConfigType.Int, "The most records that a task holds until they are written.") { Default = "20000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = AtLeast(1) },
-        new(Linger, ConfigType.Long, "How long documents wait for others, so that requests are larger. Below a second, none wait.") { Default = "1", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(0, 7L * MsPerDay) },
-        new(FlushTimeout, ConfigType.Long, "How long a task waits for requests to end. Then it fails.") { Default = "180000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(1000, 7L * MsPerDay) },
-        new(Retries, ConfigType.Int, "How often a failed request is repeated. Then the task fails.") { Default = "5", Importance = ConfigImportance.Low, Group = Connector, FindProblem = AtLeast(0) },
-        new(Backoff, ConfigType.Long, "The longest pause before a request is repeated for the first time. It doubles each time.") { Default = "100", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(0, MsPerDay) },
-        new(Compression, ConfigType.Boolean, "Whether requests and answers are compressed with gzip.") { Default = "false", Importance = ConfigImportance.Low, Group = Connector },
-        new(IdleTime, ConfigType.Int, "How long an idle connection is kept; -1 for as long as the server keeps it.") { Default = "60000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(-1, MsPerDay) },
-        new(ConnectTimeout, ConfigType.Int, "How long to wait for a connection; 0 for as long as it takes.") { Default = "1000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(0, MsPerDay / 2) },
-        new(ReadTimeout, ConfigType.Int, "How long to wait for an answer; 0 for as long as it takes.") { Default = "3000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(0, 7L * MsPerDay) },
-        new(GeneratedIds, ConfigType.Boolean, "Let the server choose the documents' ids. Records that come again are then written again.") { Default = "false", Group = Connector },
-        new(IgnoreKey, ConfigType.Boolean, "Whether a document's id is topic+partition+offset, and not the record's key.") { Default = "false", Importance = ConfigImportance.High, Group = Conversion },
-        new(IgnoreSchema, ConfigType.Boolean, "Whether the server finds out the types of fields by itself, and not by the records' schema.") { Default = "false", Importance = ConfigImportance.Low, Group = Conversion },
-        new(CompactMaps, ConfigType.Boolean, "Whether maps become objects, and not lists of objects with the fields key and value.") { Default = "true", Importance = ConfigImportance.Low, Group = Conversion },
-        new(IgnoreKeyTopics, ConfigType.List, "Topics for which key.ignore is true.") { Default = "", Importance = ConfigImportance.Low, Group = Conversion },
-        new(IgnoreSchemaTopics, ConfigType.List, "Topics for which schema.ignore is true.") { Default = "", Importance = ConfigImportance.Low, Group = Conversion },
-        new(DropInvalid, ConfigType.Boolean, "Pass over records that cannot become a document, rather than end the task.") { Default = "false", Importance = ConfigImportance.Low, Group = Conversion },
-        new(OnNull, ConfigType.String, "What becomes of records without a value.") { Default = Fail, Importance = ConfigImportance.Low, Group = Conversion, AllowedValues = [Ignore, Delete, Fail] },
-        new(OnMalformed, ConfigType.String, "What becomes of records whose document the server refuses.") { Default = Fail, Importance = ConfigImportance.Low, Group = Conversion, AllowedValues = [Ignore, Warn, Fail] },
-        new(VersionHeader, ConfigType.String, "The header with a document's version, a whole number. Without it, that is the record's offset.") { Default = "", Importance = ConfigImportance.Low, Group = Conversion },
-        new(WriteMethod, ConfigType.String, "INSERT replaces documents, UPSERT changes the fields that a record has.") { Default = "INSERT", Importance = ConfigImportance.Low, Group = Conversion, AllowedValues = ["INSERT", Upsert] },
+        new(ResourceMap, ConfigType.List, "Existing indices, data streams or aliases that topics go to: topic:name,topic:name.")
+        {
+            Default = "", Importance = ConfigImportance.High, Group = Connector
+        },
+        new(MostResources, ConfigType.Int, "The most entries of topic.to.external.resource.mapping.")
+        {
+            Default = "15", Group = Connector, FindProblem = AtLeast(1)
+        },
+        new(StreamType, ConfigType.String, "The kind of data stream that records go to, in place of an index.")
+        {
+            Default = None, Importance = ConfigImportance.Low, Group = Connector, AllowedValues = ["LOGS", "METRICS", None]
+        },
+        new(StreamDataset, ConfigType.String, "The second part of a data stream's name.")
+        {
+            Default = "", Importance = ConfigImportance.Low, Group = Connector, FindProblem = value => WrongPart((string)value)
+        },
+        new(StreamNamespace, ConfigType.String, "The third part of a data stream's name.")
+        {
+            Default = TopicVariable, Importance = ConfigImportance.Low, Group = Connector, FindProblem = value => WrongPart((string)value)
+        },
+        new(
+            StreamTimestamp,
+            ConfigType.List,
+            "The fields that may hold @timestamp; the first that a record has counts. An empty name stands for the record's own time, "
+            + "as does an empty list.")
+        {
+            Default = "", Importance = ConfigImportance.Low, Group = Connector
+        },
+        new(BatchSize, ConfigType.Int, "The most documents in a request.")
+        {
+            Default = "2000", Group = Connector, FindProblem = Between(1, 1_000_000)
+        },
+        new(BulkBytes, ConfigType.Long, "The most bytes in a request of several documents; -1 for no limit.")
+        {
+            Default = "5242880", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(-1, int.MaxValue)
+        },
+        new(InFlight, ConfigType.Int, "The most requests at the same time. With write.method=UPSERT, it is one.")
+        {
+            Default = "5", Group = Connector, FindProblem = Between(1, 1000)
+        },
+        new(Buffered, ConfigType.Int, "The most records that a task holds until they are written.")
+        {
+            Default = "20000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = AtLeast(1)
+        },
+        new(Linger, ConfigType.Long, "How long documents wait for others, so that requests are larger. Below a second, none wait.")
+        {
+            Default = "1", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(0, 7L * MsPerDay)
+        },
+        new(FlushTimeout, ConfigType.Long, "How long a task waits for requests to end. Then it fails.")
+        {
+            Default = "180000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(1000, 7L * MsPerDay)
+        },
+        new(Retries, ConfigType.Int, "How often a failed request is repeated. Then the task fails.")
+        {
+            Default = "5", Importance = ConfigImportance.Low, Group = Connector, FindProblem = AtLeast(0)
+        },
+        new(Backoff, ConfigType.Long, "The longest pause before a request is repeated for the first time. It doubles each time.")
+        {
+            Default = "100", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(0, MsPerDay)
+        },
+        new(Compression, ConfigType.Boolean, "Whether requests and answers are compressed with gzip.")
+        {
+            Default = "false", Importance = ConfigImportance.Low, Group = Connector
+        },
+        new(IdleTime, ConfigType.Int, "How long an idle connection is kept; -1 for as long as the server keeps it.")
+        {
+            Default = "60000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(-1, MsPerDay)
+        },
+        new(ConnectTimeout, ConfigType.Int, "How long to wait for a connection; 0 for as long as it takes.")
+        {
+            Default = "1000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(0, MsPerDay / 2)
+        },
+        new(ReadTimeout, ConfigType.Int, "How long to wait for an answer; 0 for as long as it takes.")
+        {
+            Default = "3000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = Between(0, 7L * MsPerDay)
+        },
+        new(GeneratedIds, ConfigType.Boolean, "Let the server choose the documents' ids. Records that come again are then written again.")
+        {
+            Default = "false", Group = Connector
+        },
+        new(IgnoreKey, ConfigType.Boolean, "Whether a document's id is topic+partition+offset, and not the record's key.")
+        {
+            Default = "false", Importance = ConfigImportance.High, Group = Conversion
+        },
+        new(IgnoreSchema, ConfigType.Boolean, "Whether the server finds out the types of fields by itself, and not by the records' schema.")
+        {
+            Default = "false", Importance = ConfigImportance.Low, Group = Conversion
+        },
+        new(CompactMaps, ConfigType.Boolean, "Whether maps become objects, and not lists of objects with the fields key and value.")
+        {
+            Default = "true", Importance = ConfigImportance.Low, Group = Conversion
+        },
+        new(IgnoreKeyTopics, ConfigType.List, "Topics for which key.ignore is true.")
+        {
+            Default = "", Importance = ConfigImportance.Low, Group = Conversion
+        },
+        new(IgnoreSchemaTopics, ConfigType.List, "Topics for which schema.ignore is true.")
+        {
+            Default = "", Importance = ConfigImportance.Low, Group = Conversion
+        },
+        new(DropInvalid, ConfigType.Boolean, "Pass over records that cannot become a document, rather than end the task.")
+        {
+            Default = "false", Importance = ConfigImportance.Low, Group = Conversion
+        },
+        new(OnNull, ConfigType.String, "What becomes of records without a value.")
+        {
+            Default = Fail, Importance = ConfigImportance.Low, Group = Conversion, AllowedValues = [Ignore, Delete, Fail]
+        },
+        new(OnMalformed, ConfigType.String, "What becomes of records whose document the server refuses.")
+        {
+            Default = Fail, Importance = ConfigImportance.Low, Group = Conversion, AllowedValues = [Ignore, Warn, Fail]
+        },
+        new(VersionHeader, ConfigType.String, "The header with a document's version, a whole number. Without it, that is the record's offset.")
+        {
+            Default = "", Importance = ConfigImportance.Low, Group = Conversion
+        },
+        new(WriteMethod, ConfigType.String, "INSERT replaces documents, UPSERT changes the fields that a record has.")
+        {
+            Default = "INSERT", Importance = ConfigImportance.Low, Group = Conversion, AllowedValues = ["INSERT", Upsert]
+        },
         new(ProxyHost, ConfigType.String, "The name of an HTTP proxy.") { Default = "", Importance = ConfigImportance.Low, Group = Proxy },
-        new(ProxyPort, ConfigType.Int, "The port of the proxy.") { Default = "8080", Importance = ConfigImportance.Low, Group = Proxy, FindProblem = Between(1, 65535) },
+        new(ProxyPort, ConfigType.Int, "The port of the proxy.")
+        {
+            Default = "8080", Importance = ConfigImportance.Low, Group = Proxy, FindProblem = Between(1, 65535)
+        },
         new(ProxyUser, ConfigType.String, "The user's name at the proxy.") { Default = "", Importance = ConfigImportance.Low, Group = Proxy },
         new(ProxySecret, ConfigType.Password, "The user's password at the proxy.") { Importance = ConfigImportance.Low, Group = Proxy },
-        new("kerberos.user.principal", ConfigType.String, NoKerberos) { Importance = ConfigImportance.Low, Group = Security, FindProblem = _ => NoKerberos },
-        new("kerberos.keytab.path", ConfigType.String, NoKerberos) { Importance = ConfigImportance.Low, Group = Security, FindProblem = _ => NoKerberos },
-        new(Protocol, ConfigType.String, "SSL for certificates of one's own. An address with https:// needs only those that the system trusts.") { Default = "PLAINTEXT", Group = Security, AllowedValues = ["PLAINTEXT", Ssl] },
-        new($"{TlsPrefix}ssl.truststore.location", ConfigType.String, "The file with the certificates that are trusted: PEM, PKCS12 or JKS.") { Group = Security },
+        new("kerberos.user.principal", ConfigType.String, NoKerberos)
+        {
+            Importance = ConfigImportance.Low, Group = Security, FindProblem = _ => NoKerberos
+        },
+        new("kerberos.keytab.path", ConfigType.String, NoKerberos)
+        {
+            Importance = ConfigImportance.Low, Group = Security, FindProblem = _ => NoKerberos
+        },
+        new(Protocol, ConfigType.String, "SSL for certificates of one's own. An address with https:// needs only those that the system trusts.")
+        {
+            Default = "PLAINTEXT", Group = Security, AllowedValues = ["PLAINTEXT", Ssl]
+        },
+        new($"{TlsPrefix}ssl.truststore.location", ConfigType.String, "The file with the certificates that are trusted: PEM, PKCS12 or JKS.")
+        {
+            Group = Security
+        },
         new($"{TlsPrefix}ssl.truststore.password", ConfigType.Password, "Its password.") { Group = Security },
-        new($"{TlsPrefix}ssl.truststore.type", ConfigType.String, "Seen from the file itself.") { Group = Security, Importance = ConfigImportance.Low },
-        new($"{TlsPrefix}ssl.keystore.location", ConfigType.String, "The file with this side's certificate and key, where the server asks for one.") { Group = Security },
+        new($"{TlsPrefix}ssl.truststore.type", ConfigType.String, "Seen from the file itself.")
+        {
+            Group = Security, Importance = ConfigImportance.Low
+        },
+        new($"{TlsPrefix}ssl.keystore.location", ConfigType.String, "The file with this side's certificate and key, where the server asks for one.")
+        {
+            Group = Security
+        },
         new($"{TlsPrefix}ssl.keystore.password", ConfigType.Password, "Its password.") { Group = Security },
         new($"{TlsPrefix}ssl.keystore.type", ConfigType.String, "Seen from the file itself.") { Group = Security, Importance = ConfigImportance.Low },
         new($"{TlsPrefix}ssl.key.password", ConfigType.Password, "The password of the key, where it has one of its own.") { Group = Security },
-        new($"{TlsPrefix}ssl.enabled.protocols", ConfigType.String, "TLSv1.2, TLSv1.3 or both.") { Group = Security, Importance = ConfigImportance.Low },
-        new($"{TlsPrefix}ssl.cipher.suites", ConfigType.String, "The cipher suites that are permitted.") { Group = Security, Importance = ConfigImportance.Low },
-        new($"{TlsPrefix}ssl.endpoint.identification.algorithm", ConfigType.String, "Empty for a server whose certificate is for another name.") { Group = Security, Importance = ConfigImportance.Low },
+        new($"{TlsPrefix}ssl.enabled.protocols", ConfigType.String, "TLSv1.2, TLSv1.3 or both.")
+        {
+            Group = Security, Importance = ConfigImportance.Low
+        },
+        new($"{TlsPrefix}ssl.cipher.suites", ConfigType.String, "The cipher suites that are permitted.")
+        {
+            Group = Security, Importance = ConfigImportance.Low
+        },
+        new($"{TlsPrefix}ssl.endpoint.identification.algorithm", ConfigType.String, "Empty for a server whose certificate is for another name.")
+        {
+            Group = Security, Importance = ConfigImportance.Low
+        },
     ];
 
-    /// <param name="text">As users write it, perhaps without http://.</param>
-    /// <returns>With a slash at its end, and without a user and a password. Null where it is no address.</returns>
+    /// <param name="text">An address as users write it, possibly without http://.</param>
+    /// <returns>The address with a trailing slash, and without user and password. Null if it is invalid.</returns>
     public static Uri? AddressOf(string text) =>
-        Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : $"http://{text}", UriKind.Absolute, out var url) && (url.Scheme == Uri.UriSchemeHttp || url.Scheme == Uri.UriSchemeHttps) && url.Host.Length > 0
+        Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : $"http://{text}", UriKind.Absolute, out var url)
+            && (url.Scheme == Uri.UriSchemeHttp || url.Scheme == Uri.UriSchemeHttps) && url.Host.Length > 0
             ? new UriBuilder(url.Scheme, url.Host, url.Port, $"{url.AbsolutePath.TrimEnd('/')}/").Uri
             : null;
 
@@ -135,7 +265,10 @@ internal static class SinkKeys
 
     private static Func<object, string?> AtLeast(int least) => value => (int)value < least ? $"Value must be at least {least}" : null;
 
-    private static Func<object, string?> Between(long least, long most) => value => Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) is var number && (number < least || number > most) ? $"Value must be between {least} and {most}" : null;
+    private static Func<object, string?> Between(long least, long most) =>
+        value => Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) is var number && (number < least || number > most)
+            ? $"Value must be between {least} and {most}"
+            : null;
 
     private static string? WrongPart(string text)
     {

@@ -3,7 +3,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>Makes the mapping of an index, which is its schema, of the schema of records.</summary>
+/// <summary>Derives the mapping of an index, which is its schema, from the schema of records.</summary>
 internal static class MappingWriter
 {
     private const int LongestKeyword = 256;
@@ -21,7 +21,7 @@ internal static class MappingWriter
 
     private static void Write(Utf8JsonWriter json, Schema schema, bool compactsMaps)
     {
-        // A field of these engines may always have several values.
+        // Arrays need no mapping of their own: any field in these engines may have several values.
         while (schema is { Type: SchemaType.Array, ValueSchema: { } element })
         {
             schema = element;
@@ -78,7 +78,7 @@ internal static class MappingWriter
         json.WriteString("type", type);
         if (type == "text")
         {
-            // A text is found by its words, and sorted and counted as a whole.
+            // Map a string both ways: as text to search by words, and as a keyword to sort and aggregate.
             json.WriteStartObject("fields");
             json.WriteStartObject("keyword");
             json.WriteString("type", "keyword");

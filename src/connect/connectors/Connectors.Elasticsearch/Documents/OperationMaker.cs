@@ -7,18 +7,18 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>Makes operations of records. Not safe for several threads.</summary>
+/// <summary>Converts records to bulk operations. Not thread-safe.</summary>
 internal sealed class OperationMaker
 {
     private const string TimestampField = "@timestamp";
 
-    /// <summary>In the list of fields that may hold the time, it stands for the record's own.</summary>
+    /// <summary>In the list of timestamp fields, an empty name stands for the record's own timestamp.</summary>
     private const string RecordTime = "";
 
-    /// <summary>Of an id, in bytes. A longer one would have the whole request refused.</summary>
+    /// <summary>The maximum length of an id, in bytes. A longer id would make the server refuse the whole request.</summary>
     private const int LongestId = 512;
 
-    /// <summary>How often the server itself tries a change again that others get in the way of.</summary>
+    /// <summary>How often the server itself retries an update that conflicts with a concurrent change.</summary>
     private const int RetriesOnConflict = 5;
 
     private readonly ArrayBufferWriter<byte> _buffer = new();
@@ -51,23 +51,27 @@ internal sealed class OperationMaker
     /// <exception cref="DataException">The record cannot become a document.</exception>
     public Operation? Make(SinkRecord record, string target)
     {
-        // Of a data stream's documents with the same id, only the first would be kept.
+        // Keys are not used as ids in a data stream, which would keep only the first document with each id.
         var hasKey = !_isStream && !_ignoresKeys && !_keylessTopics.Contains(record.Topic) && !_keylessTopics.Contains(record.Origin.Topic);
         if (record.IsTombstone)
         {
             return _onNull switch
             {
                 SinkKeys.Ignore => null,
-                // Without a key, no other record is about the same document.
-                SinkKeys.Delete => hasKey && record.Key is not null ? Write(record, "delete", target, IdOf(record.Key), VersionOf(record), null) : null,
+                // Without a key, there is no document to delete: no other record has the same id.
+                SinkKeys.Delete =>
+                    hasKey && record.Key is not null ? Write(record, "delete", target, IdOf(record.Key), VersionOf(record), null) : null,
                 _ => throw new DataException($"The record has no value. {SinkKeys.OnNull} can be '{SinkKeys.Ignore}' or '{SinkKeys.Delete}'."),
             };
         }
 
-        var members = ValueWriter.MembersOf(record.ValueSchema, record.Value) ?? throw new DataException("The value has no fields, and a document needs some. Its converter must bring them, as org.apache.kafka.connect.json.JsonConverter does.");
+        var members = ValueWriter.MembersOf(record.ValueSchema, record.Value)
+            ?? throw new DataException(
+                "The value has no fields, and a document needs some. Its converter must bring them, "
+                + "as org.apache.kafka.connect.json.JsonConverter does.");
         var id = _hasGeneratedIds ? null
             : hasKey ? IdOf(record.Key)
-            // A transform may have brought several topics together, which all have these offsets.
+            // Use the original topic: a transform may have merged several topics, whose offsets overlap.
             : string.Create(CultureInfo.InvariantCulture, $"{record.Origin.Topic}+{record.Origin.Partition}+{record.Origin.Offset}");
         return Write(record, _isUpsert ? "update" : _isStream ? "create" : "index", target, id, hasKey ? VersionOf(record) : null, members);
     }
@@ -78,15 +82,17 @@ internal sealed class OperationMaker
         {
             string text => text,
             sbyte or short or int or long => Convert.ToString(key, CultureInfo.InvariantCulture)!,
-            null => throw new DataException($"The record has no key to be the document's id. {SinkKeys.IgnoreKey}=true takes the topic, partition and offset instead."),
+            null => throw new DataException(
+                $"The record has no key to be the document's id. {SinkKeys.IgnoreKey}=true takes the topic, partition and offset instead."),
             _ => throw new DataException($"A key that is a {key.GetType().Name} cannot be a document's id: it must be a text or a whole number."),
         };
         return id.Length == 0 ? throw new DataException("The key is empty, and cannot be a document's id.")
-            : Encoding.UTF8.GetByteCount(id) > LongestId ? throw new DataException($"The key has more than {LongestId} bytes, and cannot be a document's id.")
+            : Encoding.UTF8.GetByteCount(id) > LongestId
+                ? throw new DataException($"The key has more than {LongestId} bytes, and cannot be a document's id.")
             : id;
     }
 
-    /// <returns>Null where documents have no versions of ours: those of data streams are never replaced, and changes of single fields go by the server's own.</returns>
+    /// <returns>Null if the connector sets no version: documents of data streams are never replaced, and upserts use the server's versions.</returns>
     private long? VersionOf(SinkRecord record)
     {
         if (_isStream || _isUpsert)
@@ -100,12 +106,16 @@ internal sealed class OperationMaker
         }
 
         var value = record.Headers.LastOrDefault(header => header.Name == _versionHeader)?.Value;
-        return long.TryParse(value is byte[] bytes ? Encoding.UTF8.GetString(bytes) : JavaText.Of(value), NumberStyles.None, CultureInfo.InvariantCulture, out var version)
+        return long.TryParse(
+            value is byte[] bytes ? Encoding.UTF8.GetString(bytes) : JavaText.Of(value), NumberStyles.None, CultureInfo.InvariantCulture,
+            out var version)
             ? version
             : throw new DataException($"The header '{_versionHeader}' has no whole number to be the document's version.");
     }
 
-    private Operation Write(SinkRecord record, string action, string target, string? id, long? version, IReadOnlyList<(string Name, Schema? Schema, object? Value)>? members)
+    private Operation Write(
+        SinkRecord record, string action, string target, string? id, long? version,
+        IReadOnlyList<(string Name, Schema? Schema, object? Value)>? members)
     {
         _buffer.ResetWrittenCount();
         _json.Reset();

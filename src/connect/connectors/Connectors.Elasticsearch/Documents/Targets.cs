@@ -8,44 +8,50 @@ internal sealed class Targets
     private const int LongestName = 255;
     private const int LongestPart = 100;
 
-    /// <summary>No index has them in its name. In requests, some stand for several indices, and the mapping would reach those of others.</summary>
+    /// <summary>
+    /// Characters that no index name may contain. In a request, some of them select several indices, so a mapping could reach unrelated ones.
+    /// </summary>
     private const string NotInNames = "\\/*?\"<>| ,#:";
 
     private readonly IReadOnlyDictionary<string, string> _existing;
     private readonly string? _streamPrefix;
     private readonly string _streamNamespace;
 
-    /// <exception cref="ConfigException">The list of existing ones is wrong.</exception>
+    /// <exception cref="ConfigException">The mapping of topics to existing resources is invalid.</exception>
     public Targets(ConfigValues config)
     {
         _existing = MapOf(config);
         var usage = config.GetString(SinkKeys.ResourceUsage);
         var type = config.GetString(SinkKeys.StreamType);
         AreMade = usage.Equals(SinkKeys.Disabled, StringComparison.OrdinalIgnoreCase);
-        _streamPrefix = AreMade && !type.Equals(SinkKeys.None, StringComparison.OrdinalIgnoreCase) ? $"{type.ToLowerInvariant()}-{config.GetString(SinkKeys.StreamDataset)}-" : null;
+        _streamPrefix = AreMade && !type.Equals(SinkKeys.None, StringComparison.OrdinalIgnoreCase)
+            ? $"{type.ToLowerInvariant()}-{config.GetString(SinkKeys.StreamDataset)}-"
+            : null;
         _streamNamespace = config.GetString(SinkKeys.StreamNamespace);
         AreStreams = _streamPrefix is not null || usage.EndsWith("DATASTREAM", StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>Data streams with the name of the topic behind this.</summary>
+    /// <summary>Targets data streams that are named by this prefix and the topic.</summary>
     public Targets(string streamPrefix)
     {
         (_existing, _streamPrefix, _streamNamespace) = (new Dictionary<string, string>(), streamPrefix, SinkKeys.TopicVariable);
         (AreMade, AreStreams) = (true, true);
     }
 
-    /// <summary>Whether this connector makes those that are missing.</summary>
+    /// <summary>Whether this connector creates missing targets.</summary>
     public bool AreMade { get; }
 
     public bool AreStreams { get; }
 
-    /// <exception cref="ConfigException">An entry has another form, or a name stands there twice.</exception>
+    /// <exception cref="ConfigException">An entry is malformed, or a name appears twice.</exception>
     public static IReadOnlyDictionary<string, string> MapOf(ConfigValues config)
     {
         var entries = config.GetList(SinkKeys.ResourceMap);
         if (entries.Count > config.GetInt(SinkKeys.MostResources))
         {
-            throw new ConfigException(SinkKeys.ResourceMap, string.Join(',', entries), $"It has {entries.Count} entries, and {SinkKeys.MostResources} allows {config.GetInt(SinkKeys.MostResources)}");
+            throw new ConfigException(
+                SinkKeys.ResourceMap, string.Join(',', entries),
+                $"It has {entries.Count} entries, and {SinkKeys.MostResources} allows {config.GetInt(SinkKeys.MostResources)}");
         }
 
         var map = new Dictionary<string, string>();
@@ -65,8 +71,8 @@ internal sealed class Targets
         return map;
     }
 
-    /// <param name="topic">Perhaps a text out of the record, where a transform has put it there.</param>
-    /// <exception cref="ConnectException">The user names existing ones, and none for this topic.</exception>
+    /// <param name="topic">May contain any string, because a transform can take it from the record.</param>
+    /// <exception cref="ConnectException">The settings map topics to existing resources, but not this topic.</exception>
     /// <exception cref="DataException">No index can have this name.</exception>
     public string Of(string topic)
     {

@@ -3,18 +3,21 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>Values as the search engines read them.</summary>
-/// <param name="compactsMaps">Whether maps with a schema and texts for keys become objects. Other maps become lists of objects with a key and a value.</param>
+/// <summary>Writes values as the search engines read them.</summary>
+/// <param name="compactsMaps">
+/// Whether maps with a schema and string keys become objects. Other maps become lists of objects with a key and a value.
+/// </param>
 internal sealed class ValueWriter(bool compactsMaps)
 {
     private const string Key = "key";
     private const string Value = "value";
 
-    /// <returns>The members of a document; null where the value is none.</returns>
+    /// <returns>The members of a document; null if the value cannot be a document.</returns>
     public static IReadOnlyList<(string Name, Schema? Schema, object? Value)>? MembersOf(Schema? schema, object? value) => value switch
     {
         Struct fields => [.. fields.Schema.Fields.Select((field, index) => (field.Name, (Schema?)field.Schema, fields[index]))],
-        IReadOnlyDictionary<object, object?> map when map.Keys.All(key => key is string) => [.. map.Select(one => ((string)one.Key, schema?.ValueSchema, one.Value))],
+        IReadOnlyDictionary<object, object?> map when map.Keys.All(key => key is string) =>
+            [.. map.Select(one => ((string)one.Key, schema?.ValueSchema, one.Value))],
         _ => null,
     };
 
@@ -38,7 +41,7 @@ internal sealed class ValueWriter(bool compactsMaps)
             case sbyte or short or int or long:
                 json.WriteNumberValue(Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture));
                 break;
-            // With a point also where they are whole: by the first document, the engines decide between whole numbers and others.
+            // Write a decimal point even for whole values: the engines choose between integer and floating-point types by the first document.
             case float number when float.IsFinite(number):
                 json.WriteRawValue(JavaText.Of(number), skipInputValidation: true);
                 break;
@@ -89,7 +92,8 @@ internal sealed class ValueWriter(bool compactsMaps)
         }
     }
 
-    private bool IsObject(Schema? schema, IReadOnlyDictionary<object, object?> map) => schema is null ? map.Keys.All(key => key is string) : compactsMaps && schema.KeySchema?.Type == SchemaType.String;
+    private bool IsObject(Schema? schema, IReadOnlyDictionary<object, object?> map) =>
+        schema is null ? map.Keys.All(key => key is string) : compactsMaps && schema.KeySchema?.Type == SchemaType.String;
 
     private void WritePairs(Utf8JsonWriter json, Schema? schema, IReadOnlyDictionary<object, object?> map)
     {

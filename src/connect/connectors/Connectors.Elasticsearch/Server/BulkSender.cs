@@ -7,14 +7,14 @@ namespace Milena.Connectors.Elasticsearch;
 /// <summary>A record whose document the server refuses.</summary>
 internal sealed record Refusal(SinkRecord Record, string Reason);
 
-/// <summary>Has a server do many operations with one request, and repeats those that it could not do at the moment.</summary>
+/// <summary>Sends many operations in one bulk request, and retries those that failed temporarily.</summary>
 internal sealed class BulkSender(SearchServer server)
 {
-    /// <summary>Answers then have a few bytes for each operation, and none besides where all went well.</summary>
+    /// <summary>The filter cuts answers down to a few bytes per operation.</summary>
     private const string Path = "_bulk?filter_path=errors,items.*.status,items.*.error";
 
-    /// <returns>Documents that will never be taken. All other operations are done.</returns>
-    /// <exception cref="ConnectException">The server cannot do them, however often it is asked.</exception>
+    /// <returns>The documents that were refused for good. All other operations are done.</returns>
+    /// <exception cref="ConnectException">The server fails the operations, even after all retries.</exception>
     public async Task<IReadOnlyList<Refusal>> SendAsync(IReadOnlyList<Operation> operations, CancellationToken cancellation)
     {
         var refusals = new List<Refusal>();
@@ -91,7 +91,7 @@ internal sealed class BulkSender(SearchServer server)
             var error = result.TryGetProperty("error", out var found) ? ItemError.Read(found) : null;
             if (operation.Id is not null && documents.Contains((operation.Target, operation.Id)))
             {
-                // What came later to a document must also be done later.
+                // An earlier operation on this document is retried, so repeat this one after it to keep their order.
                 again.Add(operation);
             }
             else if (error is null || (error.IsConflict && operation.IsOnce))
@@ -131,7 +131,7 @@ internal sealed class BulkSender(SearchServer server)
         }
         catch (JsonException)
         {
-            // Then it is none either.
+            // Not JSON, so not a bulk answer either.
         }
 
         throw new ConnectException($"{server.Name} gives another answer than Elasticsearch and OpenSearch do. Is {SinkKeys.Urls} right?");

@@ -4,8 +4,8 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>Makes indices and data streams that are missing, and gives those without a mapping one that fits the records.</summary>
-/// <param name="tell">Takes a sentence about an index, for the connector's status.</param>
+/// <summary>Creates missing indices and data streams, and gives those without a mapping one that fits the records.</summary>
+/// <param name="tell">Receives a note about an index, for the connector's status.</param>
 internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigValues config, Action<string, string?> tell)
 {
     private const int TemplatePriority = 200;
@@ -28,8 +28,9 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
             _present.Add(target);
         }
 
-        // Without a schema, the server makes the mapping of the first documents.
-        if (record.ValueSchema is { Type: SchemaType.Struct } schema && !_ignoresSchemas && !_schemalessTopics.Contains(record.Topic) && !_schemalessTopics.Contains(record.Origin.Topic) && _mapped.Add(target))
+        // Without a schema, the server infers the mapping from the first documents.
+        if (record.ValueSchema is { Type: SchemaType.Struct } schema && !_ignoresSchemas && !_schemalessTopics.Contains(record.Topic)
+            && !_schemalessTopics.Contains(record.Origin.Topic) && _mapped.Add(target))
         {
             await MapAsync(target, schema, cancellation);
         }
@@ -39,7 +40,7 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
     {
         if (!targets.AreMade)
         {
-            // The server would make an index, also where the user means an alias.
+            // Fail instead of writing: the server would create an index, even if the user means an alias.
             throw new ConnectException($"{server.Name} has no '{target}', which the settings name for a topic.");
         }
 
@@ -48,8 +49,10 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
         if (targets.AreStreams && answer.Reason.Contains("no matching index template", StringComparison.Ordinal))
         {
             // Elasticsearch has templates for the usual names, and OpenSearch has none.
-            var template = JsonSerializer.SerializeToUtf8Bytes(new { index_patterns = new[] { target }, priority = TemplatePriority, data_stream = new { } });
-            answer = await SendAsync(HttpMethod.Put, $"_index_template/{Uri.EscapeDataString(target)}-connector-data-stream-template", template, cancellation);
+            var template = JsonSerializer.SerializeToUtf8Bytes(
+                new { index_patterns = new[] { target }, priority = TemplatePriority, data_stream = new { } });
+            answer = await SendAsync(
+                HttpMethod.Put, $"_index_template/{Uri.EscapeDataString(target)}-connector-data-stream-template", template, cancellation);
             answer = answer.IsSuccess ? await SendAsync(HttpMethod.Put, path, null, cancellation) : answer;
         }
 
@@ -63,21 +66,28 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
     private async Task MapAsync(string target, Schema schema, CancellationToken cancellation)
     {
         var path = $"{Uri.EscapeDataString(target)}/_mapping";
-        if (!targets.AreStreams && await SendAsync(HttpMethod.Get, path, null, cancellation) is { IsSuccess: true } present && HasFields(present.Body))
+        if (!targets.AreStreams && await SendAsync(HttpMethod.Get, path, null, cancellation) is { IsSuccess: true } present
+            && HasFields(present.Body))
         {
             return;
         }
 
         var answer = await SendAsync(HttpMethod.Put, path, MappingWriter.Write(schema, config.GetBoolean(SinkKeys.CompactMaps)), cancellation);
-        tell($"mapping of {target}", answer.IsSuccess ? null : $"The schema of the records does not become the mapping of '{target}', which the server makes of the documents: {answer.Reason}");
+        tell(
+            $"mapping of {target}",
+            answer.IsSuccess
+                ? null
+                : $"The schema of the records does not become the mapping of '{target}', which the server makes of the documents: {answer.Reason}");
     }
 
-    /// <param name="answer">By index, of which an alias may have several.</param>
+    /// <param name="answer">The mappings by index. An alias may cover several indices.</param>
     private static bool HasFields(byte[] answer)
     {
         using var indices = JsonDocument.Parse(answer);
-        return indices.RootElement.EnumerateObject().Any(index => index.Value.TryGetProperty("mappings", out var mappings) && mappings.EnumerateObject().Any());
+        return indices.RootElement.EnumerateObject()
+            .Any(index => index.Value.TryGetProperty("mappings", out var mappings) && mappings.EnumerateObject().Any());
     }
 
-    private Task<Answer> SendAsync(HttpMethod method, string path, byte[]? body, CancellationToken cancellation) => server.SendAsync(method, path, body, server.NewPatience(), cancellation);
+    private Task<Answer> SendAsync(HttpMethod method, string path, byte[]? body, CancellationToken cancellation) =>
+        server.SendAsync(method, path, body, server.NewPatience(), cancellation);
 }

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>How often one piece of work is tried again. The pauses grow, and differ, so that tasks do not all come back at once.</summary>
+/// <summary>The retries of one piece of work. The pauses grow and are random, so that the tasks do not all retry at once.</summary>
 internal sealed class Patience(int retries, TimeSpan backoff)
 {
     private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
@@ -10,7 +10,7 @@ internal sealed class Patience(int retries, TimeSpan backoff)
     private int _failures;
 
     /// <summary>Waits before the next try.</summary>
-    /// <exception cref="ConnectException">There have been enough.</exception>
+    /// <exception cref="ConnectException">The retries are used up.</exception>
     public async Task PauseAsync(string reason, Exception? cause, CancellationToken cancellation)
     {
         if (_failures++ == retries)

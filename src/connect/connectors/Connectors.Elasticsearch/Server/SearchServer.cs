@@ -10,14 +10,14 @@ using Milena.Wire;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>What a server says to a request as a whole.</summary>
-/// <param name="Reason">Empty where it is content.</param>
+/// <summary>A server's answer to a request as a whole.</summary>
+/// <param name="Reason">The error message; empty on success.</param>
 internal readonly record struct Answer(HttpStatusCode Status, byte[] Body, string Reason)
 {
     public bool IsSuccess => (int)Status is >= 200 and < 300;
 }
 
-/// <summary>A cluster of Elasticsearch or OpenSearch, over HTTP. Safe for several threads.</summary>
+/// <summary>A cluster of Elasticsearch or OpenSearch, over HTTP. Thread-safe.</summary>
 internal sealed class SearchServer : IDisposable
 {
     private const int LongestReason = 500;
@@ -29,7 +29,7 @@ internal sealed class SearchServer : IDisposable
     private readonly TimeSpan _backoff;
     private readonly TimeSpan _answerTimeout;
 
-    /// <summary>The place of the address in use. Another one follows when it does not answer.</summary>
+    /// <summary>The index of the address in use. It advances when that address does not answer.</summary>
     private int _current;
 
     /// <exception cref="ConfigException">The certificates cannot be read.</exception>
@@ -52,7 +52,9 @@ internal sealed class SearchServer : IDisposable
             handler.UseProxy = true;
             handler.Proxy = new WebProxy(proxy, config.GetInt(SinkKeys.ProxyPort))
             {
-                Credentials = config.GetString(SinkKeys.ProxyUser) is { Length: > 0 } name ? new NetworkCredential(name, config.GetString(SinkKeys.ProxySecret)) : null,
+                Credentials = config.GetString(SinkKeys.ProxyUser) is { Length: > 0 } name
+                    ? new NetworkCredential(name, config.GetString(SinkKeys.ProxySecret))
+                    : null,
             };
         }
 
@@ -65,7 +67,8 @@ internal sealed class SearchServer : IDisposable
         _http = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
         if (config.Find(SinkKeys.User) is { Length: > 0 } user)
         {
-            _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{config.GetString(SinkKeys.Secret)}")));
+            _http.DefaultRequestHeaders.Authorization =
+                new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{config.GetString(SinkKeys.Secret)}")));
         }
     }
 
@@ -92,7 +95,9 @@ internal sealed class SearchServer : IDisposable
                 CipherSuitesPolicy = ClientTls.SuitesOf(options),
                 CertificateChainPolicy = certificates.Trusted is null ? null : PeerCertificate.PolicyFor(certificates.Trusted),
                 RemoteCertificateValidationCallback = (connection, certificate, chain, errors) =>
-                    PeerCertificate.WhyRefused(certificate as X509Certificate2, chain, errors, certificates.Trusted, options.CheckHostName ? ((SslStream)connection).TargetHostName : null) is null,
+                    PeerCertificate.WhyRefused(
+                        certificate as X509Certificate2, chain, errors, certificates.Trusted,
+                        options.CheckHostName ? ((SslStream)connection).TargetHostName : null) is null,
             };
         }
         catch (Exception e) when (e is FormatException or PlatformNotSupportedException)
@@ -101,13 +106,13 @@ internal sealed class SearchServer : IDisposable
         }
     }
 
-    /// <summary>For one piece of work.</summary>
+    /// <summary>Creates the retry budget for one piece of work.</summary>
     public Patience NewPatience() => new(_retries, _backoff);
 
-    /// <summary>Sends a request until a server answers that is not just overloaded or starting.</summary>
+    /// <summary>Sends a request, and retries while the servers are unreachable, overloaded or starting.</summary>
     /// <param name="path">Without a slash at its beginning.</param>
     /// <param name="body">JSON, or lines of it; empty for none.</param>
-    /// <exception cref="ConnectException">There is no such answer, or the user may not do that.</exception>
+    /// <exception cref="ConnectException">The retries are used up, or the user is not authorized.</exception>
     public async Task<Answer> SendAsync(HttpMethod method, string path, ReadOnlyMemory<byte> body, Patience patience, CancellationToken cancellation)
     {
         while (true)
@@ -121,7 +126,10 @@ internal sealed class SearchServer : IDisposable
                 var answer = await TryAsync(method, new Uri(_urls[current], path), body, cancellation);
                 if (answer.Status is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)
                 {
-                    throw new ConnectException(answer.Status == HttpStatusCode.Unauthorized ? $"{name} refuses the user ({SinkKeys.User}, {SinkKeys.Secret}): {answer.Reason}" : $"{name} does not allow {method} {path}: {answer.Reason}");
+                    throw new ConnectException(
+                        answer.Status == HttpStatusCode.Unauthorized
+                            ? $"{name} refuses the user ({SinkKeys.User}, {SinkKeys.Secret}): {answer.Reason}"
+                            : $"{name} does not allow {method} {path}: {answer.Reason}");
                 }
 
                 if (!IsPassing((int)answer.Status))
@@ -131,10 +139,13 @@ internal sealed class SearchServer : IDisposable
 
                 problem = $"{name} cannot serve the request: {answer.Reason.TrimEnd('.')}.";
             }
-            catch (Exception e) when (e is HttpRequestException or IOException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
+            catch (Exception e)
+                when (e is HttpRequestException or IOException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
             {
                 cause = e;
-                problem = e is OperationCanceledException ? $"{name} does not answer in time ({SinkKeys.ConnectTimeout}, {SinkKeys.ReadTimeout})." : $"{name} does not answer: {e.GetBaseException().Message.TrimEnd('.')}.";
+                problem = e is OperationCanceledException
+                    ? $"{name} does not answer in time ({SinkKeys.ConnectTimeout}, {SinkKeys.ReadTimeout})."
+                    : $"{name} does not answer: {e.GetBaseException().Message.TrimEnd('.')}.";
             }
 
             Interlocked.CompareExchange(ref _current, (current + 1) % _urls.Length, current);
@@ -159,7 +170,8 @@ internal sealed class SearchServer : IDisposable
         if (!body.IsEmpty)
         {
             request.Content = new SentBytes(_compresses ? Compress(body) : body, () => waiting.CancelAfter(_answerTimeout));
-            request.Content.Headers.ContentType = new MediaTypeHeaderValue(url.AbsolutePath.EndsWith("/_bulk", StringComparison.Ordinal) ? "application/x-ndjson" : "application/json");
+            request.Content.Headers.ContentType =
+                new MediaTypeHeaderValue(url.AbsolutePath.EndsWith("/_bulk", StringComparison.Ordinal) ? "application/x-ndjson" : "application/json");
             if (_compresses)
             {
                 request.Content.Headers.ContentEncoding.Add("gzip");
@@ -182,18 +194,23 @@ internal sealed class SearchServer : IDisposable
         return stream.ToArray();
     }
 
-    /// <summary>The engines say it as <c>{"error":{"type":…,"reason":…}}</c>, and what stands before them in its own words.</summary>
+    /// <summary>
+    /// The reason of an error. The engines send <c>{"error":{"type":…,"reason":…}}</c>; a proxy in front of them may send anything.
+    /// </summary>
     private static string ReasonOf(HttpStatusCode status, byte[] answer)
     {
         var text = Encoding.UTF8.GetString(answer).Trim();
         try
         {
             using var json = JsonDocument.Parse(answer);
-            text = json.RootElement.ValueKind == JsonValueKind.Object && json.RootElement.TryGetProperty("error", out var error) && error.ValueKind == JsonValueKind.Object ? ItemError.Read(error).ToString() : text;
+            text = json.RootElement.ValueKind == JsonValueKind.Object && json.RootElement.TryGetProperty("error", out var error)
+                    && error.ValueKind == JsonValueKind.Object
+                ? ItemError.Read(error).ToString()
+                : text;
         }
         catch (JsonException)
         {
-            // It is shown as it is.
+            // Not JSON: show the body unchanged.
         }
 
         return $"HTTP {(int)status} {text[..Math.Min(text.Length, LongestReason)]}";

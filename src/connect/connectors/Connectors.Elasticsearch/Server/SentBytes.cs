@@ -2,12 +2,13 @@ using System.Net;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>The body of a request, which tells whenever a part of it is on its way: a slow line is no server that does not answer.</summary>
+/// <summary>A request body that reports each part sent, so that a slow connection is not mistaken for a server that does not answer.</summary>
 internal sealed class SentBytes(ReadOnlyMemory<byte> bytes, Action partSent) : HttpContent
 {
     private const int LongestPart = 64 * 1024;
 
-    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => SerializeToStreamAsync(stream, context, CancellationToken.None);
+    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
+        SerializeToStreamAsync(stream, context, CancellationToken.None);
 
     protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context, CancellationToken cancellationToken)
     {
