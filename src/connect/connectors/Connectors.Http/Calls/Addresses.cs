@@ -2,16 +2,19 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>Addresses of services, as users and records make them.</summary>
+/// <summary>Checks the addresses of services that are built from settings and records.</summary>
 internal static class Addresses
 {
-    /// <exception cref="ConfigException">The text is no address of HTTP.</exception>
-    public static Uri Parse(string setting, string text) => Uri.TryCreate(text.Trim(), UriKind.Absolute, out var address) && (address.Scheme == Uri.UriSchemeHttp || address.Scheme == Uri.UriSchemeHttps)
-        ? address
-        : throw new ConfigException($"{setting} must be an address such as https://example.org/items.");
+    /// <exception cref="ConfigException">The string is not an HTTP address.</exception>
+    public static Uri Parse(string setting, string text) =>
+        Uri.TryCreate(text.Trim(), UriKind.Absolute, out var address) && (address.Scheme == Uri.UriSchemeHttp || address.Scheme == Uri.UriSchemeHttps)
+            ? address
+            : throw new ConfigException($"{setting} must be an address such as https://example.org/items.");
 
-    /// <summary>Values stand behind the host: otherwise a record, or an answer, could have requests with the user's password sent anywhere.</summary>
-    /// <exception cref="ConfigException">The template has no host, or values in it.</exception>
+    /// <summary>
+    /// Checks that placeholders come only after the host. Otherwise a record or an answer could send requests with the user's password anywhere.
+    /// </summary>
+    /// <exception cref="ConfigException">The template has no host, or a placeholder in its host.</exception>
     public static void Check(string setting, Template template)
     {
         var begin = template.Text.IndexOf("${", StringComparison.Ordinal);
@@ -24,12 +27,15 @@ internal static class Addresses
         Parse(setting, known);
     }
 
-    /// <summary>Whether a service may get what is meant for another: the same one, also by its encrypted port.</summary>
+    /// <summary>
+    /// Whether two addresses belong to one service and so may get the same secrets. An upgrade from HTTP to HTTPS on the default ports counts.
+    /// </summary>
     public static bool AreOneService(Uri known, Uri other) => known.Host == other.Host
-        && ((known.Scheme == other.Scheme && known.Port == other.Port) || (known.Scheme == Uri.UriSchemeHttp && other.Scheme == Uri.UriSchemeHttps && known.IsDefaultPort && other.IsDefaultPort));
+        && ((known.Scheme == other.Scheme && known.Port == other.Port)
+            || (known.Scheme == Uri.UriSchemeHttp && other.Scheme == Uri.UriSchemeHttps && known.IsDefaultPort && other.IsDefaultPort));
 
-    /// <summary>A value of one or two dots would lead to another place, and no encoding keeps it from that.</summary>
-    /// <exception cref="DataException">There is one.</exception>
+    /// <summary>Refuses a path segment of one or two dots. It would lead to another path, and no encoding prevents that.</summary>
+    /// <exception cref="DataException">The address has such a segment.</exception>
     public static void CheckSteps(string address)
     {
         if (address.Split('?')[0].Split('/').Any(step => step is "." or ".."))

@@ -5,13 +5,13 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>What the header <c>Authorization</c> says: nothing, always the same, or a token that a service gives and that is renewed.</summary>
+/// <summary>The value of the <c>Authorization</c> header: none, a fixed value, or a token that is fetched from a service and renewed.</summary>
 internal sealed class Authorization : IDisposable
 {
-    /// <summary>For services that do not say how long their tokens are good.</summary>
+    /// <summary>The lifetime assumed for a token if the service does not state one.</summary>
     private static readonly TimeSpan UsualLife = TimeSpan.FromMinutes(5);
 
-    /// <summary>A token is renewed so long before its end, because clocks and requests take their time.</summary>
+    /// <summary>A token is renewed this long before it expires, to allow for clock differences and slow requests.</summary>
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(30);
 
     private readonly string? _header;
@@ -23,20 +23,23 @@ internal sealed class Authorization : IDisposable
     private Authorization(string? header, TokenSource? source, HttpCallerOptions? options)
     {
         (_header, _source) = (header, source);
-        _caller = source is null ? null : new HttpCaller(options! with { FollowsRedirects = false, MaxAnswerBytes = 1 << 20, LimitSetting = "for tokens" }, None);
+        _caller = source is null
+            ? null
+            : new HttpCaller(options! with { FollowsRedirects = false, MaxAnswerBytes = 1 << 20, LimitSetting = "for tokens" }, None);
     }
 
     public static Authorization None { get; } = new(null, null, null);
 
     public bool CanRenew => _source is not null;
 
-    public static Authorization Basic(string user, string password) => Fixed($"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}"))}");
+    public static Authorization Basic(string user, string password) =>
+        Fixed($"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}"))}");
 
     public static Authorization Fixed(string header) => new(header.Trim(), null, null);
 
     public static Authorization Renewed(TokenSource source, HttpCallerOptions options) => new(null, source, options);
 
-    /// <exception cref="ConnectException">No token is given.</exception>
+    /// <exception cref="ConnectException">The service does not issue a token.</exception>
     public async ValueTask<string?> HeaderAsync(CancellationToken cancellation)
     {
         if (_source is null)
@@ -52,7 +55,7 @@ internal sealed class Authorization : IDisposable
         return $"Bearer {_token}";
     }
 
-    /// <summary>Has the next request get a new token.</summary>
+    /// <summary>Discards the token, so that the next request fetches a new one.</summary>
     public void Forget() => _token = null;
 
     public void Dispose() => _caller?.Dispose();
@@ -66,12 +69,15 @@ internal sealed class Authorization : IDisposable
         }
 
         using var json = answer.ReadJson();
-        if (json.RootElement.ValueKind != JsonValueKind.Object || !json.RootElement.TryGetProperty(source.TokenProperty, out var token) || token.ValueKind != JsonValueKind.String)
+        if (json.RootElement.ValueKind != JsonValueKind.Object || !json.RootElement.TryGetProperty(source.TokenProperty, out var token)
+            || token.ValueKind != JsonValueKind.String)
         {
             throw new ConnectException($"The answer of {answer.Service} has no access token '{source.TokenProperty}'.");
         }
 
-        var life = json.RootElement.TryGetProperty("expires_in", out var seconds) && double.TryParse(seconds.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && number is > 0 and < int.MaxValue
+        var life = json.RootElement.TryGetProperty("expires_in", out var seconds)
+            && double.TryParse(seconds.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+            && number is > 0 and < int.MaxValue
             ? TimeSpan.FromSeconds(number)
             : UsualLife;
         _token = token.GetString();
@@ -79,14 +85,16 @@ internal sealed class Authorization : IDisposable
     }
 }
 
-/// <summary>How a token is asked for.</summary>
+/// <summary>How a token is requested.</summary>
 /// <param name="Body">A form or JSON.</param>
-/// <param name="TokenProperty">Of the answer, which is JSON.</param>
+/// <param name="TokenProperty">The property of the JSON answer that holds the token.</param>
 internal sealed record TokenSource(Uri Address, string Body, string MediaType, string? Header, string TokenProperty)
 {
     /// <summary>The client credentials of OAuth 2.0, with the names that a service wants for them.</summary>
     /// <param name="isInHeader">Whether id and secret are sent in the header <c>Authorization</c>, and not in the form.</param>
-    public static TokenSource ClientCredentials(Uri address, string id, string secret, string? scope, bool isInHeader, string tokenProperty = "access_token", string idName = "client_id", string secretName = "client_secret", string grantName = "grant_type", string grant = "client_credentials")
+    public static TokenSource ClientCredentials(
+        Uri address, string id, string secret, string? scope, bool isInHeader, string tokenProperty = "access_token", string idName = "client_id",
+        string secretName = "client_secret", string grantName = "grant_type", string grant = "client_credentials")
     {
         List<(string Name, string Value)> form = [(grantName, grant)];
         if (!string.IsNullOrWhiteSpace(scope))
@@ -100,7 +108,8 @@ internal sealed record TokenSource(Uri Address, string Body, string MediaType, s
         }
 
         return new TokenSource(
-            address, string.Join('&', form.Select(one => $"{Uri.EscapeDataString(one.Name)}={Uri.EscapeDataString(one.Value)}")), "application/x-www-form-urlencoded",
+            address, string.Join('&', form.Select(one => $"{Uri.EscapeDataString(one.Name)}={Uri.EscapeDataString(one.Value)}")),
+            "application/x-www-form-urlencoded",
             isInHeader ? $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{id}:{secret}"))}" : null, tokenProperty);
     }
 

@@ -5,7 +5,7 @@ namespace Milena.Connectors.Http;
 /// <summary>Headers in a setting: <c>Name: Value, Name2: Value2</c>.</summary>
 internal static class HeaderList
 {
-    /// <summary>A part without a colon belongs to the value before it, as in <c>Accept: text/html, application/json</c>.</summary>
+    /// <summary>Parses the headers. A part without a colon belongs to the previous value, as in <c>Accept: text/html, application/json</c>.</summary>
     /// <exception cref="ConfigException">There is a value without a name. The message does not show it: it may be a secret.</exception>
     public static IReadOnlyList<KeyValuePair<string, string>> Parse(string setting, string text, char separator)
     {

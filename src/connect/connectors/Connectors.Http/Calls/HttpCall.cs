@@ -6,7 +6,7 @@ namespace Milena.Connectors.Http;
 /// <summary>A request that can be sent several times.</summary>
 internal sealed record HttpCall(HttpMethod Method, Uri Address)
 {
-    /// <summary>Those of the content among them, such as <c>Content-Type</c>.</summary>
+    /// <summary>All headers, including content headers such as <c>Content-Type</c>.</summary>
     public IReadOnlyList<KeyValuePair<string, string>> Headers { get; init; } = [];
 
     public ReadOnlyMemory<byte>? Body { get; init; }
@@ -28,9 +28,10 @@ internal sealed record HttpCall(HttpMethod Method, Uri Address)
 
 /// <summary>An answer with its whole body, decompressed.</summary>
 /// <param name="Service">Scheme, host and port: the rest of an address may hold secrets.</param>
-/// <param name="RetryAfter">What the service asks for; null where it says nothing.</param>
+/// <param name="RetryAfter">The pause that the service asks for; null for none.</param>
 /// <param name="NextLink">From the header <c>Link</c>; null for none.</param>
-internal sealed record HttpAnswer(int Status, string Reason, string Service, string? MediaType, string? Charset, byte[] Body, TimeSpan? RetryAfter, Uri Address, Uri? NextLink)
+internal sealed record HttpAnswer(
+    int Status, string Reason, string Service, string? MediaType, string? Charset, byte[] Body, TimeSpan? RetryAfter, Uri Address, Uri? NextLink)
 {
     private const int MostShown = 200;
 
@@ -39,14 +40,15 @@ internal sealed record HttpAnswer(int Status, string Reason, string Service, str
     /// <summary>Whether the same request may work later.</summary>
     public bool IsPassing => Status is 408 or 425 or 429 or >= 500;
 
-    /// <summary>For a status: <c>http://host answered 404 Not Found: no such page</c>.</summary>
+    /// <summary>A description for the connector's status: <c>http://host answered 404 Not Found: no such page</c>.</summary>
     public override string ToString() => $"{Service} answered {Status} {Reason}{(Body.Length == 0 ? "" : $": {Excerpt()}")}".TrimEnd();
 
     /// <summary>The beginning of the body, on one line.</summary>
     public string Excerpt()
     {
         var text = Encoding.UTF8.GetString(Body.AsSpan(0, Math.Min(Body.Length, 4 * MostShown)));
-        var line = string.Join(' ', new string([.. text.Select(one => char.IsControl(one) ? ' ' : one)]).Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        var line = string.Join(
+            ' ', new string([.. text.Select(one => char.IsControl(one) ? ' ' : one)]).Split(' ', StringSplitOptions.RemoveEmptyEntries));
         return line.Length > MostShown ? $"{line[..MostShown]}…" : line;
     }
 
@@ -59,7 +61,8 @@ internal sealed record HttpAnswer(int Status, string Reason, string Service, str
         }
         catch (Exception e) when (e is JsonException or DecoderFallbackException)
         {
-            throw new Connect.Api.ConnectException($"{Service} answered {Status} with {MediaType ?? "a body of no type"} that is no JSON: {Excerpt()}", e);
+            throw new Connect.Api.ConnectException(
+                $"{Service} answered {Status} with {MediaType ?? "a body of no type"} that is no JSON: {Excerpt()}", e);
         }
     }
 }

@@ -9,17 +9,19 @@ namespace Milena.Connectors.Http;
 /// <param name="Proxy">Null for none: that of the environment is not used, as in Java.</param>
 /// <param name="FollowsRedirects">Whether an answer that names another address is followed.</param>
 /// <param name="TrustsAll">Whether the certificates of services are not checked.</param>
-internal sealed record HttpCallerOptions(TimeSpan ConnectTimeout, TimeSpan AnswerTimeout, long MaxAnswerBytes, IWebProxy? Proxy = null, bool FollowsRedirects = true, bool TrustsAll = false)
+internal sealed record HttpCallerOptions(
+    TimeSpan ConnectTimeout, TimeSpan AnswerTimeout, long MaxAnswerBytes, IWebProxy? Proxy = null, bool FollowsRedirects = true,
+    bool TrustsAll = false)
 {
     public TimeSpan ConnectionLife { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>The setting that a user changes when an answer is larger than <see cref="MaxAnswerBytes"/>.</summary>
     public string LimitSetting { get; init; } = "";
 
-    /// <summary>The same for <see cref="AnswerTimeout"/>.</summary>
+    /// <summary>The setting that a user changes when an answer takes longer than <see cref="AnswerTimeout"/>.</summary>
     public string TimeoutSetting { get; init; } = "";
 
-    /// <summary>Whether only the beginning of a larger answer is read, and that is no error.</summary>
+    /// <summary>Whether a larger answer is truncated instead of being an error.</summary>
     public bool CutsAnswers { get; init; }
 }
 
@@ -57,9 +59,9 @@ internal sealed class HttpCaller : IDisposable
     /// <summary>Scheme, host and port.</summary>
     public static string ServiceOf(Uri address) => address.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 
-    /// <returns>Answers of every status.</returns>
+    /// <returns>The answer, whatever its status.</returns>
     /// <exception cref="RetriableException">The service cannot be reached, or does not answer in time.</exception>
-    /// <exception cref="ConnectException">The answer is too large, or leads nowhere.</exception>
+    /// <exception cref="ConnectException">The answer is too large, or its redirect cannot be followed.</exception>
     public async Task<HttpAnswer> SendAsync(HttpCall call, CancellationToken cancellation)
     {
         var (origin, mayRenew) = (call.Address, _authorization.CanRenew);
@@ -69,7 +71,7 @@ internal sealed class HttpCaller : IDisposable
             var (answer, location) = await SendOnceAsync(call, isHome, cancellation);
             if (answer.Status == 401 && mayRenew && isHome)
             {
-                // The token has been revoked, or ended before its time.
+                // The token was revoked or expired early: fetch a new one, once.
                 mayRenew = false;
                 _authorization.Forget();
                 continue;
@@ -95,7 +97,7 @@ internal sealed class HttpCaller : IDisposable
         _authorization.Dispose();
     }
 
-    /// <summary>Another host gets none of the headers: they may hold secrets.</summary>
+    /// <summary>Follows a redirect. Another host gets no headers except Accept, because they may hold secrets.</summary>
     private static HttpCall Follow(HttpCall call, HttpAnswer answer, Uri location)
     {
         if (location.Scheme != call.Address.Scheme && location.Scheme != Uri.UriSchemeHttps)
@@ -107,12 +109,19 @@ internal sealed class HttpCaller : IDisposable
         var isSameService = Addresses.AreOneService(call.Address, location);
         if (keepsBody && call.Body is not null && !isSameService)
         {
-            throw new ConnectException($"{answer.Service} redirects to {ServiceOf(location)}. Only requests without a body are sent to another host: set that address.");
+            throw new ConnectException(
+                $"{answer.Service} redirects to {ServiceOf(location)}. Only requests without a body are sent to another host: set that address.");
         }
 
         return new HttpCall(keepsBody || call.Method == HttpMethod.Head ? call.Method : HttpMethod.Get, location)
         {
-            Headers = [.. call.Headers.Where(header => isSameService ? keepsBody || !header.Key.StartsWith("Content-", StringComparison.OrdinalIgnoreCase) : header.Key.Equals("Accept", StringComparison.OrdinalIgnoreCase))],
+            Headers =
+            [
+                .. call.Headers.Where(
+                    header => isSameService
+                        ? keepsBody || !header.Key.StartsWith("Content-", StringComparison.OrdinalIgnoreCase)
+                        : header.Key.Equals("Accept", StringComparison.OrdinalIgnoreCase))
+            ],
             Body = keepsBody ? call.Body : null,
         };
     }
@@ -144,12 +153,15 @@ internal sealed class HttpCaller : IDisposable
             var answer = new HttpAnswer(
                 (int)response.StatusCode, response.ReasonPhrase ?? "", service, type?.MediaType, type?.CharSet,
                 await ReadAsync(response, service, ending), RetryAfterOf(response), call.Address, LinkHeader.FindNext(response, call.Address));
-            var location = response.Headers.Location is { } target && answer.Status is 301 or 302 or 303 or 307 or 308 ? new Uri(call.Address, target) : null;
+            var location = response.Headers.Location is { } target && answer.Status is 301 or 302 or 303 or 307 or 308
+                ? new Uri(call.Address, target)
+                : null;
             return (answer, location);
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {
-            throw new RetriableException($"{service} does not answer within {_options.AnswerTimeout.TotalSeconds:0.###} s ({_options.TimeoutSetting}).", e);
+            throw new RetriableException(
+                $"{service} does not answer within {_options.AnswerTimeout.TotalSeconds:0.###} s ({_options.TimeoutSetting}).", e);
         }
         catch (HttpRequestException e)
         {
@@ -175,11 +187,13 @@ internal sealed class HttpCaller : IDisposable
                     break;
                 }
 
-                throw new ConnectException($"The answer of {service} is larger than {_options.MaxAnswerBytes} bytes ({_options.LimitSetting}). Ask for fewer records at once, or raise the limit.");
+                throw new ConnectException(
+                    $"The answer of {service} is larger than {_options.MaxAnswerBytes} bytes ({_options.LimitSetting}). "
+                    + "Ask for fewer records at once, or raise the limit.");
             }
 
             body.Write(buffer, 0, count);
-            // The time-out is for a service that is silent, not for a long answer.
+            // Restart the timeout: it limits silence, not the length of an answer.
             ending.CancelAfter(_options.AnswerTimeout);
         }
 

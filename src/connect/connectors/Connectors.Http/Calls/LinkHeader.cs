@@ -25,6 +25,7 @@ internal static partial class LinkHeader
         return null;
     }
 
-    [GeneratedRegex("""<(?<target>[^<>]*)>[^<]*?;\s*rel\s*=\s*(?<rel>"[^"]*"|[^\s;,"]+)""", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex(
+        """<(?<target>[^<>]*)>[^<]*?;\s*rel\s*=\s*(?<rel>"[^"]*"|[^\s;,"]+)""", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex Links();
 }

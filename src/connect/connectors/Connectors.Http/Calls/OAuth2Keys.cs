@@ -23,17 +23,35 @@ internal static class OAuth2Keys
         new(Id, ConfigType.String, "The client's id.") { Group = "Authentication" },
         new(Secret, ConfigType.Password, "The client's secret.") { Group = "Authentication" },
         new(Scope, ConfigType.String, "The scope that is asked for.") { Group = "Authentication", Importance = ConfigImportance.Low },
-        new(Mode, ConfigType.String, "Whether id and secret are sent in a header or in the form.") { Default = "HEADER", Group = "Authentication", Importance = ConfigImportance.Low, AllowedValues = ["HEADER", "URL"] },
-        new(TokenProperty, ConfigType.String, "The member of the answer with the token.") { Default = "access_token", Group = "Authentication", Importance = ConfigImportance.Low },
-        new(GrantProperty, ConfigType.String, "The name of the form's field for the grant.") { Default = "grant_type", Group = "Authentication", Importance = ConfigImportance.Low },
+        new(Mode, ConfigType.String, "Whether id and secret are sent in a header or in the form.")
+        {
+            Default = "HEADER", Group = "Authentication", Importance = ConfigImportance.Low, AllowedValues = ["HEADER", "URL"]
+        },
+        new(TokenProperty, ConfigType.String, "The member of the answer with the token.")
+        {
+            Default = "access_token", Group = "Authentication", Importance = ConfigImportance.Low
+        },
+        new(GrantProperty, ConfigType.String, "The name of the form's field for the grant.")
+        {
+            Default = "grant_type", Group = "Authentication", Importance = ConfigImportance.Low
+        },
         new(Grant, ConfigType.String, "The grant.") { Default = "client_credentials", Group = "Authentication", Importance = ConfigImportance.Low },
-        new(IdProperty, ConfigType.String, "The name of the form's field for the id.") { Default = "client_id", Group = "Authentication", Importance = ConfigImportance.Low },
-        new(SecretProperty, ConfigType.String, "The name of the form's field for the secret.") { Default = "client_secret", Group = "Authentication", Importance = ConfigImportance.Low },
+        new(IdProperty, ConfigType.String, "The name of the form's field for the id.")
+        {
+            Default = "client_id", Group = "Authentication", Importance = ConfigImportance.Low
+        },
+        new(SecretProperty, ConfigType.String, "The name of the form's field for the secret.")
+        {
+            Default = "client_secret", Group = "Authentication", Importance = ConfigImportance.Low
+        },
     ];
 
-    /// <param name="url">Where the user has named the address by another setting.</param>
+    /// <param name="url">The token address, if the user has set it through another setting.</param>
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
-    public static TokenSource Read(ConfigValues config, string? url = null, string? tokenProperty = null, string? mode = null) => TokenSource.ClientCredentials(
-        Addresses.Parse(Url, url ?? config.GetString(Url)), config.GetString(Id), config.GetString(Secret), config.Find(Scope), (mode ?? config.GetString(Mode)).Equals("HEADER", StringComparison.OrdinalIgnoreCase),
-        tokenProperty ?? config.GetString(TokenProperty), config.GetString(IdProperty), config.GetString(SecretProperty), config.GetString(GrantProperty), config.GetString(Grant));
+    public static TokenSource Read(ConfigValues config, string? url = null, string? tokenProperty = null, string? mode = null) =>
+        TokenSource.ClientCredentials(
+            Addresses.Parse(Url, url ?? config.GetString(Url)), config.GetString(Id), config.GetString(Secret), config.Find(Scope),
+            (mode ?? config.GetString(Mode)).Equals("HEADER", StringComparison.OrdinalIgnoreCase),
+            tokenProperty ?? config.GetString(TokenProperty), config.GetString(IdProperty), config.GetString(SecretProperty),
+            config.GetString(GrantProperty), config.GetString(Grant));
 }

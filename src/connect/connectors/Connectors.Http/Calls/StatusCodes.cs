@@ -10,14 +10,15 @@ internal sealed class StatusCodes
 
     private readonly List<(int First, int Last)> _ranges = [];
 
-    /// <exception cref="ConfigException">The text has something else.</exception>
+    /// <exception cref="ConfigException">The string is not a list of ranges.</exception>
     public static StatusCodes Parse(string text)
     {
         var codes = new StatusCodes();
         foreach (var range in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             var ends = range.Split(["..", "-"], StringSplitOptions.TrimEntries);
-            if (ends.Length > 2 || !TryRead(ends[0], 0, out var first) || !TryRead(ends[^1], Highest, out var last) || first > last || (ends.Length == 1 && ends[0].Length == 0))
+            if (ends.Length > 2 || !TryRead(ends[0], 0, out var first) || !TryRead(ends[^1], Highest, out var last) || first > last
+                || (ends.Length == 1 && ends[0].Length == 0))
             {
                 throw new ConfigException($"'{range}' is no range of statuses such as 200..299.");
             }

@@ -14,7 +14,11 @@ public sealed class HttpSinkConnector : SinkConnector
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
     {
         var problems = new List<ConfigProblem>();
-        foreach (var (setting, read) in new (string, Action)[] { (SinkKeys.Url, () => SinkSettings.From(config)), (SinkKeys.AuthType, () => SinkSettings.Connect(config).Dispose()) })
+        foreach (var (setting, read) in new (string, Action)[]
+        {
+            (SinkKeys.Url, () => SinkSettings.From(config)),
+            (SinkKeys.AuthType, () => SinkSettings.Connect(config).Dispose())
+        })
         {
             try
             {
@@ -35,7 +39,8 @@ public sealed class HttpSinkConnector : SinkConnector
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) => new([.. Enumerable.Repeat(_settings, max)]);
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+        new([.. Enumerable.Repeat(_settings, max)]);
 
     public override SinkTask CreateTask() => new HttpSinkTask();
 }

@@ -2,16 +2,21 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>Sends records one request after the other, so that each partition's order is kept. What a service refuses is rejected; while it is away, the same records are tried again.</summary>
+/// <summary>
+/// Sends records one request after the other, to keep each partition's order. Records that the service refuses are rejected; while it is unavailable,
+/// the same records are retried.
+/// </summary>
 internal sealed class HttpSinkTask : SinkTask
 {
     private const string Trouble = "service";
 
-    /// <summary>The longest wait within a call: the consumer group asks for the task meanwhile.</summary>
+    /// <summary>The longest wait within one call, because a rebalance of the consumer group may need the task meanwhile.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>The offset after the last record that was sent or rejected, where the rest of its batch was not.</summary>
+    /// <summary>
+    /// For each partition, the offset after the last record that was sent or rejected, so that a retry of the batch skips these records.
+    /// </summary>
     private readonly Dictionary<SinkPartition, long> _done = [];
 
     private ISinkTaskContext _context = null!;
@@ -30,7 +35,8 @@ internal sealed class HttpSinkTask : SinkTask
 
     public override ValueTask OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation) => Forget(partitions);
 
-    public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation) => Forget(partitions);
+    public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation) =>
+        Forget(partitions);
 
     public override async ValueTask PutAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
@@ -45,7 +51,7 @@ internal sealed class HttpSinkTask : SinkTask
             await PutAsync(partition.Key, partition, cancellation);
         }
 
-        // It was for a second try of the same records. A topic that is created anew begins with lower offsets.
+        // Clear the offsets, which serve only a retry of the same records: a topic that is created again starts with lower offsets.
         _done.Clear();
     }
 
@@ -86,7 +92,8 @@ internal sealed class HttpSinkTask : SinkTask
                 problem = e;
             }
 
-            if (batch.Count > 0 && (problem is not null || batch.Count == _settings.BatchSize || (outgoing is not null && !batch[0].FitsTo(outgoing))))
+            if (batch.Count > 0
+                && (problem is not null || batch.Count == _settings.BatchSize || (outgoing is not null && !batch[0].FitsTo(outgoing))))
             {
                 await SendAsync(partition, batch, cancellation);
                 batch.Clear();
@@ -136,11 +143,14 @@ internal sealed class HttpSinkTask : SinkTask
         }
         else if (!IsAboutRecords(answer.Status))
         {
-            throw new ConnectException(answer.Status is >= 300 and < 400 ? $"{answer.Service} redirects requests ({answer.Status}). Records are not sent after it: set the new address in {SinkKeys.Url}." : answer.ToString());
+            throw new ConnectException(
+                answer.Status is >= 300 and < 400
+                    ? $"{answer.Service} redirects requests ({answer.Status}). Records are not sent after it: set the new address in {SinkKeys.Url}."
+                    : answer.ToString());
         }
         else if (batch.Count > 1)
         {
-            // One record may be wrong, or all are too many.
+            // Split the batch: one record may be bad, or the batch may be too large.
             await SendAsync(partition, [.. batch.Take(batch.Count / 2)], cancellation);
             await SendAsync(partition, [.. batch.Skip(batch.Count / 2)], cancellation);
         }
@@ -150,7 +160,10 @@ internal sealed class HttpSinkTask : SinkTask
         }
     }
 
-    /// <summary>Whether another record may be taken. A wrong password or address is no record's fault, and would have all of them rejected.</summary>
+    /// <summary>
+    /// Whether the status is caused by the records, so that others may succeed. A wrong password or address is not, and must not get
+    /// every record rejected.
+    /// </summary>
     private bool IsAboutRecords(int status) => status switch
     {
         400 or 406 or 409 or 411 or 412 or 413 or 414 or 415 or 422 or 424 or 431 or 451 => true,
@@ -159,12 +172,16 @@ internal sealed class HttpSinkTask : SinkTask
         _ => true,
     };
 
-    /// <summary>Has the same records given again, or rejects them when they were tried often enough.</summary>
-    private async Task FailAsync(SinkPartition partition, IReadOnlyList<Outgoing> batch, RetriableException cause, TimeSpan? wanted, CancellationToken cancellation)
+    /// <summary>Throws so that the same records are retried, or rejects them when the retries are used up.</summary>
+    private async Task FailAsync(
+        SinkPartition partition, IReadOnlyList<Outgoing> batch, RetriableException cause, TimeSpan? wanted, CancellationToken cancellation)
     {
         if (_failures++ < (_settings.Retries ?? int.MaxValue))
         {
-            var pause = TimeSpan.FromMilliseconds(Math.Min(Math.Max(LongestPause.TotalMilliseconds, _settings.Backoff.TotalMilliseconds), _settings.Backoff.TotalMilliseconds * Math.Pow(2, Math.Min(_failures - 1, 20))));
+            var pause = TimeSpan.FromMilliseconds(
+                Math.Min(
+                    Math.Max(LongestPause.TotalMilliseconds, _settings.Backoff.TotalMilliseconds),
+                    _settings.Backoff.TotalMilliseconds * Math.Pow(2, Math.Min(_failures - 1, 20))));
             _notBefore = Environment.TickCount64 + (long)Math.Max(pause.TotalMilliseconds, wanted?.TotalMilliseconds ?? 0);
             _context.Tell(Trouble, $"Waits for the service: {cause.Message}");
             throw cause;

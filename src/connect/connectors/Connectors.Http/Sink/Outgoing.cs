@@ -4,15 +4,17 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Http;
 
 /// <summary>A record as it is sent. Records with the same address and headers fit into one request.</summary>
-internal sealed record Outgoing(SinkRecord Record, HttpMethod Method, Uri Address, IReadOnlyList<KeyValuePair<string, string>> Headers, ReadOnlyMemory<byte> Body)
+internal sealed record Outgoing(
+    SinkRecord Record, HttpMethod Method, Uri Address, IReadOnlyList<KeyValuePair<string, string>> Headers, ReadOnlyMemory<byte> Body)
 {
-    public bool FitsTo(Outgoing other) => Method != HttpMethod.Delete && Method == other.Method && Address == other.Address && Headers.SequenceEqual(other.Headers);
+    public bool FitsTo(Outgoing other) =>
+        Method != HttpMethod.Delete && Method == other.Method && Address == other.Address && Headers.SequenceEqual(other.Headers);
 }
 
 /// <summary>Makes the requests of the sink.</summary>
 internal sealed class SinkRequests(SinkSettings settings)
 {
-    /// <summary>Whether a record decides where it is sent, so that a wrong address may be its own fault.</summary>
+    /// <summary>Whether the address depends on the record, so that a wrong address may be the record's fault.</summary>
     public bool HasOwnAddresses { get; } = settings.Url.UsesOffset;
 
     /// <returns>Null for a record that is left out.</returns>
@@ -21,14 +23,17 @@ internal sealed class SinkRequests(SinkSettings settings)
     {
         if (record.Value is null && settings.NullValues != NullBehavior.Delete)
         {
-            return settings.NullValues == NullBehavior.Ignore ? null : throw new DataException("The record has no value. behavior.on.null.values leaves such records out, or sends them as DELETE.");
+            return settings.NullValues == NullBehavior.Ignore
+                ? null
+                : throw new DataException("The record has no value. behavior.on.null.values leaves such records out, or sends them as DELETE.");
         }
 
         var isDeletion = record.Value is null;
         var address = Fill(settings.Url, record, Uri.EscapeDataString);
         if (isDeletion && !settings.Url.Names.Contains("key"))
         {
-            address = $"{address.TrimEnd('/')}/{Uri.EscapeDataString(RecordText.Of(record.Key) ?? throw new DataException("The record has neither a key nor a value."))}";
+            address = $"{address.TrimEnd('/')}/"
+                + $"{Uri.EscapeDataString(RecordText.Of(record.Key) ?? throw new DataException("The record has neither a key nor a value."))}";
         }
 
         Addresses.CheckSteps(address);
@@ -43,7 +48,7 @@ internal sealed class SinkRequests(SinkSettings settings)
             : new Outgoing(record, settings.Method, target, AddMediaType(headers, record.Value!), BodyOf(record.Value!));
     }
 
-    /// <param name="batch">Of one partition, in order.</param>
+    /// <param name="batch">Records of one partition, in order.</param>
     public HttpCall ToCall(IReadOnlyList<Outgoing> batch)
     {
         var (first, last) = (batch[0], batch[^1].Record.Origin);
@@ -51,10 +56,18 @@ internal sealed class SinkRequests(SinkSettings settings)
         if (settings.IdempotencyHeader.Length > 0)
         {
             var (topic, partition, offset) = first.Record.Origin;
-            headers = [.. headers, new(settings.IdempotencyHeader, batch.Count == 1 ? $"{topic}-{partition}-{offset}" : $"{topic}-{partition}-{offset}-{last.Offset}")];
+            headers =
+            [
+                .. headers,
+                new(settings.IdempotencyHeader, batch.Count == 1 ? $"{topic}-{partition}-{offset}" : $"{topic}-{partition}-{offset}-{last.Offset}")
+            ];
         }
 
-        return new HttpCall(first.Method, first.Address) { Headers = headers, Body = first.Method == HttpMethod.Delete && first.Body.IsEmpty ? null : Join(batch) };
+        return new HttpCall(first.Method, first.Address)
+        {
+            Headers = headers,
+            Body = first.Method == HttpMethod.Delete && first.Body.IsEmpty ? null : Join(batch)
+        };
     }
 
     private static string Fill(Template template, SinkRecord record, Func<string, string> escape)
@@ -80,7 +93,13 @@ internal sealed class SinkRequests(SinkSettings settings)
     {
         if (!headers.Any(header => header.Key.Equals("Content-Type", StringComparison.OrdinalIgnoreCase)))
         {
-            headers.Add(new("Content-Type", settings.MediaType ?? (settings.QuotesTexts || !RecordText.IsPlain(value) ? "application/json" : value is string ? "text/plain; charset=utf-8" : "application/octet-stream")));
+            headers.Add(
+                new(
+                    "Content-Type",
+                    settings.MediaType
+                        ?? (settings.QuotesTexts || !RecordText.IsPlain(value) ? "application/json"
+                            : value is string ? "text/plain; charset=utf-8"
+                            : "application/octet-stream")));
         }
 
         return headers;

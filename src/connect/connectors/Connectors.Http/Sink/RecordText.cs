@@ -7,14 +7,14 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>Keys and values as texts and JSON, in the forms of Kafka's JSON converter without schemas.</summary>
+/// <summary>Keys and values as strings and JSON, in the forms of Kafka's JSON converter without schemas.</summary>
 internal static class RecordText
 {
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public static bool IsPlain(object value) => value is string or byte[];
 
-    /// <summary>Texts as they are, everything else as JSON.</summary>
+    /// <summary>Strings and bytes as they are, everything else as JSON.</summary>
     public static string? Of(object? value) => value switch
     {
         null => null,
@@ -34,7 +34,7 @@ internal static class RecordText
         return buffer.WrittenMemory;
     }
 
-    /// <summary>A field, also within others: <c>address.city</c>.</summary>
+    /// <summary>Finds a field by its path: <c>address.city</c>.</summary>
     /// <returns>Null where there is none.</returns>
     public static object? Find(object? value, string path)
     {

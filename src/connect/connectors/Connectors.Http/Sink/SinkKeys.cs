@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>The settings of the sink: those of Aiven's connector and those of Confluent's, which have other names for the same.</summary>
+/// <summary>The settings of the sink: those of Aiven's connector, and Confluent's names for the same things.</summary>
 internal static class SinkKeys
 {
     public const string Url = "http.url";
@@ -46,44 +46,113 @@ internal static class SinkKeys
 
     public static ConfigDefinition Definition() =>
     [
-        new(Url, ConfigType.String, "Where records are sent. ${topic}, ${key} and ${FIELD} stand for what a record has.") { Importance = ConfigImportance.High, Group = "Request", Width = ConfigWidth.Long },
-        new(ApiUrl, ConfigType.String, "The same, with the defaults of Confluent's connector.") { Importance = ConfigImportance.High, Group = "Request", Width = ConfigWidth.Long },
-        new(Method, ConfigType.String, "The method of the requests.") { Default = "POST", Importance = ConfigImportance.High, Group = "Request", AllowedValues = ["POST", "PUT", "PATCH", "DELETE"] },
+        new(Url, ConfigType.String, "Where records are sent. ${topic}, ${key} and ${FIELD} stand for what a record has.")
+        {
+            Importance = ConfigImportance.High, Group = "Request", Width = ConfigWidth.Long
+        },
+        new(ApiUrl, ConfigType.String, "The same, with the defaults of Confluent's connector.")
+        {
+            Importance = ConfigImportance.High, Group = "Request", Width = ConfigWidth.Long
+        },
+        new(Method, ConfigType.String, "The method of the requests.")
+        {
+            Default = "POST", Importance = ConfigImportance.High, Group = "Request", AllowedValues = ["POST", "PUT", "PATCH", "DELETE"]
+        },
         new(MoreHeaders, ConfigType.String, "Headers: name:value,name2:value2.") { Default = "", Group = "Request" },
         new(Headers, ConfigType.String, "Headers: name:value|name2:value2.") { Default = "", Group = "Request" },
-        new(HeaderSeparator, ConfigType.String, "What stands between them.") { Default = "|", Group = "Request", Importance = ConfigImportance.Low, FindProblem = value => ((string)value).Length == 1 ? null : "It must be one character" },
+        new(HeaderSeparator, ConfigType.String, "What stands between them.")
+        {
+            Default = "|", Group = "Request", Importance = ConfigImportance.Low,
+            FindProblem = value => ((string)value).Length == 1 ? null : "It must be one character"
+        },
         new(SecretHeaders, ConfigType.Password, "The same for headers with secrets, such as X-Api-Key:…") { Group = "Request" },
-        new(MediaType, ConfigType.String, "The header Content-Type. Left out, it is that of the records.") { Group = "Request", Importance = ConfigImportance.Low },
-        new(IdempotencyHeader, ConfigType.String, "The header with topic, partition and offset of a record, by which a service knows what it has had. Empty for none.") { Default = "Idempotency-Key", Group = "Request", Importance = ConfigImportance.Low },
-        new(AuthType, ConfigType.String, "How the sink identifies itself.") { Importance = ConfigImportance.High, Group = "Authentication", AllowedValues = ["none", "static", "basic", "oauth2"] },
-        new(OtherAuthType, ConfigType.String, "The same, with the words of Confluent's connector.") { Group = "Authentication", AllowedValues = ["NONE", "BASIC", "BEARER", "OAUTH2"] },
+        new(MediaType, ConfigType.String, "The header Content-Type. Left out, it is that of the records.")
+        {
+            Group = "Request", Importance = ConfigImportance.Low
+        },
+        new(
+            IdempotencyHeader, ConfigType.String,
+            "The header with topic, partition and offset of a record, by which a service knows what it has had. Empty for none.")
+        {
+            Default = "Idempotency-Key", Group = "Request", Importance = ConfigImportance.Low
+        },
+        new(AuthType, ConfigType.String, "How the sink identifies itself.")
+        {
+            Importance = ConfigImportance.High, Group = "Authentication", AllowedValues = ["none", "static", "basic", "oauth2"]
+        },
+        new(OtherAuthType, ConfigType.String, "The same, with the words of Confluent's connector.")
+        {
+            Group = "Authentication", AllowedValues = ["NONE", "BASIC", "BEARER", "OAUTH2"]
+        },
         new(StaticAuth, ConfigType.Password, "The header Authorization, for static.") { Group = "Authentication" },
         new(User, ConfigType.String, "The user, for basic.") { Group = "Authentication" },
         new(Secret, ConfigType.Password, "The user's password.") { Group = "Authentication" },
         new(BearerToken, ConfigType.Password, "The token, for BEARER.") { Group = "Authentication" },
         .. OAuth2Keys.All(),
         new(TokenUrl, ConfigType.String, "Another name of oauth2.access.token.url.") { Group = "Authentication", Importance = ConfigImportance.Low },
-        new(TokenProperty, ConfigType.String, "Another name of oauth2.response.token.property.") { Group = "Authentication", Importance = ConfigImportance.Low },
-        new(TokenMode, ConfigType.String, "Another name of oauth2.client.authorization.mode.") { Group = "Authentication", Importance = ConfigImportance.Low, AllowedValues = ["header", "url"] },
-        new(BodyFormat, ConfigType.String, "Whether texts are sent as they are, or as JSON texts in quotes. Everything else is JSON.") { Group = "Body", AllowedValues = ["string", "json"] },
-        new(Decimals, ConfigType.String, "How decimals are written in JSON.") { Default = "BASE64", Group = "Body", Importance = ConfigImportance.Low, AllowedValues = ["BASE64", "NUMERIC"] },
-        new(Batching, ConfigType.Boolean, "Whether a request has several records.") { Default = "false", Importance = ConfigImportance.High, Group = "Batches" },
-        new(BatchSize, ConfigType.Int, "The most records in a request: 500 with batching.enabled, otherwise 1.") { Group = "Batches", FindProblem = SourceKeys.AtLeast(1) },
+        new(TokenProperty, ConfigType.String, "Another name of oauth2.response.token.property.")
+        {
+            Group = "Authentication", Importance = ConfigImportance.Low
+        },
+        new(TokenMode, ConfigType.String, "Another name of oauth2.client.authorization.mode.")
+        {
+            Group = "Authentication", Importance = ConfigImportance.Low, AllowedValues = ["header", "url"]
+        },
+        new(BodyFormat, ConfigType.String, "Whether texts are sent as they are, or as JSON texts in quotes. Everything else is JSON.")
+        {
+            Group = "Body", AllowedValues = ["string", "json"]
+        },
+        new(Decimals, ConfigType.String, "How decimals are written in JSON.")
+        {
+            Default = "BASE64", Group = "Body", Importance = ConfigImportance.Low, AllowedValues = ["BASE64", "NUMERIC"]
+        },
+        new(Batching, ConfigType.Boolean, "Whether a request has several records.")
+        {
+            Default = "false", Importance = ConfigImportance.High, Group = "Batches"
+        },
+        new(BatchSize, ConfigType.Int, "The most records in a request: 500 with batching.enabled, otherwise 1.")
+        {
+            Group = "Batches", FindProblem = SourceKeys.AtLeast(1)
+        },
         new(BatchPrefix, ConfigType.String, "What stands before the records of a request.") { Group = "Batches" },
         new(BatchSuffix, ConfigType.String, "What stands after them: a line break, or nothing with http.api.url.") { Group = "Batches" },
         new(BatchSeparator, ConfigType.String, "What stands between them: a line break, or a comma with http.api.url.") { Group = "Batches" },
         new(AsArray, ConfigType.Boolean, "Whether the records of a request are a JSON array.") { Default = "false", Group = "Batches" },
-        new(NullValues, ConfigType.String, "What becomes of records without a value: they are left out, sent as DELETE, or rejected.") { Group = "Body", AllowedValues = ["ignore", "delete", "fail"] },
-        new(Retries, ConfigType.Int, "How often a request is repeated before its records are rejected. Left out, it is repeated until it works.") { Group = "Delivery", FindProblem = SourceKeys.AtLeast(0) },
-        new(Backoff, ConfigType.Long, "The pause before the first repetition. It doubles each time, up to a minute.") { Default = "3000", Group = "Delivery", FindProblem = SourceKeys.AtLeast(0) },
-        new(RetryCodes, ConfigType.String, "The statuses after which a request is repeated: 400-499,503-.") { Default = "408,425,429,500-", Group = "Delivery", Importance = ConfigImportance.Low, FindProblem = SourceKeys.FindRangeProblem },
-        new(TimeoutSeconds, ConfigType.Int, "The longest wait for an answer, in seconds.") { Default = "30", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = SourceKeys.AtLeast(1) },
-        new(RequestTimeout, ConfigType.Long, "The same in milliseconds.") { Group = "Connection", Importance = ConfigImportance.Low, FindProblem = SourceKeys.AtLeast(1) },
-        new(ConnectTimeout, ConfigType.Long, "The longest wait for a connection.") { Default = "30000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = SourceKeys.AtLeast(1) },
+        new(NullValues, ConfigType.String, "What becomes of records without a value: they are left out, sent as DELETE, or rejected.")
+        {
+            Group = "Body", AllowedValues = ["ignore", "delete", "fail"]
+        },
+        new(Retries, ConfigType.Int, "How often a request is repeated before its records are rejected. Left out, it is repeated until it works.")
+        {
+            Group = "Delivery", FindProblem = SourceKeys.AtLeast(0)
+        },
+        new(Backoff, ConfigType.Long, "The pause before the first repetition. It doubles each time, up to a minute.")
+        {
+            Default = "3000", Group = "Delivery", FindProblem = SourceKeys.AtLeast(0)
+        },
+        new(RetryCodes, ConfigType.String, "The statuses after which a request is repeated: 400-499,503-.")
+        {
+            Default = "408,425,429,500-", Group = "Delivery", Importance = ConfigImportance.Low, FindProblem = SourceKeys.FindRangeProblem
+        },
+        new(TimeoutSeconds, ConfigType.Int, "The longest wait for an answer, in seconds.")
+        {
+            Default = "30", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = SourceKeys.AtLeast(1)
+        },
+        new(RequestTimeout, ConfigType.Long, "The same in milliseconds.")
+        {
+            Group = "Connection", Importance = ConfigImportance.Low, FindProblem = SourceKeys.AtLeast(1)
+        },
+        new(ConnectTimeout, ConfigType.Long, "The longest wait for a connection.")
+        {
+            Default = "30000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = SourceKeys.AtLeast(1)
+        },
         new(ProxyHost, ConfigType.String, "The proxy.") { Group = "Connection", Importance = ConfigImportance.Low },
         new(ProxyPort, ConfigType.Int, "Its port.") { Default = "3128", Group = "Connection", Importance = ConfigImportance.Low },
         new(ProxyUser, ConfigType.String, "Its user.") { Group = "Connection", Importance = ConfigImportance.Low },
         new(ProxySecret, ConfigType.Password, "Its user's password.") { Group = "Connection", Importance = ConfigImportance.Low },
-        new(TrustAll, ConfigType.Boolean, "Whether every certificate is accepted. Not for production.") { Default = "false", Group = "Connection", Importance = ConfigImportance.Low },
+        new(TrustAll, ConfigType.Boolean, "Whether every certificate is accepted. Not for production.")
+        {
+            Default = "false", Group = "Connection", Importance = ConfigImportance.Low
+        },
     ];
 }

@@ -19,16 +19,21 @@ internal sealed class AnswerReader
     {
         _list = Read(SourceKeys.List, config.GetString(SourceKeys.List));
         _record = Read(SourceKeys.Record, config.GetString(SourceKeys.Record));
-        var named = PairList.Parse(SourceKeys.OffsetPointers, config.GetString(SourceKeys.OffsetPointers)).Select(one => (Name: one.Key, Pointer: Read(SourceKeys.OffsetPointers, one.Value))).ToList();
+        var named = PairList.Parse(SourceKeys.OffsetPointers, config.GetString(SourceKeys.OffsetPointers))
+            .Select(one => (Name: one.Key, Pointer: Read(SourceKeys.OffsetPointers, one.Value))).ToList();
         var old = config.Find(SourceKeys.KeyPointers)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
-        _keys = old.Length > 0 ? [.. old.Select(one => Read(SourceKeys.KeyPointers, one))] : [.. named.Where(one => one.Name == Position.KeyName).Select(one => one.Pointer)];
-        _time = config.Find(SourceKeys.TimePointer) is { Length: > 0 } pointer ? Read(SourceKeys.TimePointer, pointer) : named.FirstOrDefault(one => one.Name == Position.TimeName).Pointer;
+        _keys = old.Length > 0
+            ? [.. old.Select(one => Read(SourceKeys.KeyPointers, one))]
+            : [.. named.Where(one => one.Name == Position.KeyName).Select(one => one.Pointer)];
+        _time = config.Find(SourceKeys.TimePointer) is { Length: > 0 } pointer
+            ? Read(SourceKeys.TimePointer, pointer)
+            : named.FirstOrDefault(one => one.Name == Position.TimeName).Pointer;
         _properties = [.. named.Where(one => one.Name is not (Position.KeyName or Position.TimeName))];
         _formats = config.Find(SourceKeys.TimePattern) is { Length: > 0 } pattern ? Moments.ToFormats(pattern) : null;
         _zone = TimeZoneInfo.FindSystemTimeZoneById(config.GetString(SourceKeys.TimeZone));
     }
 
-    /// <summary>Whether records have times, by which new ones are known.</summary>
+    /// <summary>Whether records have timestamps, by which new records are recognized.</summary>
     public bool HasTimes => _time is not null;
 
     public bool HasProperties => _properties.Count > 0;
@@ -61,8 +66,11 @@ internal sealed class AnswerReader
     {
         const string Subject = "a record of the answer";
         var value = _record.Get(record, Subject);
-        var key = string.Join('+', _keys.Select(pointer => JsonPointer.TextOf(pointer.Get(record, Subject))).Where(one => !string.IsNullOrEmpty(one)));
-        return new Item(key.Length > 0 ? key : Item.KeyFor(value), ReadTime(record), _properties.ToDictionary(one => one.Name, one => JsonPointer.TextOf(one.Pointer.Get(record, Subject))), value);
+        var key = string.Join(
+            '+', _keys.Select(pointer => JsonPointer.TextOf(pointer.Get(record, Subject))).Where(one => !string.IsNullOrEmpty(one)));
+        return new Item(
+            key.Length > 0 ? key : Item.KeyFor(value), ReadTime(record),
+            _properties.ToDictionary(one => one.Name, one => JsonPointer.TextOf(one.Pointer.Get(record, Subject))), value);
     }
 
     private DateTimeOffset? ReadTime(JsonElement record)
@@ -72,10 +80,12 @@ internal sealed class AnswerReader
             return null;
         }
 
-        var text = JsonPointer.TextOf(_time.Get(record, "a record of the answer")) ?? throw new ConnectException($"A record of the answer has null for its time at {_time.Text}.");
+        var text = JsonPointer.TextOf(_time.Get(record, "a record of the answer"))
+            ?? throw new ConnectException($"A record of the answer has null for its time at {_time.Text}.");
         return (_formats is null ? Moments.TryRead(text, _zone, out var time) : Moments.TryRead(text, _formats, _zone, out time))
             ? time
-            : throw new ConnectException($"A record of the answer has '{text}' at {_time.Text}, which is no time{(_formats is null ? "" : $" by {SourceKeys.TimePattern}")}.");
+            : throw new ConnectException(
+                $"A record of the answer has '{text}' at {_time.Text}, which is no time{(_formats is null ? "" : $" by {SourceKeys.TimePattern}")}.");
     }
 }
 
@@ -85,7 +95,8 @@ internal static class PairList
     /// <exception cref="ConfigException">A pair lacks its equals sign.</exception>
     public static IReadOnlyList<KeyValuePair<string, string>> Parse(string setting, string text) =>
     [
-        .. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(pair => pair.IndexOf('=', StringComparison.Ordinal) is > 0 and var equals
+        .. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .Select(pair => pair.IndexOf('=', StringComparison.Ordinal) is > 0 and var equals
             ? KeyValuePair.Create(pair[..equals].Trim(), pair[(equals + 1)..].Trim())
             : throw new ConfigException($"{setting}: '{pair}' is no pair such as name=value.")),
     ];

@@ -4,7 +4,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>What stands in <c>${…}</c>: a property of the offset, and what is made of it. A part of FreeMarker's language.</summary>
+/// <summary>
+/// The expression inside <c>${…}</c>: a property of the offset, and the functions applied to it. A subset of FreeMarker's language.
+/// </summary>
 internal sealed class Expression
 {
     private const string Namespace = "offset.";
@@ -14,13 +16,13 @@ internal sealed class Expression
 
     private Expression(string name) => Name = name;
 
-    /// <summary>Of the property.</summary>
+    /// <summary>The name of the property.</summary>
     public string Name { get; }
 
     /// <summary>Whether the result is escaped already.</summary>
     public bool IsEscaped { get; private set; }
 
-    /// <exception cref="ConfigException">It is wrong, or not known here.</exception>
+    /// <exception cref="ConfigException">The expression is invalid or not supported.</exception>
     public static Expression Parse(string text)
     {
         var rest = text.Trim();
@@ -60,10 +62,15 @@ internal sealed class Expression
     }
 
     private static ConfigException Unknown(string text) =>
-        new($"'${{{text}}}' is not known here. Known are ${{offset.NAME}}, ${{offset.NAME!'otherwise'}}, + and - with a number, and ?datetime.iso, ?long, ?number, ?string['yyyy-MM-dd'], ?url, ?json_string, ?trim, ?upper_case and ?lower_case.");
+        new(
+            $"'${{{text}}}' is not known here. Known are ${{offset.NAME}}, ${{offset.NAME!'otherwise'}}, + and - with a number, and ?datetime.iso, "
+            + "?long, ?number, ?string['yyyy-MM-dd'], ?url, ?json_string, ?trim, ?upper_case and ?lower_case.");
 
     private static DateTimeOffset TimeOf(object value) =>
-        value as DateTimeOffset? ?? (Moments.TryRead((string)value, TimeZoneInfo.Utc, out var time) ? time : throw new ConnectException($"The offset has '{value}', which is no time."));
+        value as DateTimeOffset?
+            ?? (Moments.TryRead((string)value, TimeZoneInfo.Utc, out var time)
+                ? time
+                : throw new ConnectException($"The offset has '{value}', which is no time."));
 
     private static decimal NumberOf(object value) => value switch
     {
@@ -73,7 +80,7 @@ internal sealed class Expression
         _ => throw new ConnectException($"The offset has '{value}', which is no number."),
     };
 
-    /// <returns>What follows.</returns>
+    /// <returns>The rest of the expression after this step.</returns>
     private string AddStep(string rest, string whole)
     {
         switch (rest[0])
@@ -84,7 +91,9 @@ internal sealed class Expression
             case '+' or '-':
                 var digits = rest[1..].TrimStart();
                 var length = digits.AsSpan().IndexOfAnyExceptInRange('0', '9') is >= 0 and var found ? found : digits.Length;
-                var number = length is > 0 and < 19 ? decimal.Parse(digits[..length], CultureInfo.InvariantCulture) * (rest[0] == '-' ? -1 : 1) : throw Unknown(whole);
+                var number = length is > 0 and < 19
+                    ? decimal.Parse(digits[..length], CultureInfo.InvariantCulture) * (rest[0] == '-' ? -1 : 1)
+                    : throw Unknown(whole);
                 _steps.Add(value => NumberOf(value) + number);
                 return digits[length..];
             case '?':
@@ -139,7 +148,7 @@ internal sealed class Expression
         return rest;
     }
 
-    /// <summary>Reads a text in quotes, or a number.</summary>
+    /// <summary>Reads a quoted string, or a number.</summary>
     private static string ReadQuoted(string text, out string after)
     {
         if (text is ['\'' or '"', ..] && text.IndexOf(text[0], 1) is > 0 and var close)

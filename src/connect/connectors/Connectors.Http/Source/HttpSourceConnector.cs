@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>Asks an HTTP service for JSON, again and again, and brings its new records into a topic.</summary>
+/// <summary>Polls an HTTP service for JSON, and writes its new records to a topic.</summary>
 [Plugin("com.github.castorm.kafka.connect.http.HttpSourceConnector")]
 public sealed class HttpSourceConnector : SourceConnector
 {
@@ -20,7 +20,9 @@ public sealed class HttpSourceConnector : SourceConnector
         Check(SourceKeys.AuthType, () => SourceConnection.Create(config).Dispose());
         if (config.Find(SourceKeys.NextParam) is { Length: > 0 } && config.Find(SourceKeys.NextPointer) is not { Length: > 0 })
         {
-            problems.Add(new ConfigProblem(SourceKeys.NextParam, $"The token for {SourceKeys.NextParam} is found with {SourceKeys.NextPointer}, which is missing."));
+            problems.Add(
+                new ConfigProblem(
+                    SourceKeys.NextParam, $"The token for {SourceKeys.NextParam} is found with {SourceKeys.NextPointer}, which is missing."));
         }
 
         return new(problems);
@@ -45,7 +47,8 @@ public sealed class HttpSourceConnector : SourceConnector
     }
 
     /// <summary>One task: the requests follow each other.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) => new([_settings]);
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+        new([_settings]);
 
     public override SourceTask CreateTask() => new HttpSourceTask();
 

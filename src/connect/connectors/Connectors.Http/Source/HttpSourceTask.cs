@@ -6,7 +6,7 @@ namespace Milena.Connectors.Http;
 /// <summary>Asks a service for records, with a pause between two requests. Each call makes one request at most.</summary>
 internal sealed class HttpSourceTask : SourceTask
 {
-    /// <summary>The longest wait for the next request: others may ask for the task meanwhile.</summary>
+    /// <summary>The longest wait within one poll, because the worker may need the task meanwhile.</summary>
     private const long LongestWaitMs = 5000;
     private const string Trouble = "service";
 
@@ -30,7 +30,9 @@ internal sealed class HttpSourceTask : SourceTask
         _mapper = new RecordMapper(config.GetString(SourceKeys.Topic), SourceKeys.ClassOf(config, SourceKeys.Mapper));
         (_process, _skip) = (StatusCodes.Parse(config.GetString(SourceKeys.ProcessCodes)), StatusCodes.Parse(config.GetString(SourceKeys.SkipCodes)));
         _interval = config.GetMs(SourceKeys.Interval);
-        _catchUpInterval = SourceKeys.ClassOf(config, SourceKeys.Timer) == "FixedIntervalTimer" ? _interval : config.GetMs(SourceKeys.CatchUpInterval);
+        _catchUpInterval = SourceKeys.ClassOf(config, SourceKeys.Timer) == "FixedIntervalTimer"
+            ? _interval
+            : config.GetMs(SourceKeys.CatchUpInterval);
         var filter = SourceKeys.ClassOf(config, SourceKeys.Filter) switch
         {
             "PassthroughRecordFilterFactory" => SeenFilter.None,
@@ -51,12 +53,14 @@ internal sealed class HttpSourceTask : SourceTask
             : $"All records of each answer are sent: without a timestamp in {SourceKeys.OffsetPointers}, new ones are not known.");
     }
 
-    /// <exception cref="ConfigException">It is wrong.</exception>
+    /// <exception cref="ConfigException">The initial offset is invalid.</exception>
     public static Position First(ConfigValues config)
     {
         try
         {
-            return Position.From(PairList.Parse(SourceKeys.InitialOffset, config.GetString(SourceKeys.InitialOffset)).ToDictionary(one => one.Key, one => (object?)one.Value));
+            return Position.From(
+                PairList.Parse(SourceKeys.InitialOffset, config.GetString(SourceKeys.InitialOffset))
+                    .ToDictionary(one => one.Key, one => (object?)one.Value));
         }
         catch (ConnectException e) when (e is not ConfigException)
         {
@@ -137,7 +141,7 @@ internal sealed class HttpSourceTask : SourceTask
             return records;
         }
 
-        // Old records mean that more of them wait: the service sends a part of them each time.
+        // If the newest record is old, the source is behind: the service returns only part of its backlog each time.
         var isBehind = _progress.Time is { } newest && newest != before && newest < DateTimeOffset.UtcNow - _interval;
         EndList(isBehind ? _catchUpInterval : _interval);
         return records;

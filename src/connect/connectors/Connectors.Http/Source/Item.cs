@@ -7,18 +7,18 @@ using System.Text.Json;
 namespace Milena.Connectors.Http;
 
 /// <summary>One record of an answer.</summary>
-/// <param name="Time">Null where no pointer names one.</param>
-/// <param name="Properties">For the next request.</param>
+/// <param name="Time">Null if no timestamp pointer is configured.</param>
+/// <param name="Properties">The values for the next request.</param>
 internal sealed record Item(string Key, DateTimeOffset? Time, IReadOnlyDictionary<string, string?> Properties, JsonElement Value)
 {
     private const int HashBytes = 6;
 
-    /// <summary>Tells records of one time apart, also two versions of one record. 48 bits.</summary>
+    /// <summary>A 48-bit hash that distinguishes records with the same timestamp, including two versions of one record.</summary>
     public long Hash { get; } = HashOf(Key, Value);
 
     public static string KeyFor(JsonElement value) => new Guid(SHA256.HashData(JsonMarshal.GetRawUtf8Value(value)).AsSpan(0, 16)).ToString();
 
-    /// <summary>Eight characters for each.</summary>
+    /// <summary>Encodes hashes in Base64, eight characters each.</summary>
     public static string WriteHashes(ReadOnlySpan<long> hashes)
     {
         var bytes = new byte[hashes.Length * HashBytes];
@@ -32,7 +32,7 @@ internal sealed record Item(string Key, DateTimeOffset? Time, IReadOnlyDictionar
         return Convert.ToBase64String(bytes);
     }
 
-    /// <returns>Null where the text is none of <see cref="WriteHashes"/>.</returns>
+    /// <returns>Null if the string was not written by <see cref="WriteHashes"/>.</returns>
     public static long[]? ReadHashes(string text)
     {
         var bytes = new byte[text.Length];

@@ -5,7 +5,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>A place in JSON (RFC 6901), such as <c>/items/0/id</c>. A slash alone means all of it, and so does nothing.</summary>
+/// <summary>A JSON pointer (RFC 6901), such as <c>/items/0/id</c>. A single slash or an empty string means the whole document.</summary>
 internal sealed class JsonPointer
 {
     private static readonly JsonSerializerOptions Compact = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -20,14 +20,19 @@ internal sealed class JsonPointer
 
     public bool IsRoot => _steps.Length == 0;
 
-    /// <exception cref="ConfigException">The text is no pointer.</exception>
+    /// <exception cref="ConfigException">The string is not a pointer.</exception>
     public static JsonPointer Parse(string text)
     {
         text = text.Trim();
         return text switch
         {
             "" or "/" => Root,
-            ['/', ..] => new JsonPointer(text, [.. text[1..].Split('/').Select(step => step.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal))]),
+            ['/', ..] => new JsonPointer(
+                text,
+                [
+                    .. text[1..].Split('/')
+                        .Select(step => step.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal))
+                ]),
             _ => throw new ConfigException($"'{text}' is no JSON pointer: it begins with a slash, as in /{text.Replace('.', '/')}."),
         };
     }
@@ -41,7 +46,8 @@ internal sealed class JsonPointer
             {
                 json = member;
             }
-            else if (json.ValueKind == JsonValueKind.Array && int.TryParse(step, NumberStyles.None, CultureInfo.InvariantCulture, out var index) && index < json.GetArrayLength())
+            else if (json.ValueKind == JsonValueKind.Array && int.TryParse(step, NumberStyles.None, CultureInfo.InvariantCulture, out var index)
+                && index < json.GetArrayLength())
             {
                 json = json[index];
             }
@@ -54,10 +60,11 @@ internal sealed class JsonPointer
         return json;
     }
 
-    /// <exception cref="ConnectException">There is nothing. The message names what there is.</exception>
-    public JsonElement Get(JsonElement json, string subject) => Find(json) ?? throw new ConnectException($"There is nothing at {Text} in {subject}, which {Describe(json)}.");
+    /// <exception cref="ConnectException">Nothing is at the pointer. The message describes what the JSON has.</exception>
+    public JsonElement Get(JsonElement json, string subject) =>
+        Find(json) ?? throw new ConnectException($"There is nothing at {Text} in {subject}, which {Describe(json)}.");
 
-    /// <summary>Texts without their quotes; everything else as compact JSON. Null for null.</summary>
+    /// <summary>Strings without their quotes; everything else as compact JSON. Null for JSON null.</summary>
     public static string? TextOf(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Null or JsonValueKind.Undefined => null,

@@ -4,21 +4,23 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>Times as services write them, and patterns for them in the letters of Java.</summary>
+/// <summary>Reads and writes times as services use them, with patterns in Java's syntax.</summary>
 internal static class Moments
 {
-    /// <summary>Numbers below are seconds since 1970, and above milliseconds: until the year 5138, no time is both.</summary>
+    /// <summary>Smaller numbers are seconds since 1970, larger ones milliseconds. As seconds, this limit is in the year 5138.</summary>
     private const decimal FirstMilliseconds = 100_000_000_000;
 
     /// <summary>In ISO 8601, with as many groups of three decimals as Java writes.</summary>
     public static string Write(DateTimeOffset time)
     {
         var fraction = time.Ticks % TimeSpan.TicksPerSecond;
-        return time.UtcDateTime.ToString(fraction == 0 ? "yyyy-MM-dd'T'HH:mm:ss'Z'" : fraction % 10_000 == 0 ? "yyyy-MM-dd'T'HH:mm:ss.fff'Z'" : "yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'", CultureInfo.InvariantCulture);
+        return time.UtcDateTime.ToString(
+            fraction == 0 ? "yyyy-MM-dd'T'HH:mm:ss'Z'" : fraction % 10_000 == 0 ? "yyyy-MM-dd'T'HH:mm:ss.fff'Z'" : "yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'",
+            CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Reads a number of seconds or milliseconds, or a text such as <c>2026-01-31T12:00:00.5+0100</c>.</summary>
-    /// <param name="zone">Of times that name none.</param>
+    /// <summary>Reads a number of seconds or milliseconds, or a string such as <c>2026-01-31T12:00:00.5+0100</c>.</summary>
+    /// <param name="zone">The zone of times that name none.</param>
     public static bool TryRead(string text, TimeZoneInfo zone, out DateTimeOffset time)
     {
         if (decimal.TryParse(text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
@@ -47,9 +49,9 @@ internal static class Moments
         return isRead;
     }
 
-    /// <summary>The formats of .NET for a pattern of Java. What stands in brackets may be left out.</summary>
-    /// <param name="isForUtc">Whether times in UTC are written, and not times of any zone read.</param>
-    /// <exception cref="ConfigException">It has letters that are not known here.</exception>
+    /// <summary>Translates a Java pattern to .NET formats. Parts in brackets are optional.</summary>
+    /// <param name="isForUtc">True for writing times in UTC, false for reading times of any zone.</param>
+    /// <exception cref="ConfigException">The pattern has unsupported letters.</exception>
     public static string[] ToFormats(string pattern, bool isForUtc = false)
     {
         var begin = pattern.IndexOf('[', StringComparison.Ordinal);
@@ -88,7 +90,9 @@ internal static class Moments
                 ('z', true) => "'UTC'",
                 ('X' or 'x' or 'Z', false) => "K",
                 (':' or '/', _) => $"\\{letter}",
-                _ when char.IsAsciiLetter(letter) => throw new ConfigException($"The letter {letter} in the pattern '{pattern}' is not known here. Known are y, M, d, H, h, m, s, S, a, E, X and Z."),
+                _ when char.IsAsciiLetter(letter) =>
+                    throw new ConfigException(
+                        $"The letter {letter} in the pattern '{pattern}' is not known here. Known are y, M, d, H, h, m, s, S, a, E, X and Z."),
                 _ => new string(letter, count),
             });
             i += letter is ':' or '/' ? 1 : count;
@@ -98,5 +102,7 @@ internal static class Moments
     }
 
     private static DateTimeOffset InZone(DateTime moment, TimeZoneInfo zone) =>
-        moment.Kind == DateTimeKind.Utc ? new DateTimeOffset(moment) : new DateTimeOffset(moment, zone.GetUtcOffset(DateTime.SpecifyKind(moment, DateTimeKind.Unspecified))).ToUniversalTime();
+        moment.Kind == DateTimeKind.Utc
+            ? new DateTimeOffset(moment)
+            : new DateTimeOffset(moment, zone.GetUtcOffset(DateTime.SpecifyKind(moment, DateTimeKind.Unspecified))).ToUniversalTime();
 }

@@ -39,9 +39,9 @@ internal sealed class Pages(ConfigValues config)
     /// <summary>Begins with the first page.</summary>
     public void Restart() => (Link, _token, _records, _number, _last) = (null, null, 0, 0, []);
 
-    /// <summary>Looks for the page after this one, and asks for it from now on.</summary>
+    /// <summary>Finds the page after this one, and makes it the next to request.</summary>
     /// <returns>False where there is none.</returns>
-    /// <exception cref="ConnectException">It is the same one, or on another host.</exception>
+    /// <exception cref="ConnectException">The next page is the same page, or is on another host.</exception>
     public bool MoveNext(HttpAnswer answer, JsonElement json, IReadOnlyList<Item> items)
     {
         if (Counts)
@@ -49,7 +49,9 @@ internal sealed class Pages(ConfigValues config)
             var hashes = items.Select(item => item.Hash).ToArray();
             if (hashes.Length > 0 && hashes.SequenceEqual(_last))
             {
-                throw new ConnectException($"{answer.Service} answers with the same records again, and not with the next page: it does not know the parameter {_offsetParam ?? _numberParam}.");
+                throw new ConnectException(
+                    $"{answer.Service} answers with the same records again, and not with the next page: "
+                    + $"it does not know the parameter {_offsetParam ?? _numberParam}.");
             }
 
             (_last, _records, _number) = (hashes, _records + items.Count, _number + 1);
@@ -70,13 +72,15 @@ internal sealed class Pages(ConfigValues config)
 
         if (link.Host == answer.Address.Host && link.Scheme == Uri.UriSchemeHttp && answer.Address.Scheme == Uri.UriSchemeHttps)
         {
-            // Services behind a proxy do not know that they are asked over TLS.
+            // Keep TLS: a service behind a proxy does not know that it is called over TLS.
             link = new UriBuilder(link) { Scheme = Uri.UriSchemeHttps, Port = answer.Address.Port }.Uri;
         }
 
         if (!Addresses.AreOneService(answer.Address, link))
         {
-            throw new ConnectException($"{answer.Service} names a next page at another service, {HttpCaller.ServiceOf(link)}. It would get the headers of the requests, and is not asked.");
+            throw new ConnectException(
+                $"{answer.Service} names a next page at another service, {HttpCaller.ServiceOf(link)}. "
+                + "It would get the headers of the requests, and is not asked.");
         }
 
         Link = link != answer.Address ? link : throw Same(answer);

@@ -3,14 +3,17 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>How far a source has read: the last properties, and which records of that time it has had. Several may have the same one, and arrive at different times.</summary>
+/// <summary>
+/// How far a source has read: the last properties, and which records with the last timestamp it has seen. Several records may share a timestamp and
+/// still appear at different times.
+/// </summary>
 internal sealed class Position
 {
     public const string KeyName = "key";
     public const string TimeName = "timestamp";
     public const string SeenName = "milena.seen";
 
-    /// <summary>So many records of one time are told apart after a restart: offsets must fit into a record of their topic.</summary>
+    /// <summary>The maximum number of hashes stored for one timestamp, because an offset must fit into one record of the offsets topic.</summary>
     private const int MostStored = 60_000;
 
     private static readonly Dictionary<string, string?> Nothing = [];
@@ -39,11 +42,12 @@ internal sealed class Position
 
     public DateTimeOffset? Time { get; private set; }
 
-    /// <param name="offset">Ours, that of the connector that this one replaces, or what a user has set.</param>
-    /// <exception cref="ConnectException">It cannot be one.</exception>
+    /// <param name="offset">An offset from this connector, from the Java connector that it replaces, or from a user.</param>
+    /// <exception cref="ConnectException">The offset is invalid.</exception>
     public static Position From(IReadOnlyDictionary<string, object?> offset)
     {
-        var properties = offset.Where(one => one.Key != SeenName).ToDictionary(one => one.Key, one => Convert.ToString(one.Value, System.Globalization.CultureInfo.InvariantCulture));
+        var properties = offset.Where(one => one.Key != SeenName)
+            .ToDictionary(one => one.Key, one => Convert.ToString(one.Value, System.Globalization.CultureInfo.InvariantCulture));
         if (properties.GetValueOrDefault(TimeName) is { } time && !Moments.TryRead(time, TimeZoneInfo.Utc, out _))
         {
             throw new ConnectException($"The offset's {TimeName} is '{time}'. It must be a time such as 2026-01-31T12:00:00Z.");
@@ -52,13 +56,17 @@ internal sealed class Position
         return new Position(properties, offset.GetValueOrDefault(SeenName) is string seen ? Item.ReadHashes(seen) : null);
     }
 
-    /// <summary>How many equal records of this time there were.</summary>
-    public int CountOf(Item item) => _counts.GetValueOrDefault(item.Hash) is > 0 and var count ? count : _seenKey is not null && item.Key == _seenKey ? 1 : 0;
+    /// <summary>How many records equal to this one were seen with this timestamp.</summary>
+    public int CountOf(Item item) =>
+        _counts.GetValueOrDefault(item.Hash) is > 0 and var count ? count : _seenKey is not null && item.Key == _seenKey ? 1 : 0;
 
     /// <summary>Whether the item has the time of this position, or without times the same properties.</summary>
-    public bool IsAt(Item item) => item.Time is { } time ? time == Time : Time is null && item.Properties.Count > 0 && item.Properties.All(one => Properties.GetValueOrDefault(one.Key) == one.Value);
+    public bool IsAt(Item item) =>
+        item.Time is { } time
+            ? time == Time
+            : Time is null && item.Properties.Count > 0 && item.Properties.All(one => Properties.GetValueOrDefault(one.Key) == one.Value);
 
-    /// <returns>This position with the item, or a new one.</returns>
+    /// <returns>This position with the item added, or a new position if the item is past it.</returns>
     public Position Move(Item item)
     {
         var properties = new Dictionary<string, string?>(item.Properties) { [KeyName] = item.Key };
@@ -73,7 +81,7 @@ internal sealed class Position
         return next;
     }
 
-    /// <summary>To store with a record. It stays as it is when the position moves on.</summary>
+    /// <summary>A snapshot to store with a record. It does not change when the position advances.</summary>
     public IReadOnlyDictionary<string, object?> ToOffset() => new Offset(Properties, _seen, _seenCount);
 
     private void Add(long hash)
@@ -87,8 +95,8 @@ internal sealed class Position
         _counts[hash] = _counts.GetValueOrDefault(hash) + 1;
     }
 
-    /// <summary>Writes the hashes when it is stored, which happens to few offsets: there may be as many as records.</summary>
-    /// <param name="seen">Its first entries, up to the count, never change.</param>
+    /// <summary>An offset that encodes its hashes only when it is stored, because every record has an offset but few are stored.</summary>
+    /// <param name="seen">Shared with the position. Its first entries, up to the count, never change.</param>
     private sealed class Offset(IReadOnlyDictionary<string, string?> properties, long[] seen, int count) : IReadOnlyDictionary<string, object?>
     {
         private Dictionary<string, object?>? _all;

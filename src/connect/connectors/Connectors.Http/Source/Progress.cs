@@ -3,10 +3,10 @@ namespace Milena.Connectors.Http;
 /// <summary>Which records of an answer count as new.</summary>
 internal enum SeenFilter
 {
-    /// <summary>Those after the last time, and of that time those that have not come yet.</summary>
+    /// <summary>Records after the last timestamp, and unseen records with that timestamp.</summary>
     Offset,
 
-    /// <summary>Those after the last time.</summary>
+    /// <summary>Records after the last timestamp.</summary>
     Time,
 
     /// <summary>All.</summary>
@@ -15,7 +15,7 @@ internal enum SeenFilter
 
 internal enum ListOrder
 {
-    /// <summary>By the times of an answer's first and last record.</summary>
+    /// <summary>Inferred from the timestamps of an answer's first and last record.</summary>
     Implicit,
     Ascending,
     Descending,
@@ -24,10 +24,10 @@ internal enum ListOrder
 /// <summary>A record that is new, and the offset that is stored when it has arrived.</summary>
 internal readonly record struct NewItem(Item Item, IReadOnlyDictionary<string, object?> Offset);
 
-/// <summary>Finds the new records of answers, and how far the source has come with each. No I/O.</summary>
+/// <summary>Finds the new records in answers, and the offset of each. No I/O.</summary>
 /// <remarks>
-/// Records of one answer are taken in the order of their times, so that each has an offset of its own. Where a list has several pages, later ones may have older records. Then all offsets but
-/// that of the last record stay where the list began, and a source that is stopped in between reads the list again.
+/// The records of one answer are taken in timestamp order, so that each has its own offset. In a list with several pages, later pages may have older
+/// records. Then every offset except the last stays at the start of the list, and a source that stops midway reads the list again.
 /// </remarks>
 internal sealed class Progress(Position start, SeenFilter filter, ListOrder order)
 {
@@ -44,8 +44,8 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
     /// <summary>Whether a list with several pages is being read.</summary>
     public bool IsWithinList { get; private set; }
 
-    /// <param name="hasMore">Whether another page of the same list follows, if this one does not show that the rest is known.</param>
-    /// <param name="isComplete">Whether the rest of the list is known already.</param>
+    /// <param name="hasMore">Whether the service has another page of the same list.</param>
+    /// <param name="isComplete">Whether this page shows that the remaining pages hold only known records.</param>
     public IReadOnlyList<NewItem> Take(IReadOnlyList<Item> items, bool hasMore, out bool isComplete)
     {
         isComplete = false;
@@ -59,7 +59,7 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
         return TakePage(items, hasMore && !isComplete);
     }
 
-    /// <summary>Begins the list again: its pages cannot be read on.</summary>
+    /// <summary>Ends the current list, so that the next request starts from its first page.</summary>
     public void Restart() => (_newest, _held, _lastPage, IsWithinList) = (_position, null, [], false);
 
     private List<NewItem> TakeInOrder(IReadOnlyList<Item> items)
@@ -81,7 +81,7 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
         var page = new HashSet<long>(items.Select(item => item.Hash));
         var began = _position.ToOffset();
         var result = new List<NewItem>(items.Count + 1);
-        // Records that are added meanwhile move others to the next page.
+        // Skip records of the previous page: records that are added meanwhile push others onto the next page.
         foreach (var item in FindNew(InOrder(items)).Where(item => !_lastPage.Contains(item.Hash)).ToList())
         {
             if (_held is not null)
@@ -96,7 +96,7 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
             }
         }
 
-        // It outlives the answer that it stands in.
+        // Clone the held record, because it outlives the JSON document of its answer.
         _held = _held is null ? null : _held with { Value = _held.Value.Clone() };
         _lastPage = page;
         if (!hasMore)
@@ -120,7 +120,7 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
         return items.Any(item => item.Time is null) ? ascending : ascending.OrderBy(item => item.Time);
     }
 
-    /// <summary>An answer may have known records again. Where it has more equal ones than there were, the rest is new.</summary>
+    /// <summary>Filters out known records. If an answer has more equal records than were seen before, the extra ones are new.</summary>
     private List<Item> FindNew(IEnumerable<Item> items)
     {
         var again = new Dictionary<long, int>();

@@ -4,12 +4,16 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Http;
 
 /// <summary>Makes records for the topic, in one of three shapes.</summary>
-/// <param name="shape">The class that castorm's connector has for it, or ours.</param>
+/// <param name="shape">The name of the mapper class: one of castorm's connector, or Milena's own.</param>
 internal sealed class RecordMapper(string topic, string shape)
 {
     private static readonly Dictionary<string, object?> Partition = [];
 
-    private static readonly Schema KeySchema = Schema.OfStruct("com.github.castorm.kafka.connect.http.Key", new Field("key", Schema.String.Optional() with { Doc = "HTTP Record Key" })) with { Doc = "Message Key" };
+    private static readonly Schema KeySchema = Schema.OfStruct(
+        "com.github.castorm.kafka.connect.http.Key", new Field("key", Schema.String.Optional() with { Doc = "HTTP Record Key" })) with
+    {
+        Doc = "Message Key"
+    };
 
     private static readonly Schema ValueSchema = Schema.OfStruct(
         "com.github.castorm.kafka.connect.http.Value",
@@ -18,10 +22,10 @@ internal sealed class RecordMapper(string topic, string shape)
         new Field("timestamp", Schema.Int64.Optional() with { Doc = "HTTP Record Timestamp" })) with
     { Doc = "Message Value" };
 
-    /// <summary>Offsets of this connector, and of the one that it replaces, stand under this source partition.</summary>
+    /// <summary>The source partition of this connector's offsets, the same as in the Java connector that it replaces.</summary>
     public static IReadOnlyDictionary<string, object?> SourcePartition => Partition;
 
-    /// <exception cref="ConnectException">The JSON has texts that are none.</exception>
+    /// <exception cref="ConnectException">The JSON has a string that is not valid Unicode.</exception>
     public SourceRecord Map(Item item, IReadOnlyDictionary<string, object?> offset)
     {
         var time = item.Time ?? DateTimeOffset.UtcNow;
@@ -29,11 +33,19 @@ internal sealed class RecordMapper(string topic, string shape)
         {
             return shape switch
             {
-                "JsonSourceRecordMapper" => new SourceRecord(Partition, offset, topic, null, JsonData.Read(item.Value), Schema.String, item.Key, Timestamp: time),
-                "StringKvSourceRecordMapper" => new SourceRecord(Partition, offset, topic, Schema.String, JsonPointer.TextOf(item.Value) ?? "null", Schema.String, item.Key, Timestamp: time),
+                "JsonSourceRecordMapper" =>
+                    new SourceRecord(Partition, offset, topic, null, JsonData.Read(item.Value), Schema.String, item.Key, Timestamp: time),
+                "StringKvSourceRecordMapper" =>
+                    new SourceRecord(
+                        Partition, offset, topic, Schema.String, JsonPointer.TextOf(item.Value) ?? "null", Schema.String, item.Key, Timestamp: time),
                 _ => new SourceRecord(
                     Partition, offset, topic, ValueSchema,
-                    new Struct(ValueSchema) { ["value"] = JsonPointer.TextOf(item.Value) ?? "null", ["key"] = item.Key, ["timestamp"] = time.ToUnixTimeMilliseconds() },
+                    new Struct(ValueSchema)
+                    {
+                        ["value"] = JsonPointer.TextOf(item.Value) ?? "null",
+                        ["key"] = item.Key,
+                        ["timestamp"] = time.ToUnixTimeMilliseconds()
+                    },
                     KeySchema, new Struct(KeySchema) { ["key"] = item.Key }, Timestamp: time),
             };
         }
@@ -53,7 +65,7 @@ internal static class JsonData
         JsonValueKind.False => false,
         JsonValueKind.String => json.GetString(),
         JsonValueKind.Number when json.TryGetInt64(out var number) => number,
-        // Whole numbers that no type holds keep their digits.
+        // Integers that are too large for a long stay strings, so that they keep all digits.
         JsonValueKind.Number => json.GetRawText().AsSpan().IndexOfAny('.', 'e', 'E') >= 0 ? json.GetDouble() : json.GetRawText(),
         JsonValueKind.Array => json.EnumerateArray().Select(Read).ToList(),
         JsonValueKind.Object => ReadObject(json),

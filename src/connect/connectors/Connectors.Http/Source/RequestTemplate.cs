@@ -4,7 +4,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>Makes the requests of the source: each has values of the last record in it.</summary>
+/// <summary>Builds the requests of the source, filling in values from the last record.</summary>
 internal sealed class RequestTemplate
 {
     private static readonly Dictionary<string, string?> NoOffset = [];
@@ -51,7 +51,7 @@ internal sealed class RequestTemplate
         Addresses.Check(SourceKeys.Url, _url);
     }
 
-    /// <summary>Whether the service is told what has been read. Otherwise it answers with the same list each time.</summary>
+    /// <summary>Whether requests contain the offset. Otherwise the service answers with the same list each time.</summary>
     public bool UsesOffset => _url.UsesOffset || _body.UsesOffset || _params.Concat(_headers).Any(one => one.Value.UsesOffset);
 
     /// <param name="offset">Parameters and headers that need a value which is not there yet are left out.</param>
@@ -62,7 +62,11 @@ internal sealed class RequestTemplate
     {
         return new HttpCall(_method, page ?? MakeAddress(offset, pageParams))
         {
-            Headers = [.. _headers.Select(header => KeyValuePair.Create(header.Name, header.Value.Fill(offset, HeaderList.Clean)!)).Where(header => header.Value is not null)],
+            Headers =
+            [
+                .. _headers.Select(header => KeyValuePair.Create(header.Name, header.Value.Fill(offset, HeaderList.Clean)!))
+                    .Where(header => header.Value is not null)
+            ],
             Body = _body.Text.Length == 0 ? null : Encoding.UTF8.GetBytes(MakeBody(offset) ?? throw Lacking(SourceKeys.Body, _body, offset)),
         };
     }
@@ -80,7 +84,9 @@ internal sealed class RequestTemplate
     }
 
     private static ConnectException Lacking(string setting, Template template, IReadOnlyDictionary<string, string?> offset) =>
-        new($"{setting} needs a value for {template.Missing(offset)}, and no record was read yet. Set the first one: {SourceKeys.InitialOffset}: {template.Missing(offset).Split(", ")[0]}=…");
+        new(
+            $"{setting} needs a value for {template.Missing(offset)}, and no record was read yet. Set the first one: {SourceKeys.InitialOffset}: "
+            + $"{template.Missing(offset).Split(", ")[0]}=…");
 
     private Uri MakeAddress(IReadOnlyDictionary<string, string?> offset, IReadOnlyList<KeyValuePair<string, string>> pageParams)
     {
@@ -96,7 +102,11 @@ internal sealed class RequestTemplate
         var query = string.Join('&', all.Select(one => $"{Uri.EscapeDataString(one.Name)}={Uri.EscapeDataString(one.Value!)}"));
         var hash = text.IndexOf('#', StringComparison.Ordinal);
         text = hash < 0 ? text : text[..hash];
-        return Addresses.Parse(SourceKeys.Url, query.Length == 0 ? text : string.Create(CultureInfo.InvariantCulture, $"{text}{(text.Contains('?', StringComparison.Ordinal) ? "&" : "?")}{query}"));
+        return Addresses.Parse(
+            SourceKeys.Url,
+            query.Length == 0
+                ? text
+                : string.Create(CultureInfo.InvariantCulture, $"{text}{(text.Contains('?', StringComparison.Ordinal) ? "&" : "?")}{query}"));
     }
 
     private string? MakeBody(IReadOnlyDictionary<string, string?> offset) =>

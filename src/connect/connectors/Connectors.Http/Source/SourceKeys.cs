@@ -57,16 +57,32 @@ internal static class SourceKeys
 
     public static ConfigDefinition Definition() =>
     [
-        new(Url, ConfigType.String, "What is asked for. ${offset.NAME} stands for a value of the last record.") { IsRequired = true, Importance = ConfigImportance.High, Group = "Request", Width = ConfigWidth.Long },
+        new(Url, ConfigType.String, "What is asked for. ${offset.NAME} stands for a value of the last record.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, Group = "Request", Width = ConfigWidth.Long
+        },
         new(Topic, ConfigType.String, "The topic for the records.") { IsRequired = true, Importance = ConfigImportance.High, Group = "Records" },
-        new(Method, ConfigType.String, "The method of the requests.") { Default = "GET", Group = "Request", AllowedValues = ["GET", "POST", "PUT", "PATCH", "HEAD", "DELETE", "OPTIONS"] },
+        new(Method, ConfigType.String, "The method of the requests.")
+        {
+            Default = "GET", Group = "Request", AllowedValues = ["GET", "POST", "PUT", "PATCH", "HEAD", "DELETE", "OPTIONS"]
+        },
         new(Headers, ConfigType.String, "Headers of the requests: Name: Value, Name2: Value2.") { Default = "", Group = "Request" },
         new(SecretHeaders, ConfigType.Password, "The same for headers with secrets, such as X-Api-Key: …") { Group = "Request" },
-        new(Params, ConfigType.String, "What follows the question mark: name=value & name2=value2. Values are encoded here.") { Default = "", Group = "Request" },
+        new(Params, ConfigType.String, "What follows the question mark: name=value & name2=value2. Values are encoded here.")
+        {
+            Default = "", Group = "Request"
+        },
         new(Body, ConfigType.String, "The body of the requests.") { Default = "", Group = "Request" },
-        Class(Templates, "http.request.template.freemarker.BackwardsCompatibleFreeMarkerTemplateFactory", "http.request.template.freemarker.FreeMarkerTemplateFactory", "http.request.template.NoTemplateFactory"),
-        new(InitialOffset, ConfigType.String, "Where to begin: timestamp=2026-01-01T00:00:00Z, name=value.") { Default = "", Importance = ConfigImportance.High, Group = "Request" },
-        new(AuthType, ConfigType.String, "How the source identifies itself: by user and password, a token, a token that another address gives, or OAuth 2.0 client credentials.")
+        Class(
+            Templates, "http.request.template.freemarker.BackwardsCompatibleFreeMarkerTemplateFactory",
+            "http.request.template.freemarker.FreeMarkerTemplateFactory", "http.request.template.NoTemplateFactory"),
+        new(InitialOffset, ConfigType.String, "Where to begin: timestamp=2026-01-01T00:00:00Z, name=value.")
+        {
+            Default = "", Importance = ConfigImportance.High, Group = "Request"
+        },
+        new(
+            AuthType, ConfigType.String,
+            "How the source identifies itself: by user and password, a token, a token that another address gives, or OAuth 2.0 client credentials.")
         {
             Default = "None", Group = "Authentication", AllowedValues = ["None", "Basic", "Token", "Token_Endpoint", "OAuth2"],
         },
@@ -78,41 +94,103 @@ internal static class SourceKeys
         new(TokenPayload, ConfigType.Password, "The JSON that is sent there.") { Default = "", Group = "Authentication" },
         new(TokenPath, ConfigType.String, "The member of its answer with the token.") { Default = "access_token", Group = "Authentication" },
         .. OAuth2Keys.All(),
-        new(ConnectTimeout, ConfigType.Long, "The longest wait for a connection.") { Default = "2000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = AtLeast(1) },
-        new(ReadTimeout, ConfigType.Long, "The longest wait for an answer, and for each part of it.") { Default = "2000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = AtLeast(1) },
-        new(ConnectionLife, ConfigType.Long, "How long a connection is used.") { Default = "300000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = AtLeast(1) },
+        new(ConnectTimeout, ConfigType.Long, "The longest wait for a connection.")
+        {
+            Default = "2000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = AtLeast(1)
+        },
+        new(ReadTimeout, ConfigType.Long, "The longest wait for an answer, and for each part of it.")
+        {
+            Default = "2000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = AtLeast(1)
+        },
+        new(ConnectionLife, ConfigType.Long, "How long a connection is used.")
+        {
+            Default = "300000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = AtLeast(1)
+        },
         new(ProxyHost, ConfigType.String, "The proxy.") { Default = "", Group = "Connection", Importance = ConfigImportance.Low },
         new(ProxyPort, ConfigType.Int, "Its port.") { Default = "3128", Group = "Connection", Importance = ConfigImportance.Low },
         new(ProxyUser, ConfigType.String, "Its user.") { Default = "", Group = "Connection", Importance = ConfigImportance.Low },
         new(ProxySecret, ConfigType.Password, "Its user's password.") { Default = "", Group = "Connection", Importance = ConfigImportance.Low },
-        new(MaxBytes, ConfigType.Long, "The largest answer that is read, after decompression.") { Default = "67108864", Group = "Response", Importance = ConfigImportance.Low, FindProblem = AtLeast(1) },
-        new(ProcessCodes, ConfigType.String, "The statuses whose answers have records.") { Default = "200..299", Group = "Response", Importance = ConfigImportance.Low, FindProblem = FindRangeProblem },
-        new(SkipCodes, ConfigType.String, "The statuses whose answers are passed over. Others are errors.") { Default = "300..399", Group = "Response", Importance = ConfigImportance.Low, FindProblem = FindRangeProblem },
-        new(List, ConfigType.String, "The list of records in an answer: /items. A slash alone means the whole answer.") { Default = "/", Importance = ConfigImportance.High, Group = "Response" },
+        new(MaxBytes, ConfigType.Long, "The largest answer that is read, after decompression.")
+        {
+            Default = "67108864", Group = "Response", Importance = ConfigImportance.Low, FindProblem = AtLeast(1)
+        },
+        new(ProcessCodes, ConfigType.String, "The statuses whose answers have records.")
+        {
+            Default = "200..299", Group = "Response", Importance = ConfigImportance.Low, FindProblem = FindRangeProblem
+        },
+        new(SkipCodes, ConfigType.String, "The statuses whose answers are passed over. Others are errors.")
+        {
+            Default = "300..399", Group = "Response", Importance = ConfigImportance.Low, FindProblem = FindRangeProblem
+        },
+        new(List, ConfigType.String, "The list of records in an answer: /items. A slash alone means the whole answer.")
+        {
+            Default = "/", Importance = ConfigImportance.High, Group = "Response"
+        },
         new(Record, ConfigType.String, "What becomes the value, within a record of the list.") { Default = "/", Group = "Response" },
-        new(OffsetPointers, ConfigType.String, "Values for the next request, within a record: key=/id, timestamp=/updated, name=/place. key and timestamp also tell which records are new.") { Default = "", Importance = ConfigImportance.High, Group = "Response" },
-        new(KeyPointers, ConfigType.String, "The old way to name the key. Several are joined with a plus.") { Group = "Response", Importance = ConfigImportance.Low },
+        new(
+            OffsetPointers,
+            ConfigType.String,
+            "Values for the next request, within a record: key=/id, timestamp=/updated, name=/place. "
+            + "key and timestamp also tell which records are new.")
+        {
+            Default = "", Importance = ConfigImportance.High, Group = "Response"
+        },
+        new(KeyPointers, ConfigType.String, "The old way to name the key. Several are joined with a plus.")
+        {
+            Group = "Response", Importance = ConfigImportance.Low
+        },
         new(TimePointer, ConfigType.String, "The old way to name the time.") { Group = "Response", Importance = ConfigImportance.Low },
-        Class(TimeParser, "http.response.timestamp.EpochMillisOrDelegateTimestampParser", "http.response.timestamp.EpochMillisTimestampParser", "http.response.timestamp.DateTimeFormatterTimestampParser", "http.response.timestamp.NattyTimestampParser"),
-        new(TimePattern, ConfigType.String, "How times are written. Left out, ISO 8601 and numbers of seconds or milliseconds are read.") { Group = "Response", Importance = ConfigImportance.Low },
-        new(TimeZone, ConfigType.String, "The zone of times that name none.") { Default = "UTC", Group = "Response", Importance = ConfigImportance.Low, FindProblem = value => TimeZoneInfo.TryFindSystemTimeZoneById((string)value, out _) ? null : "There is no such time zone" },
+        Class(
+            TimeParser, "http.response.timestamp.EpochMillisOrDelegateTimestampParser", "http.response.timestamp.EpochMillisTimestampParser",
+            "http.response.timestamp.DateTimeFormatterTimestampParser", "http.response.timestamp.NattyTimestampParser"),
+        new(TimePattern, ConfigType.String, "How times are written. Left out, ISO 8601 and numbers of seconds or milliseconds are read.")
+        {
+            Group = "Response", Importance = ConfigImportance.Low
+        },
+        new(TimeZone, ConfigType.String, "The zone of times that name none.")
+        {
+            Default = "UTC", Group = "Response", Importance = ConfigImportance.Low,
+            FindProblem = value => TimeZoneInfo.TryFindSystemTimeZoneById((string)value, out _) ? null : "There is no such time zone"
+        },
         Class(Mapper, "http.record.SchemedKvSourceRecordMapper", "http.record.StringKvSourceRecordMapper", "http.record.JsonSourceRecordMapper"),
-        new(Order, ConfigType.String, "The order of the list by time. IMPLICIT finds it out.") { Default = "IMPLICIT", Group = "Response", AllowedValues = ["ASC", "DESC", "IMPLICIT"] },
-        Class(Filter, "http.record.OffsetRecordFilterFactory", "http.record.OffsetTimestampRecordFilterFactory", "http.record.PassthroughRecordFilterFactory"),
+        new(Order, ConfigType.String, "The order of the list by time. IMPLICIT finds it out.")
+        {
+            Default = "IMPLICIT", Group = "Response", AllowedValues = ["ASC", "DESC", "IMPLICIT"]
+        },
+        Class(
+            Filter, "http.record.OffsetRecordFilterFactory", "http.record.OffsetTimestampRecordFilterFactory",
+            "http.record.PassthroughRecordFilterFactory"),
         Class(Timer, "timer.AdaptableIntervalTimer", "timer.FixedIntervalTimer"),
-        new(Interval, ConfigType.Long, "The time between two requests.") { Default = "60000", Importance = ConfigImportance.High, Group = "Timer", FindProblem = AtLeast(0) },
-        new(CatchUpInterval, ConfigType.Long, "The time between two requests while the records that come are old.") { Default = "30000", Group = "Timer", FindProblem = AtLeast(0) },
-        new(NextPointer, ConfigType.String, "The link to the next page of a list in an answer: /links/next. With http.page.next.param, it is a token.") { Group = "Pages" },
+        new(Interval, ConfigType.Long, "The time between two requests.")
+        {
+            Default = "60000", Importance = ConfigImportance.High, Group = "Timer", FindProblem = AtLeast(0)
+        },
+        new(CatchUpInterval, ConfigType.Long, "The time between two requests while the records that come are old.")
+        {
+            Default = "30000", Group = "Timer", FindProblem = AtLeast(0)
+        },
+        new(
+            NextPointer, ConfigType.String,
+            "The link to the next page of a list in an answer: /links/next. With http.page.next.param, it is a token.")
+        {
+            Group = "Pages"
+        },
         new(NextHeader, ConfigType.Boolean, "Whether the next page is the one that the header Link names.") { Default = "false", Group = "Pages" },
         new(NextParam, ConfigType.String, "The parameter that takes the token of the next page.") { Group = "Pages" },
-        new(OffsetParam, ConfigType.String, "A parameter that takes the number of records that were read, for services that count so. The list ends with an empty page.") { Group = "Pages" },
+        new(
+            OffsetParam, ConfigType.String,
+            "A parameter that takes the number of records that were read, for services that count so. The list ends with an empty page.")
+        {
+            Group = "Pages"
+        },
         new(NumberParam, ConfigType.String, "A parameter that takes the number of the page. The list ends with an empty page.") { Group = "Pages" },
         new(FirstNumber, ConfigType.Int, "The number of the first page.") { Default = "1", Group = "Pages", Importance = ConfigImportance.Low },
     ];
 
-    public static Func<object, string?> AtLeast(long least) => value => Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) >= least ? null : $"Value must be at least {least}";
+    public static Func<object, string?> AtLeast(long least) =>
+        value => Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) >= least ? null : $"Value must be at least {least}";
 
-    /// <summary>The class without its package, for comparison.</summary>
+    /// <summary>The class name without its package, for comparison.</summary>
     public static string ClassOf(ConfigValues config, string name) => SimpleName(config.GetString(name));
 
     private static string SimpleName(string name) => name[(name.LastIndexOf('.') + 1)..];
@@ -130,12 +208,15 @@ internal static class SourceKeys
         }
     }
 
-    /// <summary>A part of the connector for which Java takes a class: those that come with it are known here.</summary>
-    private static ConfigKey Class(string name, params string[] classes) => new(name, ConfigType.Class, $"One of {string.Join(", ", classes.Select(SimpleName))}.")
-    {
-        Default = Package + classes[0],
-        Group = "Parts",
-        Importance = ConfigImportance.Low,
-        FindProblem = value => classes.Any(one => SimpleName(one) == SimpleName((string)value)) ? null : $"Classes of Java cannot run here. There are {string.Join(", ", classes.Select(SimpleName))}",
-    };
+    /// <summary>A setting that names a Java class in castorm's connector. Only the classes that ship with that connector are accepted.</summary>
+    private static ConfigKey Class(string name, params string[] classes) =>
+        new(name, ConfigType.Class, $"One of {string.Join(", ", classes.Select(SimpleName))}.")
+        {
+            Default = Package + classes[0],
+            Group = "Parts",
+            Importance = ConfigImportance.Low,
+            FindProblem = value => classes.Any(one => SimpleName(one) == SimpleName((string)value))
+                ? null
+                : $"Classes of Java cannot run here. There are {string.Join(", ", classes.Select(SimpleName))}",
+        };
 }

@@ -4,7 +4,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>A text with properties of the offset in it: <c>since=${offset.timestamp}</c>. Their values stay values, whatever characters they have.</summary>
+/// <summary>
+/// A string with placeholders for properties of the offset: <c>since=${offset.timestamp}</c>. Values are escaped, so that they
+/// cannot change its structure.
+/// </summary>
 internal sealed class Template
 {
     private readonly List<Part> _parts = [];
@@ -13,7 +16,7 @@ internal sealed class Template
 
     public string Text { get; }
 
-    /// <summary>Of the properties that it needs.</summary>
+    /// <summary>The names of the properties that it uses.</summary>
     public IEnumerable<string> Names => _parts.Select(part => part.Expression?.Name).OfType<string>();
 
     public bool UsesOffset => _parts.Any(part => part.Expression is not null);
@@ -23,7 +26,8 @@ internal sealed class Template
     {
         if (text.Contains("<#", StringComparison.Ordinal))
         {
-            throw new ConfigException($"Directives such as <#if> are not known here. For a value that may be missing, write ${{offset.NAME!'otherwise'}}.");
+            throw new ConfigException(
+                $"Directives such as <#if> are not known here. For a value that may be missing, write ${{offset.NAME!'otherwise'}}.");
         }
 
         var template = new Template(text);
@@ -51,7 +55,7 @@ internal sealed class Template
         return template;
     }
 
-    /// <summary>Divides a text where no expression stands.</summary>
+    /// <summary>Splits a string at separators outside expressions.</summary>
     public static IEnumerable<string> Split(string text, char separator)
     {
         var start = 0;
@@ -77,17 +81,22 @@ internal sealed class Template
 
     /// <summary>For JSON: within quotes, a value is escaped; elsewhere it is a number, a boolean, null, or gets quotes.</summary>
     /// <inheritdoc cref="Fill(IReadOnlyDictionary{string, string?}, Func{string, string})"/>
-    public string? FillJson(IReadOnlyDictionary<string, string?> offset) => Fill(offset, (value, isInQuotes) => isInQuotes ? JsonEncodedText.Encode(value).Value : IsPlainJson(value) ? value : JsonSerializer.Serialize(value));
+    public string? FillJson(IReadOnlyDictionary<string, string?> offset) =>
+        Fill(
+            offset,
+            (value, isInQuotes) => isInQuotes ? JsonEncodedText.Encode(value).Value : IsPlainJson(value) ? value : JsonSerializer.Serialize(value));
 
     /// <summary>What the offset lacks, for a message.</summary>
-    public string Missing(IReadOnlyDictionary<string, string?> offset) => string.Join(", ", _parts.Where(part => part.Expression is { } one && one.Fill(offset) is null).Select(part => part.Expression!.Name));
+    public string Missing(IReadOnlyDictionary<string, string?> offset) =>
+        string.Join(", ", _parts.Where(part => part.Expression is { } one && one.Fill(offset) is null).Select(part => part.Expression!.Name));
 
     private static bool IsPlainJson(string value)
     {
         try
         {
             var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(value));
-            return reader.Read() && reader.TokenType is JsonTokenType.Number or JsonTokenType.True or JsonTokenType.False or JsonTokenType.Null && !reader.Read();
+            return reader.Read() && reader.TokenType is JsonTokenType.Number or JsonTokenType.True or JsonTokenType.False or JsonTokenType.Null
+                && !reader.Read();
         }
         catch (JsonException)
         {

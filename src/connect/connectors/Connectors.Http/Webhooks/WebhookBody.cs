@@ -27,7 +27,10 @@ internal sealed record WebhookBody(Schema? Schema, object? Value, string? Key)
             if (name == "application/x-www-form-urlencoded")
             {
                 var form = QueryHelpers.ParseQuery(Charsets.ToText(body, type?.CharSet));
-                return new WebhookBody(null, form.ToDictionary(one => (object)one.Key, one => one.Value.Count == 1 ? one.Value[0] : (object?)one.Value.ToList<object?>()), null);
+                return new WebhookBody(
+                    null,
+                    form.ToDictionary(one => (object)one.Key, one => one.Value.Count == 1 ? one.Value[0] : (object?)one.Value.ToList<object?>()),
+                    null);
             }
 
             return name.StartsWith("text/", StringComparison.Ordinal) || name == "application/xml" || name.EndsWith("+xml", StringComparison.Ordinal)

@@ -8,20 +8,20 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <param name="Headers">Of the request, with those that the record gets.</param>
+/// <param name="Headers">The request headers that are copied to the record.</param>
 internal sealed record WebhookRequest(string Topic, WebhookBody Body, IReadOnlyList<Header> Headers);
 
-/// <summary>Takes requests on one port. Each is answered when its record has arrived.</summary>
-/// <param name="deliver">Completes then. It throws where the record will not arrive.</param>
+/// <summary>Accepts requests on one port, and answers each when its record is in the topic.</summary>
+/// <param name="deliver">Completes when the record is in the topic, and throws if it will not get there.</param>
 internal sealed class WebhookServer(WebhookSettings settings, Func<WebhookRequest, CancellationToken, Task> deliver) : IAsyncDisposable
 {
-    /// <summary>Connections that only wait cost little.</summary>
+    /// <summary>A high limit, because idle connections cost little.</summary>
     private const int MostConnections = 1000;
 
     private readonly SemaphoreSlim _places = new(settings.MaxRequests);
     private WebApplication? _application;
 
-    /// <summary>The port is a free one where 0 was asked for.</summary>
+    /// <summary>The address listened on, with the chosen port if port 0 was configured.</summary>
     public Uri Address => new(_application!.Urls.First());
 
     /// <exception cref="ConnectException">The address cannot be listened on.</exception>
@@ -62,7 +62,8 @@ internal sealed class WebhookServer(WebhookSettings settings, Func<WebhookReques
     private static async Task AnswerAsync(HttpContext context, int status, string message)
     {
         context.Response.StatusCode = status;
-        await context.Response.WriteAsJsonAsync(new Dictionary<string, object> { ["status"] = status, ["message"] = message }, context.RequestAborted);
+        await context.Response.WriteAsJsonAsync(
+            new Dictionary<string, object> { ["status"] = status, ["message"] = message }, context.RequestAborted);
     }
 
     private async Task AnswerAsync(HttpContext context)

@@ -14,11 +14,12 @@ internal enum WebhookProof
     Stripe,
 }
 
-/// <summary>The settings of webhooks, which are ours.</summary>
-/// <param name="Topics">By path. A path that ends in an asterisk stands for all that begin so.</param>
+/// <summary>The settings of webhooks. They are Milena's own.</summary>
+/// <param name="Topics">The topic for each path. A path that ends in an asterisk matches all paths with that prefix.</param>
 /// <param name="KeyPointer">Null for records without keys.</param>
 internal sealed record WebhookSettings(
-    IPEndPoint Listen, IReadOnlyList<KeyValuePair<string, string>> Topics, WebhookProof Proof, string Secret, string SecretHeader, long MaxBytes, int MaxRequests, TimeSpan Timeout,
+    IPEndPoint Listen, IReadOnlyList<KeyValuePair<string, string>> Topics, WebhookProof Proof, string Secret, string SecretHeader, long MaxBytes,
+    int MaxRequests, TimeSpan Timeout,
     JsonPointer? KeyPointer, IReadOnlyList<string> Headers)
 {
     public const string ListenKey = "webhook.listen";
@@ -34,14 +35,35 @@ internal sealed record WebhookSettings(
 
     public static ConfigDefinition Definition() =>
     [
-        new(TopicsKey, ConfigType.String, "The topics by path: /orders=orders, /github/*=events.") { IsRequired = true, Importance = ConfigImportance.High, Group = "Webhook" },
-        new(ListenKey, ConfigType.String, "The address and port to listen on. 0.0.0.0:8089 takes requests from other machines.") { Default = "127.0.0.1:8089", Importance = ConfigImportance.High, Group = "Webhook" },
-        new(SecretKey, ConfigType.Password, "What senders must know. Left out, every request is taken.") { Importance = ConfigImportance.High, Group = "Security" },
-        new(SignatureKey, ConfigType.String, "How senders show it: in a header (none), or by a signature as GitHub or Stripe make it.") { Default = "none", Group = "Security", AllowedValues = ["none", "github", "stripe"] },
-        new(SecretHeaderKey, ConfigType.String, "The header with the secret. With Authorization, the word Bearer may stand before it.") { Default = "Authorization", Group = "Security" },
-        new(MaxBytesKey, ConfigType.Long, "The largest body. Topics take 1 MiB by default.") { Default = "1000000", Group = "Limits", FindProblem = SourceKeys.AtLeast(1) },
+        new(TopicsKey, ConfigType.String, "The topics by path: /orders=orders, /github/*=events.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, Group = "Webhook"
+        },
+        new(ListenKey, ConfigType.String, "The address and port to listen on. 0.0.0.0:8089 takes requests from other machines.")
+        {
+            Default = "127.0.0.1:8089", Importance = ConfigImportance.High, Group = "Webhook"
+        },
+        new(SecretKey, ConfigType.Password, "What senders must know. Left out, every request is taken.")
+        {
+            Importance = ConfigImportance.High, Group = "Security"
+        },
+        new(SignatureKey, ConfigType.String, "How senders show it: in a header (none), or by a signature as GitHub or Stripe make it.")
+        {
+            Default = "none", Group = "Security", AllowedValues = ["none", "github", "stripe"]
+        },
+        new(SecretHeaderKey, ConfigType.String, "The header with the secret. With Authorization, the word Bearer may stand before it.")
+        {
+            Default = "Authorization", Group = "Security"
+        },
+        new(MaxBytesKey, ConfigType.Long, "The largest body. Topics take 1 MiB by default.")
+        {
+            Default = "1000000", Group = "Limits", FindProblem = SourceKeys.AtLeast(1)
+        },
         new(MaxRequestsKey, ConfigType.Int, "The most requests at once.") { Default = "100", Group = "Limits", FindProblem = SourceKeys.AtLeast(1) },
-        new(TimeoutKey, ConfigType.Long, "How long a request waits for its record to arrive in the topic.") { Default = "30000", Group = "Limits", FindProblem = SourceKeys.AtLeast(1) },
+        new(TimeoutKey, ConfigType.Long, "How long a request waits for its record to arrive in the topic.")
+        {
+            Default = "30000", Group = "Limits", FindProblem = SourceKeys.AtLeast(1)
+        },
         new(PointerKey, ConfigType.String, "The record's key within a JSON body: /id.") { Group = "Records" },
         new(HeadersKey, ConfigType.List, "Headers of the request that the record gets as well: X-GitHub-Event.") { Default = "", Group = "Records" },
     ];
@@ -59,10 +81,16 @@ internal sealed record WebhookSettings(
         };
         var topics = PairList.Parse(TopicsKey, config.GetString(TopicsKey));
         return new WebhookSettings(
-            IPEndPoint.TryParse(listen, out var endPoint) && listen.Contains(':', StringComparison.Ordinal) ? endPoint : throw new ConfigException($"{ListenKey} must be an address and a port such as 127.0.0.1:8089, and not '{listen}'."),
-            topics.Count > 0 && topics.All(one => one.Key.StartsWith('/') && one.Value.Length > 0) ? topics : throw new ConfigException($"{TopicsKey} must have paths and topics such as /orders=orders."),
+            IPEndPoint.TryParse(listen, out var endPoint) && listen.Contains(':', StringComparison.Ordinal)
+                ? endPoint
+                : throw new ConfigException($"{ListenKey} must be an address and a port such as 127.0.0.1:8089, and not '{listen}'."),
+            topics.Count > 0 && topics.All(one => one.Key.StartsWith('/') && one.Value.Length > 0)
+                ? topics
+                : throw new ConfigException($"{TopicsKey} must have paths and topics such as /orders=orders."),
             proof,
-            secret.Length > 0 || proof == WebhookProof.None ? secret : throw new ConfigException($"Signatures are checked with {SecretKey}, which is missing."),
+            secret.Length > 0 || proof == WebhookProof.None
+                ? secret
+                : throw new ConfigException($"Signatures are checked with {SecretKey}, which is missing."),
             config.GetString(SecretHeaderKey),
             config.GetLong(MaxBytesKey),
             config.GetInt(MaxRequestsKey),
@@ -71,6 +99,9 @@ internal sealed record WebhookSettings(
             [.. config.GetList(HeadersKey).Where(one => one.Length > 0)]);
     }
 
-    /// <returns>Null for a path without one.</returns>
-    public string? FindTopic(string path) => Topics.FirstOrDefault(one => one.Key.EndsWith('*') ? path.StartsWith(one.Key[..^1], StringComparison.Ordinal) : path.TrimEnd('/') == one.Key.TrimEnd('/')).Value;
+    /// <returns>Null if no topic is configured for the path.</returns>
+    public string? FindTopic(string path) =>
+        Topics.FirstOrDefault(
+            one =>
+                one.Key.EndsWith('*') ? path.StartsWith(one.Key[..^1], StringComparison.Ordinal) : path.TrimEnd('/') == one.Key.TrimEnd('/')).Value;
 }

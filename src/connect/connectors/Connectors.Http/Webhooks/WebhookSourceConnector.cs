@@ -25,12 +25,17 @@ public sealed class WebhookSourceConnector : SourceConnector
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        context.Tell("security", WebhookSettings.From(config).Proof == WebhookProof.None ? $"Every request is taken, because {WebhookSettings.SecretKey} is not set." : null);
+        context.Tell(
+            "security",
+            WebhookSettings.From(config).Proof == WebhookProof.None
+                ? $"Every request is taken, because {WebhookSettings.SecretKey} is not set."
+                : null);
         return Task.CompletedTask;
     }
 
     /// <summary>One task: a port belongs to one listener.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) => new([_settings]);
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+        new([_settings]);
 
     public override SourceTask CreateTask() => new WebhookSourceTask();
 }

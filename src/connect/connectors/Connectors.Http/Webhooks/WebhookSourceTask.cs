@@ -4,12 +4,12 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>Hands on what the webhook takes, and tells it what has arrived.</summary>
+/// <summary>Passes the webhook's requests to the worker as records, and completes each request when its record has arrived.</summary>
 internal sealed class WebhookSourceTask : SourceTask
 {
     private const int MostAtOnce = 1000;
 
-    /// <summary>The worker tells between two polls what has arrived. While senders wait for that, polls are short.</summary>
+    /// <summary>The worker reports arrived records only between two polls. So polls are short while senders wait for their answers.</summary>
     private static readonly TimeSpan ShortPoll = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan LongPoll = TimeSpan.FromSeconds(5);
     private static readonly Dictionary<string, object?> NoOffset = [];
@@ -70,7 +70,7 @@ internal sealed class WebhookSourceTask : SourceTask
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Senders that still wait hear that their records have not arrived.</summary>
+    /// <summary>Stops the server. Senders that are still waiting are told that their records have not arrived.</summary>
     public override async ValueTask DisposeAsync()
     {
         await _ending.CancelAsync();
@@ -82,7 +82,12 @@ internal sealed class WebhookSourceTask : SourceTask
     private async Task DeliverAsync(WebhookRequest request, CancellationToken cancellation)
     {
         var (schema, value, key) = request.Body;
-        var record = new SourceRecord(_partitions.GetOrAdd(request.Topic, topic => new Dictionary<string, object?> { ["topic"] = topic }), NoOffset, request.Topic, schema, value, key is null ? null : Schema.String, key, Timestamp: DateTimeOffset.UtcNow) { Headers = request.Headers };
+        var record = new SourceRecord(
+            _partitions.GetOrAdd(request.Topic, topic => new Dictionary<string, object?> { ["topic"] = topic }), NoOffset, request.Topic, schema,
+            value, key is null ? null : Schema.String, key, Timestamp: DateTimeOffset.UtcNow)
+        {
+            Headers = request.Headers
+        };
         var delivery = new Delivery(record);
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
         try
@@ -92,7 +97,7 @@ internal sealed class WebhookSourceTask : SourceTask
         }
         finally
         {
-            // While the cluster is away, what senders repeat does not pile up.
+            // Drop a record whose sender was told to retry, so that repeats do not pile up while the cluster is unavailable.
             delivery.IsGivenUp = !delivery.Arrived.Task.IsCompleted;
         }
     }
