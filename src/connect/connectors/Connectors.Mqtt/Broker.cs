@@ -17,17 +17,19 @@ internal sealed class Broker
 
     private readonly List<(string Name, MqttClientOptions Options)> _servers = [];
 
-    /// <param name="clientId">Used where the user gives none.</param>
-    /// <param name="task">Each task has a session of its own, and so an id of its own.</param>
+    /// <param name="clientId">Used if the settings have none.</param>
+    /// <param name="task">The task's index. Each task has its own session, and so needs its own client id.</param>
     /// <exception cref="ConfigException">A setting is wrong.</exception>
     public Broker(ConfigValues config, string clientId, int task = 0)
     {
         clientId = config.FindAny(MqttConfig.ClientId) ?? clientId;
         ClientId = task == 0 ? clientId : $"{clientId}-{task}";
-        var servers = config.FindAny(MqttConfig.Servers) ?? throw new ConfigException($"Missing required configuration \"{MqttConfig.Servers}\" which has no default value.");
+        var servers = config.FindAny(MqttConfig.Servers)
+            ?? throw new ConfigException($"Missing required configuration \"{MqttConfig.Servers}\" which has no default value.");
         foreach (var server in servers.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
-            if (!Uri.TryCreate(server.Contains("://", StringComparison.Ordinal) ? server : $"tcp://{server}", UriKind.Absolute, out var address) || address.Host.Length == 0)
+            if (!Uri.TryCreate(server.Contains("://", StringComparison.Ordinal) ? server : $"tcp://{server}", UriKind.Absolute, out var address)
+                || address.Host.Length == 0)
             {
                 throw new ConfigException(MqttConfig.Servers, server, "An address looks like tcp://host:1883 or ssl://host:8883.");
             }
@@ -58,7 +60,8 @@ internal sealed class Broker
                     return result;
                 }
 
-                var reason = $"refuses the connection: {result.ResultCode}{(string.IsNullOrEmpty(result.ReasonString) ? "" : $", {result.ReasonString}")}";
+                var reason = $"refuses the connection: {result.ResultCode}"
+                    + $"{(string.IsNullOrEmpty(result.ReasonString) ? "" : $", {result.ReasonString}")}";
                 Note(name, IsLasting(result.ResultCode) ? throw new ConnectException($"{name} {reason}") : $"it {reason}");
             }
             catch (Exception e) when (e is not ConnectException && !cancellation.IsCancellationRequested)
@@ -68,7 +71,11 @@ internal sealed class Broker
                     throw new ConnectException($"No secure connection to {name}: {untrusted.Message}", e);
                 }
 
-                Note(name, limited.IsCancellationRequested ? $"it does not answer within {options.Timeout.TotalSeconds:0.#} s" : e.GetBaseException().Message);
+                Note(
+                    name,
+                    limited.IsCancellationRequested
+                        ? $"it does not answer within {options.Timeout.TotalSeconds:0.#} s"
+                        : e.GetBaseException().Message);
             }
         }
 
@@ -85,8 +92,10 @@ internal sealed class Broker
         }
     }
 
-    private static bool IsLasting(MqttClientConnectResultCode code) => code is MqttClientConnectResultCode.BadUserNameOrPassword or MqttClientConnectResultCode.NotAuthorized or MqttClientConnectResultCode.Banned
-        or MqttClientConnectResultCode.ClientIdentifierNotValid or MqttClientConnectResultCode.UnsupportedProtocolVersion or MqttClientConnectResultCode.BadAuthenticationMethod;
+    private static bool IsLasting(MqttClientConnectResultCode code) =>
+        code is MqttClientConnectResultCode.BadUserNameOrPassword or MqttClientConnectResultCode.NotAuthorized or MqttClientConnectResultCode.Banned
+            or MqttClientConnectResultCode.ClientIdentifierNotValid or MqttClientConnectResultCode.UnsupportedProtocolVersion
+            or MqttClientConnectResultCode.BadAuthenticationMethod;
 
     private MqttClientOptions OptionsOf(ConfigValues config, Uri address)
     {
@@ -108,12 +117,17 @@ internal sealed class Broker
         {
             ChannelOptions = isWeb
                 ? new MqttClientWebSocketOptions { Uri = new UriBuilder(address) { UserName = "", Password = "" }.Uri.ToString(), TlsOptions = tls }
-                : new MqttClientTcpOptions { RemoteEndpoint = new DnsEndPoint(address.IdnHost, address.Port > 0 ? address.Port : isSecure ? TlsPort : PlainPort, AddressFamily.Unspecified), TlsOptions = tls },
+                : new MqttClientTcpOptions
+                {
+                    RemoteEndpoint = new DnsEndPoint(
+                        address.IdnHost, address.Port > 0 ? address.Port : isSecure ? TlsPort : PlainPort, AddressFamily.Unspecified),
+                    TlsOptions = tls
+                },
             ClientId = ClientId,
             ProtocolVersion = version,
             Credentials = user is null ? null : new MqttClientCredentials(user, password is null ? null : Encoding.UTF8.GetBytes(password)),
             CleanSession = isClean,
-            // In version 5, a session ends with its connection unless something else is said.
+            // In MQTT 5, a session ends with its connection unless an expiry interval is set.
             SessionExpiryInterval = !isClean && version == MqttProtocolVersion.V500 ? uint.MaxValue : 0,
             KeepAlivePeriod = MqttConfig.KeepAliveOf(config),
             Timeout = MqttConfig.ConnectTimeoutOf(config),

@@ -23,7 +23,9 @@ internal sealed partial record Kcql(string Target, string Source)
 
             if (match.Groups["rest"].Value is { Length: > 0 } rest)
             {
-                throw new ConfigException(MqttConfig.Kcql, statement, $"'{rest}' is not supported. Payloads are kept as they are, and value.converter and transforms change them.");
+                throw new ConfigException(
+                    MqttConfig.Kcql, statement,
+                    $"'{rest}' is not supported. Payloads are kept as they are, and value.converter and transforms change them.");
             }
 
             statements.Add(new Kcql(Unquote(match.Groups["target"].Value), Unquote(match.Groups["source"].Value)));
@@ -34,6 +36,8 @@ internal sealed partial record Kcql(string Target, string Source)
 
     private static string Unquote(string name) => name[0] is '`' or '\'' or '"' ? name[1..^1] : name;
 
-    [GeneratedRegex("""^INSERT\s+INTO\s+(?<target>`[^`]+`|'[^']+'|"[^"]+"|\S+)\s+SELECT\s+\*\s+FROM\s+(?<source>`[^`]+`|'[^']+'|"[^"]+"|\S+)\s*(?<rest>.*)$""", RegexOptions.IgnoreCase | RegexOptions.Singleline | RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        """^INSERT\s+INTO\s+(?<target>`[^`]+`|'[^']+'|"[^"]+"|\S+)\s+SELECT\s+\*\s+FROM\s+(?<source>`[^`]+`|'[^']+'|"[^"]+"|\S+)\s*(?<rest>.*)$""",
+        RegexOptions.IgnoreCase | RegexOptions.Singleline | RegexOptions.CultureInvariant)]
     private static partial Regex Statement();
 }

@@ -25,16 +25,16 @@ internal static class MqttConfig
     public const string WillRetained = "mqtt.will.retained";
     public const string Retained = "mqtt.retained.enabled";
 
-    /// <summary>In KCQL, what is read and where it goes.</summary>
+    /// <summary>The KCQL statements that say what is read and where it goes.</summary>
     public const string Kcql = "connect.mqtt.kcql";
 
-    /// <summary>The file of a private key, where it is not in that of its certificate.</summary>
+    /// <summary>The file with the private key, if the certificate's file does not contain it.</summary>
     public const string KeyFile = "connect.mqtt.ssl.key";
 
     private const string ConnectTimeoutMs = "connect.mqtt.timeout";
     private const string KeepAliveMs = "connect.mqtt.keep.alive";
 
-    /// <summary>What Stream Reactor calls them.</summary>
+    /// <summary>Stream Reactor's names for the same settings.</summary>
     private static readonly Dictionary<string, string> OtherNames = new()
     {
         [Servers] = "connect.mqtt.hosts",
@@ -48,28 +48,62 @@ internal static class MqttConfig
         [Retained] = "connect.mqtt.retained.messages",
     };
 
-    /// <param name="own">Those of the source or of the sink alone.</param>
+    /// <param name="own">The settings that only the source or only the sink has.</param>
     public static ConfigDefinition Define(params IReadOnlyList<ConfigKey> own)
     {
         List<ConfigKey> keys =
         [
-            new(Servers, ConfigType.List, "The brokers, tried in this order: tcp://host:1883, ssl://host:8883, ws://host/mqtt or wss://host/mqtt.") { Importance = ConfigImportance.High, Group = "Connection" },
+            new(Servers, ConfigType.List, "The brokers, tried in this order: tcp://host:1883, ssl://host:8883, ws://host/mqtt or wss://host/mqtt.")
+            {
+                Importance = ConfigImportance.High, Group = "Connection"
+            },
             new(User, ConfigType.String, "The user's name.") { Importance = ConfigImportance.High, Group = "Connection" },
             new(Secret, ConfigType.Password, "The user's password.") { Importance = ConfigImportance.High, Group = "Connection" },
-            new(ClientId, ConfigType.String, "By which the broker knows this connector. Left out, it is made of the connector's name.") { Group = "Connection" },
-            new(Version, ConfigType.String, "The version of the protocol.") { Default = "3.1.1", Group = "Connection", Importance = ConfigImportance.Low, AllowedValues = ["3.1.1", "5"] },
-            new(CleanSession, ConfigType.Boolean, "Whether the broker forgets the connector when it goes. With false, it keeps messages of QoS 1 and 2 until the connector comes back.") { Default = "true", Group = "Connection" },
-            new(ConnectTimeout, ConfigType.Int, "How long to wait for an answer of the broker.") { Default = "30", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = AtLeastOne },
-            new(KeepAlive, ConfigType.Int, "After how long without a message the connection is tested.") { Default = "60", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = AtLeastOne },
-            new(TrustStore, ConfigType.String, "A file with the certificates that the broker's may be signed with: PEM or PKCS#12. Left out, the system's count.") { Group = "TLS" },
+            new(ClientId, ConfigType.String, "By which the broker knows this connector. Left out, it is made of the connector's name.")
+            {
+                Group = "Connection"
+            },
+            new(Version, ConfigType.String, "The version of the protocol.")
+            {
+                Default = "3.1.1", Group = "Connection", Importance = ConfigImportance.Low, AllowedValues = ["3.1.1", "5"]
+            },
+            new(
+                CleanSession, ConfigType.Boolean,
+                "Whether the broker forgets the connector when it goes. With false, it keeps messages of QoS 1 and 2 until the connector comes back.")
+            {
+                Default = "true", Group = "Connection"
+            },
+            new(ConnectTimeout, ConfigType.Int, "How long to wait for an answer of the broker.")
+            {
+                Default = "30", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = AtLeastOne
+            },
+            new(KeepAlive, ConfigType.Int, "After how long without a message the connection is tested.")
+            {
+                Default = "60", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = AtLeastOne
+            },
+            new(
+                TrustStore, ConfigType.String,
+                "A file with the certificates that the broker's may be signed with: PEM or PKCS#12. Left out, the system's count.")
+            {
+                Group = "TLS"
+            },
             new(TrustStoreSecret, ConfigType.Password, "The password of that file.") { Group = "TLS" },
             new(KeyStore, ConfigType.String, "A file with the connector's certificate and its private key: PEM or PKCS#12.") { Group = "TLS" },
             new(KeyStoreSecret, ConfigType.Password, "The password of that file.") { Group = "TLS" },
             new(KeySecret, ConfigType.Password, "The password of the private key in a PEM file.") { Group = "TLS" },
-            new(WillTopic, ConfigType.String, "Where the broker announces that the connector's connection was lost.") { Group = "Will", Importance = ConfigImportance.Low },
+            new(WillTopic, ConfigType.String, "Where the broker announces that the connector's connection was lost.")
+            {
+                Group = "Will", Importance = ConfigImportance.Low
+            },
             new(WillMessage, ConfigType.String, "What it announces there.") { Default = "", Group = "Will", Importance = ConfigImportance.Low },
-            new(WillQos, ConfigType.Int, "The quality of service of the announcement.") { Default = "0", Group = "Will", Importance = ConfigImportance.Low, FindProblem = FindQosProblem },
-            new(WillRetained, ConfigType.Boolean, "Whether the broker keeps the announcement for later subscribers.") { Default = "false", Group = "Will", Importance = ConfigImportance.Low },
+            new(WillQos, ConfigType.Int, "The quality of service of the announcement.")
+            {
+                Default = "0", Group = "Will", Importance = ConfigImportance.Low, FindProblem = FindQosProblem
+            },
+            new(WillRetained, ConfigType.Boolean, "Whether the broker keeps the announcement for later subscribers.")
+            {
+                Default = "false", Group = "Will", Importance = ConfigImportance.Low
+            },
             .. own,
         ];
         ConfigDefinition all = [];
@@ -82,11 +116,20 @@ internal static class MqttConfig
     }
 
     /// <summary>The quality of service, with the default of Confluent's connector.</summary>
-    public static ConfigKey QosKey(string documentation) => new(Qos, ConfigType.Int, documentation) { Default = "0", Importance = ConfigImportance.High, Group = "Messages", FindProblem = FindQosProblem };
+    public static ConfigKey QosKey(string documentation) =>
+        new(Qos, ConfigType.Int, documentation)
+        {
+            Default = "0",
+            Importance = ConfigImportance.High,
+            Group = "Messages",
+            FindProblem = FindQosProblem
+        };
 
     /// <summary>A setting by any of its names; null where it is empty.</summary>
     public static string? FindAny(this ConfigValues config, string name) =>
-        OtherNames.TryGetValue(name, out var other) && config.Find(other) is { Length: > 0 } value ? value : config.Find(name) is { Length: > 0 } own ? own : null;
+        OtherNames.TryGetValue(name, out var other) && config.Find(other) is { Length: > 0 } value ? value
+            : config.Find(name) is { Length: > 0 } own ? own
+            : null;
 
     public static bool IsSet(this ConfigValues config, string name) => config.FindAny(name) is { } text && bool.Parse(text);
 
@@ -99,9 +142,10 @@ internal static class MqttConfig
     public static TimeSpan ConnectTimeoutOf(ConfigValues config) => Time(config, ConnectTimeoutMs, ConnectTimeout);
 
     /// <summary>The protocol counts whole seconds.</summary>
-    public static TimeSpan KeepAliveOf(ConfigValues config) => TimeSpan.FromSeconds(Math.Clamp(Math.Ceiling(Time(config, KeepAliveMs, KeepAlive).TotalSeconds), 1, ushort.MaxValue));
+    public static TimeSpan KeepAliveOf(ConfigValues config) =>
+        TimeSpan.FromSeconds(Math.Clamp(Math.Ceiling(Time(config, KeepAliveMs, KeepAlive).TotalSeconds), 1, ushort.MaxValue));
 
-    /// <summary>Has payloads kept as they are, unless the user wants something else.</summary>
+    /// <summary>Adds default converters that keep payloads unchanged, unless the user has named others.</summary>
     public static Dictionary<string, string?> WithConverters(this IReadOnlyDictionary<string, string?> settings)
     {
         var result = settings.ToDictionary();
@@ -110,9 +154,16 @@ internal static class MqttConfig
         return result;
     }
 
-    private static ConfigKey Other(string name, ConfigType type, string documentation) => new(name, type, documentation) { Group = "Stream Reactor", Importance = ConfigImportance.Low, IsVisible = config => config.Find(name) is not null };
+    private static ConfigKey Other(string name, ConfigType type, string documentation) =>
+        new(name, type, documentation)
+        {
+            Group = "Stream Reactor",
+            Importance = ConfigImportance.Low,
+            IsVisible = config => config.Find(name) is not null
+        };
 
-    private static TimeSpan Time(ConfigValues config, string milliseconds, string seconds) => config.Find(milliseconds) is null ? TimeSpan.FromSeconds(config.GetLong(seconds)) : config.GetMs(milliseconds);
+    private static TimeSpan Time(ConfigValues config, string milliseconds, string seconds) =>
+        config.Find(milliseconds) is null ? TimeSpan.FromSeconds(config.GetLong(seconds)) : config.GetMs(milliseconds);
 
     private static string? AtLeastOne(object value) => (int)value < 1 ? "Value must be at least 1" : null;
 

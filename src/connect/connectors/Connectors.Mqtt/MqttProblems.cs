@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>Tries settings, for the answer to a user's configuration.</summary>
+/// <summary>Validates settings by reading them, and collects the problems for the user.</summary>
 internal static class MqttProblems
 {
     public static IReadOnlyList<ConfigProblem> Find(params IReadOnlyList<(string Setting, Action Read)> parts)

@@ -11,20 +11,24 @@ internal static class TlsFiles
 {
     private const string PemBegin = "-----BEGIN ";
 
-    /// <summary>Java's own format of key stores begins with it.</summary>
+    /// <summary>The magic number of Java's key store format (JKS).</summary>
     private static readonly byte[] JavaKeyStore = [0xFE, 0xED, 0xFE, 0xED];
 
     /// <exception cref="ConfigException">A file cannot be read.</exception>
     public static MqttClientTlsOptions Read(ConfigValues config, string host)
     {
-        var roots = config.FindAny(MqttConfig.TrustStore) is { } path ? Open(MqttConfig.TrustStore, path, () => ReadRoots(path, config.Find(MqttConfig.TrustStoreSecret))) : null;
+        var roots = config.FindAny(MqttConfig.TrustStore) is { } path
+            ? Open(MqttConfig.TrustStore, path, () => ReadRoots(path, config.Find(MqttConfig.TrustStoreSecret)))
+            : null;
         return new MqttClientTlsOptions
         {
             UseTls = true,
             TargetHost = host,
             RevocationMode = X509RevocationMode.NoCheck,
             CertificateValidationHandler = server => IsTrusted(server, roots),
-            ClientCertificatesProvider = config.FindAny(MqttConfig.KeyStore) is { } own ? new DefaultMqttCertificatesProvider([Open(MqttConfig.KeyStore, own, () => ReadOwn(own, config))]) : null,
+            ClientCertificatesProvider = config.FindAny(MqttConfig.KeyStore) is { } own
+                ? new DefaultMqttCertificatesProvider([Open(MqttConfig.KeyStore, own, () => ReadOwn(own, config))])
+                : null,
         };
     }
 
@@ -66,7 +70,7 @@ internal static class TlsFiles
         using var certificate = config.Find(MqttConfig.KeySecret) is { Length: > 0 } password
             ? X509Certificate2.CreateFromEncryptedPemFile(path, password, keyFile)
             : X509Certificate2.CreateFromPemFile(path, keyFile);
-        // Windows takes no key that lives in memory alone.
+        // Load the key again from PKCS #12, because TLS on Windows does not accept a key that exists only in memory.
         return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
     }
 
@@ -74,7 +78,9 @@ internal static class TlsFiles
     {
         var bytes = File.ReadAllBytes(path);
         return bytes.AsSpan().StartsWith(JavaKeyStore)
-            ? throw new CryptographicException("This is a key store in Java's own format (JKS). Convert it: keytool -importkeystore -srckeystore FILE -destkeystore FILE.p12 -deststoretype pkcs12")
+            ? throw new CryptographicException(
+                "This is a key store in Java's own format (JKS). Convert it: "
+                + "keytool -importkeystore -srckeystore FILE -destkeystore FILE.p12 -deststoretype pkcs12")
             : bytes.AsSpan().IndexOf(System.Text.Encoding.ASCII.GetBytes(PemBegin)) >= 0;
     }
 

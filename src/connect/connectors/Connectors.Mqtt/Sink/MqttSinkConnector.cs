@@ -14,15 +14,32 @@ public sealed class MqttSinkConnector : SinkConnector
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
 
     public override ConfigDefinition Config { get; } = MqttConfig.Define(
-        new(TopicFormat, ConfigType.String, "The topic of MQTT: ${topic} stands for the record's topic, ${key} for its key.") { Default = "${topic}", Group = "Messages" },
+        new(TopicFormat, ConfigType.String, "The topic of MQTT: ${topic} stands for the record's topic, ${key} for its key.")
+        {
+            Default = "${topic}",
+            Group = "Messages"
+        },
         MqttConfig.QosKey("0: messages may be lost. 1: each arrives, perhaps more than once. 2: each arrives."),
-        new(MqttConfig.Retained, ConfigType.Boolean, "Whether the broker keeps the last message of each topic for later subscribers. A record without a value deletes it.") { Default = "false", Group = "Messages" },
-        new(MqttConfig.Kcql, ConfigType.String, "Instead of mqtt.topic.format: INSERT INTO shop/orders SELECT * FROM orders; several with semicolons between them.") { Group = "Stream Reactor", Importance = ConfigImportance.Low });
+        new(
+            MqttConfig.Retained, ConfigType.Boolean,
+            "Whether the broker keeps the last message of each topic for later subscribers. A record without a value deletes it.")
+        {
+            Default = "false",
+            Group = "Messages"
+        },
+        new(
+            MqttConfig.Kcql, ConfigType.String,
+            "Instead of mqtt.topic.format: INSERT INTO shop/orders SELECT * FROM orders; several with semicolons between them.")
+        {
+            Group = "Stream Reactor",
+            Importance = ConfigImportance.Low
+        });
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) => new(MqttProblems.Find(
-        (MqttConfig.Servers, () => _ = new Broker(config, "check")),
-        (MqttConfig.Qos, () => MqttConfig.QosOf(config)),
-        (MqttConfig.Kcql, () => _ = new TopicNames(config))));
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
+        new(MqttProblems.Find(
+            (MqttConfig.Servers, () => _ = new Broker(config, "check")),
+            (MqttConfig.Qos, () => MqttConfig.QosOf(config)),
+            (MqttConfig.Kcql, () => _ = new TopicNames(config))));
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -31,7 +48,15 @@ public sealed class MqttSinkConnector : SinkConnector
     }
 
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
-        new([.. Enumerable.Range(0, max).Select(index => new Dictionary<string, string?>(_settings.WithConverters()) { [MqttSourceConnector.Task] = index.ToString(CultureInfo.InvariantCulture) })]);
+        new(
+            [
+                .. Enumerable.Range(0, max)
+                    .Select(
+                        index => new Dictionary<string, string?>(_settings.WithConverters())
+                        {
+                            [MqttSourceConnector.Task] = index.ToString(CultureInfo.InvariantCulture)
+                        })
+            ]);
 
     public override SinkTask CreateTask() => new MqttSinkTask();
 }

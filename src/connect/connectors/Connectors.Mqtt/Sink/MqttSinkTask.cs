@@ -10,12 +10,12 @@ namespace Milena.Connectors.Mqtt;
 /// <summary>Publishes records in their order. Offsets are committed when the broker has confirmed the messages.</summary>
 internal sealed class MqttSinkTask : SinkTask
 {
-    /// <summary>How many messages are on their way at once: brokers close the connection when there are too many.</summary>
+    /// <summary>The maximum number of messages in flight. Brokers close the connection when there are too many.</summary>
     private const int MostAtOnce = 20;
 
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(2);
 
-    /// <summary>Records of a batch that is given again which the broker has already.</summary>
+    /// <summary>The records of the current batch that are already published or rejected, so that a retry skips them.</summary>
     private readonly HashSet<RecordOrigin> _published = [];
 
     private ISinkTaskContext _context = null!;
@@ -32,7 +32,8 @@ internal sealed class MqttSinkTask : SinkTask
     {
         var task = config.Settings.GetValueOrDefault(MqttSourceConnector.Task) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : 0;
         (_context, _topics, _broker) = (context, new TopicNames(config), new Broker(config, $"milena-{context.ConnectorName}", task));
-        (_qos, _isRetained, _takesProperties) = ((MqttQualityOfServiceLevel)MqttConfig.QosOf(config), config.IsSet(MqttConfig.Retained), config.GetString(MqttConfig.Version) == "5");
+        (_qos, _isRetained, _takesProperties) =
+            ((MqttQualityOfServiceLevel)MqttConfig.QosOf(config), config.IsSet(MqttConfig.Retained), config.GetString(MqttConfig.Version) == "5");
         return Task.CompletedTask;
     }
 
@@ -51,7 +52,10 @@ internal sealed class MqttSinkTask : SinkTask
                 await PublishAsync(client, some, cancellation);
             }
         }
-        catch (Exception e) when (e is MqttCommunicationException or MqttClientNotConnectedException or MqttClientDisconnectedException or OperationCanceledException or RetriableException && !cancellation.IsCancellationRequested)
+        catch (Exception e)
+            when (e is MqttCommunicationException or MqttClientNotConnectedException or MqttClientDisconnectedException or OperationCanceledException
+                    or RetriableException
+                && !cancellation.IsCancellationRequested)
         {
             _isWaiting = true;
             _context.Tell("broker", $"Waits for {_broker.Name}: {e.GetBaseException().Message}");
@@ -73,11 +77,12 @@ internal sealed class MqttSinkTask : SinkTask
             try
             {
                 using var limited = new CancellationTokenSource(Farewell);
-                await client.DisconnectAsync(new MqttClientDisconnectOptions { SessionExpiryInterval = client.Options.SessionExpiryInterval }, limited.Token);
+                await client.DisconnectAsync(
+                    new MqttClientDisconnectOptions { SessionExpiryInterval = client.Options.SessionExpiryInterval }, limited.Token);
             }
             catch (Exception e) when (e is MqttCommunicationException or MqttClientNotConnectedException or OperationCanceledException)
             {
-                // It is gone already.
+                // The connection is already closed.
             }
         }
 
@@ -95,8 +100,10 @@ internal sealed class MqttSinkTask : SinkTask
         _client?.Dispose();
         _client = new MqttClientFactory().CreateMqttClient();
         var session = await _broker.ConnectAsync(_client, cancellation);
-        // With QoS 2, brokers order messages by a second exchange, whose order is not ours.
-        _atOnce = _qos == MqttQualityOfServiceLevel.ExactlyOnce ? 1 : Math.Min(MostAtOnce, session.ReceiveMaximum is > 0 and var most ? most : MostAtOnce);
+        // With QoS 2, send one message at a time: brokers order messages by the second exchange, whose order this task does not control.
+        _atOnce = _qos == MqttQualityOfServiceLevel.ExactlyOnce
+            ? 1
+            : Math.Min(MostAtOnce, session.ReceiveMaximum is > 0 and var most ? most : MostAtOnce);
         return _client;
     }
 
@@ -111,7 +118,7 @@ internal sealed class MqttSinkTask : SinkTask
             answers.Add((record, TryPublishAsync(client, record, limited.Token)));
         }
 
-        // All are waited for, so that what has arrived is known when one fails.
+        // Wait for all answers, so that it is known which messages arrived if one fails.
         await ((Task)Task.WhenAll(answers.Select(one => one.Answer))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Exception? away = null;
         foreach (var (record, answer) in answers)
@@ -122,12 +129,14 @@ internal sealed class MqttSinkTask : SinkTask
             }
             else if (!answer.IsCompletedSuccessfully)
             {
-                away ??= answer.Exception?.InnerException ?? new TimeoutException($"The broker has not confirmed a message within {client.Options.Timeout.TotalSeconds:0.#} s.");
+                away ??= answer.Exception?.InnerException
+                    ?? new TimeoutException($"The broker has not confirmed a message within {client.Options.Timeout.TotalSeconds:0.#} s.");
                 continue;
             }
             else if (answer.Result is { IsSuccess: false } refused)
             {
-                await _context.RejectAsync(record, new ConnectException($"{_broker.Name} refuses the message: {refused.ReasonCode} {refused.ReasonString}"), cancellation);
+                await _context.RejectAsync(
+                    record, new ConnectException($"{_broker.Name} refuses the message: {refused.ReasonCode} {refused.ReasonString}"), cancellation);
             }
 
             _published.Add(record.Origin);
@@ -147,7 +156,9 @@ internal sealed class MqttSinkTask : SinkTask
             PayloadSegment = new ArraySegment<byte>(Payload.Of(record.Value)),
             QualityOfServiceLevel = _qos,
             Retain = _isRetained,
-            UserProperties = _takesProperties && record.Headers.Count > 0 ? [.. record.Headers.Select(header => new MqttUserProperty(header.Name, (ReadOnlyMemory<byte>)Payload.Of(header.Value)))] : null,
+            UserProperties = _takesProperties && record.Headers.Count > 0
+                ? [.. record.Headers.Select(header => new MqttUserProperty(header.Name, (ReadOnlyMemory<byte>)Payload.Of(header.Value)))]
+                : null,
         };
         return await client.PublishAsync(message, cancellation);
     }

@@ -6,7 +6,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>Values as the payloads of messages: bytes and texts as they are, and everything else as JSON.</summary>
+/// <summary>Converts values to payloads: bytes and strings as they are, everything else as JSON.</summary>
 internal static class Payload
 {
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };

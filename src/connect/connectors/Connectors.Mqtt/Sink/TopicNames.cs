@@ -10,7 +10,7 @@ internal sealed class TopicNames(ConfigValues config)
         ? Kcql.Parse(kcql).GroupBy(statement => statement.Source).ToDictionary(group => group.Key, group => group.Last().Target)
         : [];
 
-    /// <exception cref="DataException">The record makes no topic.</exception>
+    /// <exception cref="DataException">No valid topic can be made from the record.</exception>
     public string Of(SinkRecord record)
     {
         var format = _targets.GetValueOrDefault(record.Origin.Topic) switch
@@ -23,9 +23,14 @@ internal sealed class TopicNames(ConfigValues config)
         var name = format.Replace("${topic}", record.Topic, StringComparison.Ordinal);
         if (name.Contains("${key}", StringComparison.Ordinal))
         {
-            name = name.Replace("${key}", record.Key is null ? throw new DataException("The record has no key, which is to be its MQTT topic.") : Payload.TextOf(record.Key), StringComparison.Ordinal);
+            name = name.Replace(
+                "${key}",
+                record.Key is null ? throw new DataException("The record has no key, which is to be its MQTT topic.") : Payload.TextOf(record.Key),
+                StringComparison.Ordinal);
         }
 
-        return name.Length == 0 || name.AsSpan().IndexOfAny("+#\0") >= 0 ? throw new DataException($"'{name}' is no MQTT topic: it must not be empty, nor have + or #.") : name;
+        return name.Length == 0 || name.AsSpan().IndexOfAny("+#\0") >= 0
+            ? throw new DataException($"'{name}' is no MQTT topic: it must not be empty, nor have + or #.")
+            : name;
     }
 }

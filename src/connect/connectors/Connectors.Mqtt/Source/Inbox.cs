@@ -14,16 +14,17 @@ internal sealed class Incoming(MqttPublishPacket packet, IMqttChannelAdapter con
 
     public DateTimeOffset Time { get; } = DateTimeOffset.UtcNow;
 
-    /// <summary>Over which it came last: the broker expects the answer there.</summary>
+    /// <summary>The connection over which it was last received. The broker expects the acknowledgement there.</summary>
     public IMqttChannelAdapter Connection { get; set; } = connection;
 
     /// <summary>Whether its record is in the topic.</summary>
     public bool HasArrived { get; set; }
 }
 
-/// <summary>Messages between the broker and the topic. Those of QoS 1 and 2 are confirmed when they have arrived.</summary>
+/// <summary>Buffers messages between the broker and the topic. Messages with QoS 1 and 2 are acknowledged when they are in the topic.</summary>
 /// <remarks>
-/// What is not confirmed comes again over the next connection, if the broker has kept the session. Messages that are here already are recognized then: they become no second record.
+/// If the broker has kept the session, it sends unacknowledged messages again over the next connection. Those that are already here are recognized,
+/// and do not become a second record.
 /// </remarks>
 internal sealed class Inbox
 {
@@ -93,7 +94,7 @@ internal sealed class Inbox
         }
     }
 
-    /// <summary>The next messages. It comes back with none when there are none for so long.</summary>
+    /// <summary>The next messages; empty if none come within the given time.</summary>
     public async ValueTask<IReadOnlyList<Incoming>> TakeAsync(int most, TimeSpan patience, CancellationToken cancellation)
     {
         var messages = Take(most);
@@ -106,7 +107,7 @@ internal sealed class Inbox
         return messages;
     }
 
-    /// <summary>The message's record is in its topic: the broker may forget the message.</summary>
+    /// <summary>Acknowledges a message whose record is in its topic, so that the broker may forget it.</summary>
     public async Task ConfirmAsync(Incoming message, CancellationToken cancellation)
     {
         var id = message.Packet.PacketIdentifier;
@@ -124,14 +125,16 @@ internal sealed class Inbox
             connection = message.Connection;
             if (!isOnce)
             {
-                // The broker may use the id for another message as soon as it has the answer. With QoS 2 it waits for a second one.
+                // With QoS 1, the broker may reuse the id as soon as it has the acknowledgement. With QoS 2, the id stays in use
+                // until the second exchange.
                 _unconfirmed.Remove(id);
             }
         }
 
         try
         {
-            await connection.SendPacketAsync(isOnce ? new MqttPubRecPacket { PacketIdentifier = id } : new MqttPubAckPacket { PacketIdentifier = id }, cancellation);
+            await connection.SendPacketAsync(
+                isOnce ? new MqttPubRecPacket { PacketIdentifier = id } : new MqttPubAckPacket { PacketIdentifier = id }, cancellation);
         }
         catch (Exception) when (!cancellation.IsCancellationRequested)
         {
@@ -143,7 +146,7 @@ internal sealed class Inbox
         }
     }
 
-    /// <summary>The broker knows that a message of QoS 2 is here, and does not send it again.</summary>
+    /// <summary>Frees the id of a QoS 2 message that the broker has released and will not send again.</summary>
     public void Release(ushort id)
     {
         lock (_lock)
@@ -152,7 +155,7 @@ internal sealed class Inbox
         }
     }
 
-    /// <summary>The broker has begun a new session: the ids of its messages mean others now.</summary>
+    /// <summary>Forgets all ids when the broker starts a new session, in which they mean other messages.</summary>
     public void ForgetSession()
     {
         lock (_lock)

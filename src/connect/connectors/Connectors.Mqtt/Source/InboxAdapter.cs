@@ -9,16 +9,21 @@ using MQTTnet.Packets;
 
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>Takes messages off a connection before MQTTnet sees them: it would confirm them at once, and keep any number of them in memory.</summary>
-/// <remarks>While the inbox is full, nothing is read, and the network makes the broker wait. MQTTnet tests the connection meanwhile: its tests are answered here, so that it does not give up.</remarks>
+/// <summary>
+/// Takes messages off a connection before MQTTnet sees them, because it would acknowledge them at once and buffer any number of them.
+/// </summary>
+/// <remarks>
+/// While the inbox is full, nothing is read, so that backpressure makes the broker wait. MQTTnet's pings are answered here meanwhile, so that it does
+/// not drop the connection.
+/// </remarks>
 internal sealed class InboxAdapter(IMqttChannelAdapter connection, Inbox inbox) : IMqttChannelAdapter
 {
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Tests that the broker has not answered.</summary>
+    /// <summary>The number of pings that the broker has not answered.</summary>
     private int _tests;
 
-    /// <summary>Tests that were answered here. The broker's answers to them come later.</summary>
+    /// <summary>The number of pings that were answered here. The broker's answers to them come later, and are dropped.</summary>
     private int _answered;
 
     public long BytesReceived => connection.BytesReceived;

@@ -12,29 +12,50 @@ public sealed class MqttSourceConnector : SourceConnector
     internal const string Topics = "mqtt.topics";
     internal const string Target = "kafka.topic";
 
-    /// <summary>What a task is given: which one it is, and of how many.</summary>
+    /// <summary>The settings that give a task its index and the number of tasks.</summary>
     internal const string Task = "milena.task";
     internal const string Tasks = "milena.tasks";
 
     private ConfigValues _config = null!;
 
     public override ConfigDefinition Config { get; } = MqttConfig.Define(
-        new(Topics, ConfigType.List, "The topics of MQTT to read; + stands for one level, # for all levels at the end. $share/GROUP/ before a topic divides its messages among the tasks.") { Importance = ConfigImportance.High, Group = "Messages" },
-        new(Target, ConfigType.String, "The topic that the messages go to.") { Default = "mqtt", Importance = ConfigImportance.High, Group = "Messages" },
+        new(
+            Topics,
+            ConfigType.List,
+            "The topics of MQTT to read; + stands for one level, # for all levels at the end. "
+            + "$share/GROUP/ before a topic divides its messages among the tasks.")
+        {
+            Importance = ConfigImportance.High,
+            Group = "Messages"
+        },
+        new(Target, ConfigType.String, "The topic that the messages go to.")
+        {
+            Default = "mqtt",
+            Importance = ConfigImportance.High,
+            Group = "Messages"
+        },
         MqttConfig.QosKey("0: messages may be lost. 1 and 2: the broker repeats them until they are in the topic."),
-        new(MqttConfig.Kcql, ConfigType.String, "Instead of mqtt.topics and kafka.topic: INSERT INTO topic SELECT * FROM sensors/+; several with semicolons between them.") { Group = "Stream Reactor", Importance = ConfigImportance.Low });
+        new(
+            MqttConfig.Kcql, ConfigType.String,
+            "Instead of mqtt.topics and kafka.topic: INSERT INTO topic SELECT * FROM sensors/+; several with semicolons between them.")
+        {
+            Group = "Stream Reactor",
+            Importance = ConfigImportance.Low
+        });
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) => new(MqttProblems.Find(
-        (MqttConfig.Servers, () => _ = new Broker(config, "check")),
-        (MqttConfig.Qos, () => MqttConfig.QosOf(config)),
-        (config.Find(MqttConfig.Kcql) is null ? Topics : MqttConfig.Kcql, () => Subscription.Of(config))));
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
+        new(MqttProblems.Find(
+            (MqttConfig.Servers, () => _ = new Broker(config, "check")),
+            (MqttConfig.Qos, () => MqttConfig.QosOf(config)),
+            (config.Find(MqttConfig.Kcql) is null ? Topics : MqttConfig.Kcql, () => Subscription.Of(config))));
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _config = config;
         context.Tell("messages", (MqttConfig.QosOf(config), config.IsSet(MqttConfig.CleanSession)) switch
         {
-            (0, _) => $"With {MqttConfig.Qos}=0, messages are lost while the connector is away. {MqttConfig.Qos}=1 and {MqttConfig.CleanSession}=false keep them.",
+            (0, _) => $"With {MqttConfig.Qos}=0, messages are lost while the connector is away. "
+                + $"{MqttConfig.Qos}=1 and {MqttConfig.CleanSession}=false keep them.",
             (_, true) => $"With {MqttConfig.CleanSession}=true, messages are lost while the connector is away.",
             _ => null,
         });

@@ -5,14 +5,14 @@ using MQTTnet.Protocol;
 
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>Makes records of messages, and has each confirmed when its record has arrived.</summary>
+/// <summary>Converts messages to records, and acknowledges each message when its record has arrived.</summary>
 internal sealed class MqttSourceTask : SourceTask
 {
     private const string Client = "client";
     private const string Subscribed = "subscribed";
     private const int MostRecords = 1000;
 
-    /// <summary>Brokers send a few messages and wait for their confirmation, so it is looked for often at first.</summary>
+    /// <summary>Polls are short at first, because brokers send only a few messages and then wait for their acknowledgements.</summary>
     private static readonly TimeSpan ShortestWait = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(500);
 
@@ -34,14 +34,17 @@ internal sealed class MqttSourceTask : SourceTask
         _partition = new Dictionary<string, object?> { [Client] = broker.ClientId };
         List<string> wanted = [.. _subscriptions.Select(one => one.Filter).Distinct()];
 
-        // The broker keeps subscriptions with a session, and does not list them: those that are no longer wanted are found here.
+        // The offset stores the subscriptions, so that unwanted ones can be removed: the broker keeps them with the session but cannot list them.
         var before = (await context.FindOffsetAsync(_partition, cancellation))?.GetValueOrDefault(Subscribed) as string;
         var prefix = $"{qos}\n";
         _offset = new Dictionary<string, object?> { [Subscribed] = prefix + string.Join('\n', wanted) };
-        _subscriber = new Subscriber(broker, wanted, before?.StartsWith(prefix, StringComparison.Ordinal) == true ? before[prefix.Length..].Split('\n') : [], qos, Inbox, told => context.Tell("broker", told));
+        _subscriber = new Subscriber(
+            broker, wanted, before?.StartsWith(prefix, StringComparison.Ordinal) == true ? before[prefix.Length..].Split('\n') : [], qos, Inbox,
+            told => context.Tell("broker", told));
         _subscriber.Start();
 
-        int NumberOf(string name, int otherwise) => config.Settings.GetValueOrDefault(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : otherwise;
+        int NumberOf(string name, int otherwise) =>
+            config.Settings.GetValueOrDefault(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : otherwise;
     }
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
@@ -118,6 +121,11 @@ internal sealed class MqttSourceTask : SourceTask
         }
 
         headers.AddRange((packet.UserProperties ?? []).Select(property => new Header(property.Name, Schema.String, property.ReadValueAsString())));
-        return new SourceRecord(_partition, _offset, Subscription.TargetOf(_subscriptions, packet.Topic), Schema.Bytes, message.Payload, Schema.String, packet.Topic, Timestamp: message.Time) { Headers = headers };
+        return new SourceRecord(
+            _partition, _offset, Subscription.TargetOf(_subscriptions, packet.Topic), Schema.Bytes, message.Payload, Schema.String, packet.Topic,
+            Timestamp: message.Time)
+        {
+            Headers = headers
+        };
     }
 }

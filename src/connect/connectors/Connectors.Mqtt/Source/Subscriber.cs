@@ -6,11 +6,12 @@ using MQTTnet.Protocol;
 
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>Keeps a connection with its subscriptions, and makes a new one when it is lost.</summary>
+/// <summary>Keeps a connection with its subscriptions, and reconnects when it is lost.</summary>
 /// <param name="wanted">Filters of topics.</param>
 /// <param name="subscribed">Filters that an earlier task has subscribed to: the broker may still have its session.</param>
-/// <param name="tell">Called with what is waited for; with null when there is a connection.</param>
-internal sealed class Subscriber(Broker broker, IReadOnlyList<string> wanted, IReadOnlyList<string> subscribed, int qos, Inbox inbox, Action<string?> tell) : IAsyncDisposable
+/// <param name="tell">Called with the reason for waiting, or with null when connected.</param>
+internal sealed class Subscriber(
+    Broker broker, IReadOnlyList<string> wanted, IReadOnlyList<string> subscribed, int qos, Inbox inbox, Action<string?> tell) : IAsyncDisposable
 {
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(2);
 
@@ -43,7 +44,8 @@ internal sealed class Subscriber(Broker broker, IReadOnlyList<string> wanted, IR
         {
             if (end.ClientWasConnected)
             {
-                lost.TrySetResult($"the connection was lost: {end.ReasonString ?? end.Exception?.GetBaseException().Message ?? end.Reason.ToString()}");
+                lost.TrySetResult(
+                    $"the connection was lost: {end.ReasonString ?? end.Exception?.GetBaseException().Message ?? end.Reason.ToString()}");
             }
 
             return Task.CompletedTask;
@@ -65,7 +67,9 @@ internal sealed class Subscriber(Broker broker, IReadOnlyList<string> wanted, IR
         }
     }
 
-    /// <summary>A subscription that the session has is not made again: the broker would send all retained messages once more.</summary>
+    /// <summary>
+    /// Subscribes only to filters that the session lacks: a repeated subscription would make the broker send all retained messages again.
+    /// </summary>
     private async Task SubscribeAsync(IMqttClient client, bool isSessionPresent)
     {
         var there = isSessionPresent ? _subscribed : [];
@@ -88,9 +92,10 @@ internal sealed class Subscriber(Broker broker, IReadOnlyList<string> wanted, IR
         _subscribed = wanted;
     }
 
-    private MqttTopicFilter FilterOf(string topic) => new() { Topic = topic, QualityOfServiceLevel = (MqttQualityOfServiceLevel)qos, RetainAsPublished = false };
+    private MqttTopicFilter FilterOf(string topic) =>
+        new() { Topic = topic, QualityOfServiceLevel = (MqttQualityOfServiceLevel)qos, RetainAsPublished = false };
 
-    /// <summary>Says good-bye, so that the broker does not announce a lost connection.</summary>
+    /// <summary>Disconnects cleanly, so that the broker does not publish the will message.</summary>
     private static async Task LeaveAsync(IMqttClient client)
     {
         if (!client.IsConnected)
@@ -101,13 +106,16 @@ internal sealed class Subscriber(Broker broker, IReadOnlyList<string> wanted, IR
         try
         {
             using var limited = new CancellationTokenSource(Farewell);
-            // When the broker answers, it has taken the confirmations that were sent before. The end of the connection could overtake them.
+            // Ping first: its answer shows that the broker has processed the earlier acknowledgements, which the disconnect could otherwise overtake.
             await client.PingAsync(limited.Token);
-            await client.DisconnectAsync(new MqttClientDisconnectOptions { SessionExpiryInterval = client.Options.SessionExpiryInterval }, limited.Token);
+            await client.DisconnectAsync(
+                new MqttClientDisconnectOptions { SessionExpiryInterval = client.Options.SessionExpiryInterval }, limited.Token);
         }
-        catch (Exception e) when (e is MQTTnet.Exceptions.MqttCommunicationException or OperationCanceledException or MQTTnet.Exceptions.MqttClientNotConnectedException)
+        catch (Exception e)
+            when (e is MQTTnet.Exceptions.MqttCommunicationException or OperationCanceledException
+                or MQTTnet.Exceptions.MqttClientNotConnectedException)
         {
-            // It is gone already.
+            // The connection is already closed.
         }
     }
 }

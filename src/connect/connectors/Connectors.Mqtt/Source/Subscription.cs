@@ -5,7 +5,9 @@ using MQTTnet;
 namespace Milena.Connectors.Mqtt;
 
 /// <summary>Messages that are wanted, and the topic that they go to.</summary>
-/// <param name="Filter">MQTT topics, with the wildcards + and #. <c>$share/GROUP/</c> before it divides the messages among the subscribers of the group.</param>
+/// <param name="Filter">
+/// MQTT topics, with the wildcards + and #. <c>$share/GROUP/</c> before it divides the messages among the subscribers of the group.
+/// </param>
 /// <param name="Target"><c>$</c> makes a topic for each topic of MQTT.</param>
 internal sealed partial record Subscription(string Filter, string Target)
 {
@@ -18,29 +20,43 @@ internal sealed partial record Subscription(string Filter, string Target)
     {
         IReadOnlyList<Subscription> all = config.FindAny(MqttConfig.Kcql) is { } kcql
             ? [.. Kcql.Parse(kcql).Select(statement => new Subscription(statement.Source, statement.Target))]
-            : [.. config.GetList(MqttSourceConnector.Topics).Where(topic => topic.Length > 0).Distinct().Select(topic => new Subscription(topic, config.GetString(MqttSourceConnector.Target)))];
-        return all.Count == 0 ? throw new ConfigException($"Missing required configuration \"{MqttSourceConnector.Topics}\" which has no default value.")
-            : all.FirstOrDefault(one => !IsFilter(one.Filter)) is { } wrong ? throw new ConfigException(MqttSourceConnector.Topics, wrong.Filter, "In a topic, + stands for one whole level, and # for all levels at the end.")
+            :
+            [
+                .. config.GetList(MqttSourceConnector.Topics).Where(topic => topic.Length > 0).Distinct()
+                    .Select(topic => new Subscription(topic, config.GetString(MqttSourceConnector.Target)))
+            ];
+        return all.Count == 0
+            ? throw new ConfigException($"Missing required configuration \"{MqttSourceConnector.Topics}\" which has no default value.")
+            : all.FirstOrDefault(one => !IsFilter(one.Filter)) is { } wrong
+                ? throw new ConfigException(
+                    MqttSourceConnector.Topics, wrong.Filter, "In a topic, + stands for one whole level, and # for all levels at the end.")
             : all;
     }
 
-    /// <summary>Shared ones belong to every task, and each of the others to one.</summary>
+    /// <summary>The subscriptions of one task: all shared ones, and its part of the others.</summary>
     public static IReadOnlyList<Subscription> ForTask(IReadOnlyList<Subscription> all, int task, int tasks) =>
         [.. all.Where(one => one.IsShared), .. all.Where(one => !one.IsShared).Where((_, index) => index % tasks == task)];
 
-    /// <summary>Where a message goes. Brokers may know filters that are unknown here: then the first subscription counts, so that no message is lost.</summary>
+    /// <summary>
+    /// The topic for a message. If no filter matches, as with broker-specific filters, the first subscription is used so that no message is lost.
+    /// </summary>
     public static string TargetOf(IReadOnlyList<Subscription> all, string topic)
     {
         var target = (all.Count == 1 ? all[0] : all.FirstOrDefault(one => one.Matches(topic)) ?? all[0]).Target;
         return target == "$" ? Forbidden().Replace(topic.TrimStart('/'), "_") : target;
     }
 
-    private bool Matches(string topic) => MqttTopicFilterComparer.Compare(topic, IsShared ? Filter.Split('/', 3)[^1] : Filter) == MqttTopicFilterCompareResult.IsMatch;
+    private bool Matches(string topic) =>
+        MqttTopicFilterComparer.Compare(topic, IsShared ? Filter.Split('/', 3)[^1] : Filter) == MqttTopicFilterCompareResult.IsMatch;
 
     private static bool IsFilter(string filter)
     {
         var levels = filter.Split('/');
-        return filter.Length > 0 && levels.Index().All(level => level.Item is "+" || (level.Item is "#" && level.Index == levels.Length - 1) || level.Item.AsSpan().IndexOfAny("+#\0") < 0);
+        return filter.Length > 0
+            && levels.Index()
+                .All(
+                    level =>
+                        level.Item is "+" || (level.Item is "#" && level.Index == levels.Length - 1) || level.Item.AsSpan().IndexOfAny("+#\0") < 0);
     }
 
     [GeneratedRegex("[^a-zA-Z0-9._-]")]
