@@ -56,14 +56,15 @@ internal sealed class CaptureSettings(ConfigValues config)
 
     public bool HasTable(string schema, string table) => _schemas.Has(schema) && _tables.Has($"{schema}.{table}");
 
-    /// <summary>What stands in the lists and lets none of these tables through: a typing error, or a table that is not published.</summary>
+    /// <summary>The include patterns that match none of these tables, because of a typing error or a table that is not published.</summary>
     public IReadOnlyList<string> FindUnused(IReadOnlyCollection<PublishedTable> tables) =>
     [
         .. _schemas.FindUnused([.. tables.Select(table => table.Schema)]).Select(pattern => $"{CaptureConfig.SchemaInclude}={pattern}"),
-        .. _tables.FindUnused([.. tables.Select(table => $"{table.Schema}.{table.Name}")]).Select(pattern => $"{CaptureConfig.TableInclude}={pattern}"),
+        .. _tables.FindUnused([.. tables.Select(table => $"{table.Schema}.{table.Name}")])
+            .Select(pattern => $"{CaptureConfig.TableInclude}={pattern}"),
     ];
 
-    /// <summary>Whether the rows are read that a table has already.</summary>
+    /// <summary>Whether the snapshot reads the table's existing rows.</summary>
     public bool HasRows(PublishedTable table) => _snapshotTables.Has($"{table.Schema}.{table.Name}");
 
     public bool HasColumn(string schema, string table, string column) => _columns.Has($"{schema}.{table}.{column}");
@@ -71,10 +72,12 @@ internal sealed class CaptureSettings(ConfigValues config)
     public bool Skips(string operation) => _skipped.Contains(operation);
 
     /// <summary>The topic of a table. Letters that topics do not allow become underscores.</summary>
-    public string TopicOf(string schema, string table) => string.Concat($"{Prefix}.{schema}.{table}".Select(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-' ? letter : '_'));
+    public string TopicOf(string schema, string table) =>
+        string.Concat($"{Prefix}.{schema}.{table}".Select(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-' ? letter : '_'));
 
     /// <summary>The name of a schema.</summary>
-    public string NameOf(string name) => _isAvro ? string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' ? letter : '_')) : name;
+    public string NameOf(string name) =>
+        _isAvro ? string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' ? letter : '_')) : name;
 
     private static string Lower(ConfigValues config, string name) => config.GetString(name).ToLowerInvariant();
 }

@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>What a pair of lists lets through. Each pattern is for the whole name, in any letter case. Commas separate patterns; a backslash before one makes it part of a pattern.</summary>
+/// <summary>
+/// Matches names against an include list and an exclude list. Each pattern must match the whole name, ignoring case. Commas separate patterns; a
+/// comma after a backslash is part of a pattern.
+/// </summary>
 internal sealed partial class Patterns(string? include, string? exclude)
 {
     private const string Begin = "^(?:";
@@ -13,10 +16,12 @@ internal sealed partial class Patterns(string? include, string? exclude)
     private readonly List<Regex>? _include = include is { Length: > 0 } ? Compile(include) : null;
     private readonly List<Regex> _exclude = exclude is { Length: > 0 } ? Compile(exclude) : [];
 
-    public bool Has(string name) => (_include is null || _include.Exists(pattern => pattern.IsMatch(name))) && !_exclude.Exists(pattern => pattern.IsMatch(name));
+    public bool Has(string name) =>
+        (_include is null || _include.Exists(pattern => pattern.IsMatch(name))) && !_exclude.Exists(pattern => pattern.IsMatch(name));
 
-    /// <summary>The patterns of the first list that let none of these names through.</summary>
-    public IEnumerable<string> FindUnused(IReadOnlyCollection<string> names) => (_include ?? []).Where(pattern => !names.Any(pattern.IsMatch)).Select(pattern => pattern.ToString()[Begin.Length..^End.Length]);
+    /// <summary>The include patterns that match none of these names.</summary>
+    public IEnumerable<string> FindUnused(IReadOnlyCollection<string> names) =>
+        (_include ?? []).Where(pattern => !names.Any(pattern.IsMatch)).Select(pattern => pattern.ToString()[Begin.Length..^End.Length]);
 
     public static string? FindProblem(string list)
     {

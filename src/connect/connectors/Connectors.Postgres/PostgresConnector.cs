@@ -10,7 +10,8 @@ public sealed class PostgresConnector : SourceConnector
 
     public override ConfigDefinition Config { get; } = CaptureConfig.Definition();
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) => new([.. CaptureConfig.FindProblems(config)]);
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
+        new([.. CaptureConfig.FindProblems(config)]);
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -26,7 +27,8 @@ public sealed class PostgresConnector : SourceConnector
     }
 
     /// <summary>One replication slot has one reader.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) => new([_settings]);
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+        new([_settings]);
 
     public override SourceTask CreateTask() => new PostgresTask();
 

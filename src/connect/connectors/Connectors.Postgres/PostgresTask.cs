@@ -4,21 +4,26 @@ using Npgsql;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Hands on the changes of one database. Between two polls it hears what has arrived, and tells the server.</summary>
+/// <summary>Delivers the changes of one database. Between two polls it learns which offsets are stored, and confirms them to the server.</summary>
 internal sealed partial class PostgresTask : SourceTask
 {
-    /// <summary>Under this subject, the status says why the server cannot be read.</summary>
+    /// <summary>The subject of the status note that says why the server cannot be read.</summary>
     private const string Away = "database";
 
-    /// <summary>A poll without records ends after so long.</summary>
+    /// <summary>How long a poll waits when there are no records.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How often the offset is stored at most. A server that shuts down waits until all that it has sent is confirmed, and that waits for the offset.</summary>
+    /// <summary>
+    /// The minimum time between storing offsets. It is short because a server that shuts down waits until all it has sent is confirmed, and a
+    /// confirmation needs a stored offset.
+    /// </summary>
     private static readonly TimeSpan StoreEvery = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(3);
 
-    private static readonly Schema HeartbeatKey = Schema.OfStruct("io.debezium.connector.common.ServerNameKey", new Field("serverName", Schema.String)) with { Version = 1 };
-    private static readonly Schema Heartbeat = Schema.OfStruct("io.debezium.connector.common.Heartbeat", new Field("ts_ms", Schema.Int64)) with { Version = 1 };
+    private static readonly Schema HeartbeatKey =
+        Schema.OfStruct("io.debezium.connector.common.ServerNameKey", new Field("serverName", Schema.String)) with { Version = 1 };
+    private static readonly Schema Heartbeat =
+        Schema.OfStruct("io.debezium.connector.common.Heartbeat", new Field("ts_ms", Schema.Int64)) with { Version = 1 };
 
     private CancellationTokenSource _ending = new();
     private ISourceTaskContext _context = null!;
@@ -34,7 +39,7 @@ internal sealed partial class PostgresTask : SourceTask
     private long _nextStore;
     private bool _isAtEnd;
 
-    /// <summary>At first, the status may still have what an earlier run has said.</summary>
+    /// <summary>True at first, because the status may still show a note from an earlier run.</summary>
     private bool _isAway = true;
     private bool _hasFailedBeat;
 
@@ -59,8 +64,9 @@ internal sealed partial class PostgresTask : SourceTask
                 return [progress];
             }
 
-            // While another run still reads, a heartbeat would take its newer offset back.
-            if (_settings.HeartbeatEvery > TimeSpan.Zero && !_isAway && !_context.IsPreview && Environment.TickCount64 >= _nextHeartbeat && _offset is not null)
+            // Send no heartbeat while disconnected: another run may still be reading, and the heartbeat would overwrite its newer offset.
+            if (_settings.HeartbeatEvery > TimeSpan.Zero && !_isAway && !_context.IsPreview && Environment.TickCount64 >= _nextHeartbeat
+                && _offset is not null)
             {
                 _nextHeartbeat = Environment.TickCount64 + (long)_settings.HeartbeatEvery.TotalMilliseconds;
                 return [await BeatAsync(_offset, cancellation)];
@@ -105,7 +111,8 @@ internal sealed partial class PostgresTask : SourceTask
     {
         if (_source is not null)
         {
-            // No last confirmation: Npgsql cannot send one while replication begins or ends. The server keeps a little more of its log, and the next run goes on behind the stored offset.
+            // Send no last confirmation: Npgsql cannot send one while replication starts or ends. The server keeps a little more of its log, and the
+            // next run continues after the stored offset.
             await DisconnectAsync();
             if (_settings.DropsSlot && !_context.IsPreview)
             {
@@ -137,7 +144,7 @@ internal sealed partial class PostgresTask : SourceTask
                 cancellation.ThrowIfCancellationRequested();
             }
 
-            // A failure waits for the next poll, so that what was read before it is not lost.
+            // Leave a failure for the next poll, so that the records read before it are not lost.
             if (!_next.IsCompleted || (records.Count > 0 && !_next.IsCompletedSuccessfully))
             {
                 break;
@@ -148,7 +155,11 @@ internal sealed partial class PostgresTask : SourceTask
             if (!hasRecord)
             {
                 _isAtEnd = true;
-                _context.Tell("snapshot", _context.IsPreview ? "These are all rows. A preview has no changes." : $"All rows were read. With {CaptureConfig.Snapshot}={_settings.Snapshot}, no changes follow.");
+                _context.Tell(
+                    "snapshot",
+                    _context.IsPreview
+                        ? "These are all rows. A preview has no changes."
+                        : $"All rows were read. With {CaptureConfig.Snapshot}={_settings.Snapshot}, no changes follow.");
                 break;
             }
 
@@ -185,7 +196,8 @@ internal sealed partial class PostgresTask : SourceTask
             }
             catch (Exception e) when (e is NpgsqlException or IOException or System.Net.Sockets.SocketException or TimeoutException)
             {
-                // Changes go on all the same. A new beginning would drop the record that waits for the next poll, and what counts as on its way would never arrive.
+                // Keep reading changes. A reconnect would drop the record that waits for the next poll, which already counts as delivered
+                // and would never arrive.
                 _hasFailedBeat = true;
                 _context.Tell("heartbeat", $"{CaptureConfig.HeartbeatQuery} fails: {e.Message}");
             }
@@ -201,7 +213,7 @@ internal sealed partial class PostgresTask : SourceTask
             new Struct(HeartbeatKey) { ["serverName"] = _settings.Prefix });
     }
 
-    /// <summary>Ends the reading, and the connection. The next poll begins anew.</summary>
+    /// <summary>Stops reading and closes the connection. The next poll connects again.</summary>
     private async Task DisconnectAsync()
     {
         await _ending.CancelAsync();

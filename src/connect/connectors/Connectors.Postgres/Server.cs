@@ -5,11 +5,17 @@ using Npgsql.Replication;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Connections to the database. Values are read as the texts that the server writes; its options make them the same everywhere.</summary>
+/// <summary>
+/// Connections to the database. Values are read in the server's text format, which the session options make the same on every server.
+/// </summary>
 internal sealed class Server(ConfigValues config, TimeSpan statusEvery)
 {
-    /// <summary>The limits are off as in pg_dump: those that a database has for its applications would end each long snapshot, while the slot keeps the log.</summary>
-    private const string Options = "-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 -c DateStyle=ISO -c IntervalStyle=iso_8601 -c TimeZone=UTC -c bytea_output=hex -c extra_float_digits=3 -c lc_monetary=C";
+    /// <summary>
+    /// The session options. Timeouts are off, as in pg_dump: those set for applications would abort every long snapshot, while
+    /// the slot holds the log.
+    /// </summary>
+    private const string Options = "-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 "
+        + "-c DateStyle=ISO -c IntervalStyle=iso_8601 -c TimeZone=UTC -c bytea_output=hex -c extra_float_digits=3 -c lc_monetary=C";
 
     private readonly string _connectionString = new NpgsqlConnectionStringBuilder
     {
@@ -31,7 +37,8 @@ internal sealed class Server(ConfigValues config, TimeSpan statusEvery)
         TcpKeepAlive = true,
     }.ConnectionString;
 
-    public string Where { get; } = $"{config.GetString(CaptureConfig.Host)}:{config.GetInt(CaptureConfig.Port)}/{config.GetString(CaptureConfig.Database)}";
+    public string Where { get; } =
+        $"{config.GetString(CaptureConfig.Host)}:{config.GetInt(CaptureConfig.Port)}/{config.GetString(CaptureConfig.Database)}";
 
     public async Task<NpgsqlConnection> OpenAsync(CancellationToken cancellation)
     {
@@ -63,20 +70,28 @@ internal sealed class Server(ConfigValues config, TimeSpan statusEvery)
         }
     }
 
-    /// <summary>What the connector says of a failure: whether the same may work later, as when the server restarts, or a user has to do something.</summary>
-    /// <param name="wasConnected">Whether the server was sending changes. One that shuts down ends that in ways which Npgsql does not expect: only a new connection tells what is wrong.</param>
+    /// <summary>Classifies a failure: retriable, as when the server restarts, or one that a user must fix.</summary>
+    /// <param name="wasConnected">
+    /// Whether the server was sending changes. A server that shuts down ends the stream in ways that Npgsql does not expect, so only a new
+    /// connection shows what is wrong.
+    /// </param>
     public ConnectException Explain(Exception error, bool wasConnected)
     {
-        var reason = error is PostgresException { Hint: { } hint } ? $"{error.Message} {hint}" : error.InnerException is { } inner ? $"{error.Message} {inner.Message}" : error.Message;
+        var reason = error is PostgresException { Hint: { } hint } ? $"{error.Message} {hint}"
+            : error.InnerException is { } inner ? $"{error.Message} {inner.Message}"
+            : error.Message;
         return IsPassing(error) || (wasConnected && error is not PostgresException)
             ? new RetriableException($"{Where} cannot be read: {reason}", error)
             : new ConnectException($"{Where} refuses: {reason}", error);
     }
 
-    /// <summary>The slot of a connection that broke stays in use until the server notices: 55006.</summary>
+    /// <summary>Whether an error is temporary. That includes 55006: the slot of a broken connection stays in use until the server notices.</summary>
     private static bool IsPassing(Exception error) => error switch
     {
-        PostgresException refused => refused.IsTransient || refused.SqlState is PostgresErrorCodes.ObjectInUse or PostgresErrorCodes.AdminShutdown or PostgresErrorCodes.CrashShutdown or PostgresErrorCodes.CannotConnectNow,
+        PostgresException refused =>
+            refused.IsTransient
+                || refused.SqlState is PostgresErrorCodes.ObjectInUse or PostgresErrorCodes.AdminShutdown or PostgresErrorCodes.CrashShutdown
+                    or PostgresErrorCodes.CannotConnectNow,
         NpgsqlException broken => broken.IsTransient || broken.InnerException is IOException or SocketException or TimeoutException,
         _ => error is IOException or SocketException or TimeoutException,
     };

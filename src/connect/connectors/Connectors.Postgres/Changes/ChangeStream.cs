@@ -8,7 +8,7 @@ using NpgsqlTypes;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>Turns what the server sends of its log into records.</summary>
-/// <param name="from">Where to go on: within a transaction, its changes up to there come again and are left out.</param>
+/// <param name="from">Where to continue. If that is inside a transaction, the server sends its earlier changes again, and they are skipped.</param>
 internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalog, Envelope envelope, Position from)
 {
     private readonly Lock _lock = new();
@@ -18,14 +18,20 @@ internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalo
     private int _count;
     private bool _isWithinTransaction;
 
-    /// <summary>Behind the last record that was given.</summary>
+    /// <summary>The position after the last record that was returned.</summary>
     public Position Position { get; private set; } = from;
 
-    /// <summary>Whether more records of the same change follow. The last one alone has its offset: what was sent before it would come again.</summary>
+    /// <summary>
+    /// Whether more records of the same change follow. Only the last one carries the change's offset, so stopping before it would
+    /// repeat the earlier ones.
+    /// </summary>
     public bool IsWithinChange { get; private set; }
 
-    /// <summary>Takes the position forward over what the server had nothing to send of, so that it need not keep its log for that. Safe while <see cref="ReadAsync"/> waits for the server.</summary>
-    /// <param name="received">How far the server has come, asked before this call.</param>
+    /// <summary>
+    /// Advances the position over log for which the server sent nothing, so that the server need not keep it. Safe to call while
+    /// <see cref="ReadAsync"/> waits for the server.
+    /// </summary>
+    /// <param name="received">The server's position, read before this call.</param>
     /// <returns>The position; null within a transaction.</returns>
     public Position? Advance(ulong received)
     {
@@ -35,17 +41,20 @@ internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalo
         }
     }
 
-    public async IAsyncEnumerable<SourceRecord> ReadAsync(LogicalReplicationConnection connection, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<SourceRecord> ReadAsync(
+        LogicalReplicationConnection connection, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var (begin, timeUs) = (0u, 0L);
         var options = new PgOutputReplicationOptions(settings.Publication, PgOutputProtocolVersion.V1);
-        await foreach (var message in connection.StartReplication(new PgOutputReplicationSlot(settings.Slot), options, cancellation, new NpgsqlLogSequenceNumber(Position.Commit)))
+        await foreach (var message in connection.StartReplication(
+            new PgOutputReplicationSlot(settings.Slot), options, cancellation, new NpgsqlLogSequenceNumber(Position.Commit)))
         {
             switch (message)
             {
                 case BeginMessage one:
                     SetWithinTransaction(true);
-                    (begin, timeUs, _count) = (one.TransactionXid, (one.TransactionCommitTimestamp - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond, 0);
+                    (begin, timeUs, _count) = (
+                        one.TransactionXid, (one.TransactionCommitTimestamp - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond, 0);
                     _transaction = new TransactionRecords(settings, envelope, begin, (ulong)one.TransactionFinalLsn, timeUs);
                     _resume = _resume?.Transaction == begin ? _resume : null;
                     break;
@@ -64,7 +73,8 @@ internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalo
                     break;
                 case InsertMessage or UpdateMessage or DeleteMessage or TruncateMessage:
                     _count++;
-                    // Several rows may stand at one place of the log. Debezium does not say how many of them it has read: these come again.
+                    // Several rows may share one log position. An offset from Debezium does not say how many of them were read, so
+                    // they are all sent again.
                     var isKnown = _resume is { } known && (known.Count is { } count ? _count <= count : (ulong)message.WalStart < known.Lsn);
                     var next = new Position(Position.Commit, (ulong)message.WalStart, begin, _count, timeUs);
                     var records = await ReadAsync(message, new Origin("false", begin, next.Lsn, Position.Commit, timeUs), cancellation);
@@ -102,13 +112,13 @@ internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalo
                 var inserted = await ReadAsync(insert.NewRow, cancellation);
                 return Write(table, "c", table.KeyOf(inserted), null, table.RowOf(inserted), origin);
             case UpdateMessage update when Find(update.Relation, "u") is { } table:
-                // The server sends the old row first: whole, or its key where that has changed.
+                // The server sends the old row first: in full, or only its key if that has changed.
                 var whole = update is FullUpdateMessage full ? await ReadAsync(full.OldRow, cancellation) : null;
                 var old = update is IndexUpdateMessage index ? await ReadAsync(index.Key, cancellation) : whole;
                 var values = await ReadAsync(update.NewRow, cancellation);
                 for (var i = 0; i < values.Length; i++)
                 {
-                    // What is large and has not changed stands in the old row alone, also where it belongs to the key.
+                    // A large unchanged value appears only in the old row, even if it belongs to the key.
                     values[i] = ReferenceEquals(values[i], CapturedTable.Unavailable) && old?[i] is { } known ? known : values[i];
                 }
 
@@ -118,16 +128,21 @@ internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalo
             case FullDeleteMessage delete when Find(delete.Relation, "d") is { } table:
                 return Delete(table, await ReadAsync(delete.OldRow, cancellation), origin);
             case TruncateMessage truncate:
-                return [.. truncate.Relations.Select(relation => Find(relation, "t")).OfType<CapturedTable>().SelectMany(table => Write(table, "t", null, null, null, origin))];
+                return
+                [
+                    .. truncate.Relations.Select(relation => Find(relation, "t")).OfType<CapturedTable>()
+                        .SelectMany(table => Write(table, "t", null, null, null, origin))
+                ];
             default:
                 return [];
         }
     }
 
     /// <returns>Null for a table or a change that is left out.</returns>
-    private CapturedTable? Find(RelationMessage relation, string operation) => settings.Skips(operation) ? null : _tables.GetValueOrDefault(relation.RelationId);
+    private CapturedTable? Find(RelationMessage relation, string operation) =>
+        settings.Skips(operation) ? null : _tables.GetValueOrDefault(relation.RelationId);
 
-    /// <summary>A row with another key is another row: one is deleted, and one is created. Headers name the other key.</summary>
+    /// <summary>Writes an update. A changed key becomes a delete and a create, each with the other key in a header.</summary>
     private IReadOnlyList<SourceRecord> Update(CapturedTable table, string?[]? old, string?[]? whole, string?[] values, Origin origin)
     {
         var (before, row, key) = (whole is null ? null : table.RowOf(whole), table.RowOf(values), table.KeyOf(values));
@@ -150,7 +165,8 @@ internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalo
         return key is null || !settings.HasTombstones ? deleted : [.. deleted, envelope.Tombstone(table, key, Position)];
     }
 
-    private IReadOnlyList<SourceRecord> Write(CapturedTable table, string operation, Struct? key, Struct? before, Struct? after, Origin origin, params IReadOnlyList<Header> headers)
+    private IReadOnlyList<SourceRecord> Write(
+        CapturedTable table, string operation, Struct? key, Struct? before, Struct? after, Origin origin, params IReadOnlyList<Header> headers)
     {
         var isFirst = _transaction.Count == 0;
         var place = settings.HasTransactions ? _transaction.Next(table) : null;

@@ -5,14 +5,20 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>Where a change comes from.</summary>
-/// <param name="Snapshot">What a row of a snapshot is: <c>first</c>, <c>last</c> and the like; <c>false</c> for changes.</param>
+/// <param name="Snapshot">The row's place in a snapshot, such as <c>first</c> or <c>last</c>; <c>false</c> for changes.</param>
 internal sealed record Origin(string Snapshot, long? Transaction, ulong Lsn, ulong? Commit, long TimeUs);
 
 /// <summary>Makes the records that Debezium makes.</summary>
 internal sealed class Envelope(CaptureSettings settings)
 {
     public static readonly Schema TransactionBlock =
-        Schema.OfStruct("event.block", new Field("id", Schema.String), new Field("total_order", Schema.Int64), new Field("data_collection_order", Schema.Int64)) with { Version = 1, IsOptional = true };
+        Schema.OfStruct(
+            "event.block", new Field("id", Schema.String), new Field("total_order", Schema.Int64),
+            new Field("data_collection_order", Schema.Int64)) with
+        {
+            Version = 1,
+            IsOptional = true
+        };
 
     private static readonly Schema Snapshot = Schema.String with
     {
@@ -20,7 +26,8 @@ internal sealed class Envelope(CaptureSettings settings)
         Version = 1,
         IsOptional = true,
         Default = "false",
-        Parameters = new ReadOnlyDictionary<string, string>(new Dictionary<string, string> { ["allowed"] = "true,first,first_in_data_collection,last_in_data_collection,last,false,incremental" }),
+        Parameters = new ReadOnlyDictionary<string, string>(
+            new Dictionary<string, string> { ["allowed"] = "true,first,first_in_data_collection,last_in_data_collection,last,false,incremental" }),
     };
 
     private static readonly Schema Source = Schema.OfStruct(
@@ -43,7 +50,7 @@ internal sealed class Envelope(CaptureSettings settings)
 
     private static readonly string Version = typeof(Envelope).Assembly.GetName().Version!.ToString(3);
 
-    /// <summary>The same object for all records: the runtime follows them by it.</summary>
+    /// <summary>The source partition. All records share this object, because the runtime compares it by reference first.</summary>
     public IReadOnlyDictionary<string, object?> Partition { get; } = new Dictionary<string, object?> { [Position.Server] = settings.Prefix };
 
     public static long NowUs => (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
@@ -63,7 +70,9 @@ internal sealed class Envelope(CaptureSettings settings)
 
     /// <param name="operation">r for a row of a snapshot, c, u, d or t.</param>
     /// <param name="transaction">Its place in the transaction, where that is wanted.</param>
-    public SourceRecord Change(CapturedTable table, string operation, Struct? key, Struct? before, Struct? after, Origin origin, Position position, Struct? transaction = null)
+    public SourceRecord Change(
+        CapturedTable table, string operation, Struct? key, Struct? before, Struct? after, Origin origin, Position position,
+        Struct? transaction = null)
     {
         var now = NowUs;
         var value = new Struct(table.Envelope)
@@ -80,7 +89,8 @@ internal sealed class Envelope(CaptureSettings settings)
         return new SourceRecord(Partition, position.ToOffset(), table.Topic, table.Envelope, value, key?.Schema, key);
     }
 
-    public SourceRecord Tombstone(CapturedTable table, Struct key, Position position) => new(Partition, position.ToOffset(), table.Topic, null, null, key.Schema, key);
+    public SourceRecord Tombstone(CapturedTable table, Struct key, Position position) =>
+        new(Partition, position.ToOffset(), table.Topic, null, null, key.Schema, key);
 
     private Struct SourceOf(CapturedTable table, Origin origin) => new(Source)
     {

@@ -3,16 +3,23 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>How far the log of the database was read. Stored offsets have Debezium's form, so that either connector goes on where the other one was.</summary>
-/// <param name="Commit">Where the last transaction ends that was read whole: the server begins there.</param>
-/// <param name="Lsn">Where the last change stands.</param>
-/// <param name="Transaction">To which it belongs.</param>
+/// <summary>
+/// How far the database's log was read. Stored offsets have Debezium's form, so that each connector can continue where the other stopped.
+/// </summary>
+/// <param name="Commit">The end of the last transaction that was read in full. The server starts there.</param>
+/// <param name="Lsn">The log position of the last change.</param>
+/// <param name="Transaction">The transaction of that change.</param>
 /// <param name="Count">How many changes of that transaction were read; null where an offset of Debezium does not say.</param>
 /// <param name="TimeUs">When it was committed, in microseconds since 1970.</param>
-/// <param name="IsSnapshot">Whether the record is a row that was there before.</param>
-/// <param name="IsComplete">Whether no more of these follow.</param>
-/// <param name="LeadsSlot">Whether the slot is told of no commit before an offset with it is stored. Where the slot is further all the same, another reader has moved it. Debezium does not promise that.</param>
-internal sealed record Position(ulong Commit, ulong Lsn, long? Transaction = null, int? Count = null, long? TimeUs = null, bool IsSnapshot = false, bool IsComplete = true, bool LeadsSlot = true)
+/// <param name="IsSnapshot">Whether the record is a row of a snapshot.</param>
+/// <param name="IsComplete">Whether no more snapshot rows follow.</param>
+/// <param name="LeadsSlot">
+/// Whether a commit is confirmed to the slot only after its offset is stored. If the slot is ahead nevertheless, another reader has moved it.
+/// Debezium does not promise that.
+/// </param>
+internal sealed record Position(
+    ulong Commit, ulong Lsn, long? Transaction = null, int? Count = null, long? TimeUs = null, bool IsSnapshot = false, bool IsComplete = true,
+    bool LeadsSlot = true)
 {
     public const string Server = "server";
 
@@ -25,15 +32,16 @@ internal sealed record Position(ulong Commit, ulong Lsn, long? Transaction = nul
     private const string LastKey = "last_snapshot_record";
     private const string CompletedKey = "snapshot_completed";
 
-    /// <summary>Only Milena's: several changes may stand at one place of the log.</summary>
+    /// <summary>A key that only Milena writes, because several changes may share one log position.</summary>
     private const string CountKey = "change_of_transaction";
     private const string LeadsKey = "leads_slot";
 
-    /// <exception cref="ConnectException">The offset does not say where to go on.</exception>
+    /// <exception cref="ConnectException">The offset has no valid position.</exception>
     public static Position Read(IReadOnlyDictionary<string, object?> offset)
     {
         var lsn = Number(LsnKey) ?? throw new ConnectException($"The offset has no {LsnKey}.");
-        var isSnapshot = offset.GetValueOrDefault(SnapshotKey) is { } snapshot && !"false".Equals(snapshot.ToString(), StringComparison.OrdinalIgnoreCase);
+        var isSnapshot = offset.GetValueOrDefault(SnapshotKey) is { } snapshot
+            && !"false".Equals(snapshot.ToString(), StringComparison.OrdinalIgnoreCase);
         return new Position(
             (ulong)(Number(CommitKey) ?? lsn),
             (ulong)(Number(ChangeKey) ?? lsn),
@@ -57,7 +65,9 @@ internal sealed record Position(ulong Commit, ulong Lsn, long? Transaction = nul
         }
     }
 
-    /// <summary>Nothing that is to be read ends between here and <paramref name="lsn"/>. What was read of a transaction that has not ended stays known.</summary>
+    /// <summary>
+    /// Advances to <paramref name="lsn"/>, up to which no transaction to be read ends. The progress in an unfinished transaction is kept.
+    /// </summary>
     public Position Advance(ulong lsn) =>
         lsn <= Commit ? this
         : IsSnapshot || Transaction is null ? new Position(lsn, lsn, TimeUs: TimeUs)
@@ -65,7 +75,13 @@ internal sealed record Position(ulong Commit, ulong Lsn, long? Transaction = nul
 
     public IReadOnlyDictionary<string, object?> ToOffset()
     {
-        var offset = new Dictionary<string, object?> { [LsnKey] = (long)Lsn, [TransactionKey] = Transaction, [TimeKey] = TimeUs, [LeadsKey] = LeadsSlot };
+        var offset = new Dictionary<string, object?>
+        {
+            [LsnKey] = (long)Lsn,
+            [TransactionKey] = Transaction,
+            [TimeKey] = TimeUs,
+            [LeadsKey] = LeadsSlot
+        };
         if (IsSnapshot)
         {
             offset[SnapshotKey] = true;

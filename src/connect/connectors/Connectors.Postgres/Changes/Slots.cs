@@ -24,7 +24,7 @@ internal static class Slots
         """;
 
     /// <returns>Null where there is none.</returns>
-    /// <exception cref="ConnectException">It belongs to something else.</exception>
+    /// <exception cref="ConnectException">The slot belongs to another plug-in or database.</exception>
     public static async Task<Slot?> FindAsync(NpgsqlConnection connection, string name, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(Query, connection) { Parameters = { new NpgsqlParameter { Value = name } } };
@@ -37,7 +37,9 @@ internal static class Slots
         var (plugin, database) = (reader.IsDBNull(0) ? "none" : reader.GetString(0), reader.IsDBNull(1) ? "none" : reader.GetString(1));
         if (plugin != "pgoutput" || database != reader.GetString(4))
         {
-            throw new ConnectException($"The replication slot {name} has the plug-in {plugin} and belongs to the database {database}. {CaptureConfig.Slot} needs another name.");
+            throw new ConnectException(
+                $"The replication slot {name} has the plug-in {plugin} and belongs to the database {database}. "
+                + $"{CaptureConfig.Slot} needs another name.");
         }
 
         return new Slot(reader.IsDBNull(2) ? 0 : (ulong)reader.GetFieldValue<NpgsqlLogSequenceNumber>(2), reader.GetBoolean(3), reader.GetBoolean(5));
@@ -46,16 +48,22 @@ internal static class Slots
     /// <summary>How far the server has written its log.</summary>
     public static async Task<ulong> FindEndOfLogAsync(NpgsqlConnection connection, CancellationToken cancellation)
     {
-        await using var command = new NpgsqlCommand("SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END", connection);
+        await using var command = new NpgsqlCommand(
+            "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END", connection);
         return (ulong)(NpgsqlLogSequenceNumber)(await command.ExecuteScalarAsync(cancellation))!;
     }
 
-    public static Task DropAsync(NpgsqlConnection connection, string name, CancellationToken cancellation) => RunAsync(connection, $"SELECT pg_drop_replication_slot('{name}')", cancellation);
+    public static Task DropAsync(NpgsqlConnection connection, string name, CancellationToken cancellation) =>
+        RunAsync(connection, $"SELECT pg_drop_replication_slot('{name}')", cancellation);
 
-    /// <summary>Creates the publication where there is none, and keeps a filtered one like the lists.</summary>
-    public static async Task EnsurePublicationAsync(NpgsqlConnection connection, CaptureSettings settings, TableCatalog catalog, CancellationToken cancellation)
+    /// <summary>Creates the publication if it is missing, and keeps a filtered one in line with the include and exclude lists.</summary>
+    public static async Task EnsurePublicationAsync(
+        NpgsqlConnection connection, CaptureSettings settings, TableCatalog catalog, CancellationToken cancellation)
     {
-        await using var command = new NpgsqlCommand("SELECT 1 FROM pg_catalog.pg_publication WHERE pubname = $1", connection) { Parameters = { new NpgsqlParameter { Value = settings.Publication } } };
+        await using var command = new NpgsqlCommand("SELECT 1 FROM pg_catalog.pg_publication WHERE pubname = $1", connection)
+        {
+            Parameters = { new NpgsqlParameter { Value = settings.Publication } }
+        };
         var isThere = await command.ExecuteScalarAsync(cancellation) is not null;
         try
         {
@@ -63,7 +71,10 @@ internal static class Slots
         }
         catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.InsufficientPrivilege)
         {
-            throw new ConnectException($"The user may not {(isThere ? "change" : "create")} the publication {settings.Publication}: {e.MessageText}. Let its owner do that: CREATE PUBLICATION {Quote(settings.Publication)} FOR TABLE ...", e);
+            throw new ConnectException(
+                $"The user may not {(isThere ? "change" : "create")} the publication {settings.Publication}: {e.MessageText}. Let its owner do that: "
+                + $"CREATE PUBLICATION {Quote(settings.Publication)} FOR TABLE ...",
+                e);
         }
     }
 
@@ -75,14 +86,17 @@ internal static class Slots
         await command.ExecuteNonQueryAsync(cancellation);
     }
 
-    private static async Task CreatePublicationAsync(NpgsqlConnection connection, CaptureSettings settings, TableCatalog catalog, bool isThere, CancellationToken cancellation)
+    private static async Task CreatePublicationAsync(
+        NpgsqlConnection connection, CaptureSettings settings, TableCatalog catalog, bool isThere, CancellationToken cancellation)
     {
         var publication = Quote(settings.Publication);
         var through = settings.PublishesThroughRoot ? " WITH (publish_via_partition_root = true)" : "";
         switch (settings.CreatePublication)
         {
             case "disabled" when !isThere:
-                throw new ConnectException($"There is no publication {settings.Publication}, and {CaptureConfig.CreatePublication}=disabled. Create it: CREATE PUBLICATION {publication} FOR TABLE ...");
+                throw new ConnectException(
+                    $"There is no publication {settings.Publication}, and {CaptureConfig.CreatePublication}=disabled. Create it: "
+                    + $"CREATE PUBLICATION {publication} FOR TABLE ...");
             case "all_tables" when !isThere:
                 await RunAsync(connection, $"CREATE PUBLICATION {publication} FOR ALL TABLES{through}", cancellation);
                 break;
@@ -93,20 +107,27 @@ internal static class Slots
                 var tables = (await catalog.ListAsync(connection, null, cancellation)).Select(table => (table.Schema, table.Name)).ToHashSet();
                 if (tables.Count == 0)
                 {
-                    throw new ConnectException($"No table is let through by {CaptureConfig.TableInclude} and the other lists: there is nothing to publish.");
+                    throw new ConnectException(
+                        $"No table is let through by {CaptureConfig.TableInclude} and the other lists: there is nothing to publish.");
                 }
 
                 if (!isThere || !tables.SetEquals(await PublishedAsync(connection, settings.Publication, cancellation)))
                 {
                     var names = string.Join(", ", tables.Select(table => $"{Quote(table.Schema)}.{Quote(table.Name)}"));
-                    await RunAsync(connection, isThere ? $"ALTER PUBLICATION {publication} SET TABLE {names}" : $"CREATE PUBLICATION {publication} FOR TABLE {names}{through}", cancellation);
+                    await RunAsync(
+                        connection,
+                        isThere
+                            ? $"ALTER PUBLICATION {publication} SET TABLE {names}"
+                            : $"CREATE PUBLICATION {publication} FOR TABLE {names}{through}",
+                        cancellation);
                 }
 
                 break;
         }
     }
 
-    private static async Task<HashSet<(string Schema, string Name)>> PublishedAsync(NpgsqlConnection connection, string publication, CancellationToken cancellation)
+    private static async Task<HashSet<(string Schema, string Name)>> PublishedAsync(
+        NpgsqlConnection connection, string publication, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(PublicationTables, connection) { Parameters = { new NpgsqlParameter { Value = publication } } };
         await using var reader = await command.ExecuteReaderAsync(cancellation);

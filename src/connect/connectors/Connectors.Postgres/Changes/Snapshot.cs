@@ -4,24 +4,28 @@ using Npgsql;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Reads the rows that are there already, all as of one moment.</summary>
+/// <summary>Reads a consistent snapshot of the existing rows.</summary>
 internal sealed class Snapshot(CaptureSettings settings, TableCatalog catalog, Envelope envelope, ISourceTaskContext context)
 {
     private const string Subject = "snapshot";
 
-    /// <param name="exported">The moment at which a slot was created, so that its changes go on right behind the rows; null for now.</param>
+    /// <param name="exported">
+    /// The snapshot exported when the slot was created, so that its changes start directly after the rows; null for the current state.
+    /// </param>
     public static async Task BeginAsync(NpgsqlConnection connection, string? exported, CancellationToken cancellation)
     {
         await Slots.RunAsync(connection, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", cancellation);
         await Slots.RunAsync(connection, exported is null ? "SELECT 1" : $"SET TRANSACTION SNAPSHOT '{exported}'", cancellation);
-        // Rows that a policy hides from the user would be missing in silence, while their changes come. This way the server refuses.
+        // Make the server refuse the query if a policy hides rows from the user. Otherwise they would be silently missing,
+        // while their changes arrive.
         await Slots.RunAsync(connection, "SET LOCAL row_security = off", cancellation);
     }
 
     /// <param name="connection">In the transaction of <see cref="BeginAsync"/>.</param>
     /// <param name="publication">Null for the tables of the database.</param>
-    /// <param name="position">Where changes go on.</param>
-    public async IAsyncEnumerable<SourceRecord> ReadAsync(NpgsqlConnection connection, string? publication, Position position, [EnumeratorCancellation] CancellationToken cancellation)
+    /// <param name="position">Where the changes continue.</param>
+    public async IAsyncEnumerable<SourceRecord> ReadAsync(
+        NpgsqlConnection connection, string? publication, Position position, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var transaction = await FindTransactionAsync(connection, cancellation);
         var tables = (await catalog.ListAsync(connection, publication, cancellation)).Where(settings.HasRows).ToList();
@@ -41,7 +45,7 @@ internal sealed class Snapshot(CaptureSettings settings, TableCatalog catalog, E
                     values[column] = reader.IsDBNull(column) ? null : reader.GetString(column);
                 }
 
-                // Only the next row, or its absence, tells what a row is.
+                // Hold each row back until the next one: only then is it known whether it is the last of its table or of the snapshot.
                 if (held is not null)
                 {
                     yield return Write(held, held.Mark ?? (isFirst ? "last_in_data_collection" : "true"), isLast: false);
@@ -62,7 +66,9 @@ internal sealed class Snapshot(CaptureSettings settings, TableCatalog catalog, E
         SourceRecord Write(Row row, string mark, bool isLast)
         {
             var origin = new Origin(mark, transaction, position.Lsn, null, Envelope.NowUs);
-            return envelope.Change(row.Table, "r", row.Table.KeyOf(row.Values), null, row.Table.RowOf(row.Values), origin, position with { Transaction = transaction, TimeUs = origin.TimeUs, IsSnapshot = true, IsComplete = isLast });
+            return envelope.Change(
+                row.Table, "r", row.Table.KeyOf(row.Values), null, row.Table.RowOf(row.Values), origin,
+                position with { Transaction = transaction, TimeUs = origin.TimeUs, IsSnapshot = true, IsComplete = isLast });
         }
     }
 
@@ -74,7 +80,8 @@ internal sealed class Snapshot(CaptureSettings settings, TableCatalog catalog, E
     }
 
     private static string QueryOf(PublishedTable table, IReadOnlyList<string> columns) =>
-        $"SELECT {string.Join(", ", columns.Select(Slots.Quote))} FROM {Slots.Quote(table.Schema)}.{Slots.Quote(table.Name)}{(table.Filter is null ? "" : $" WHERE {table.Filter}")}";
+        $"SELECT {string.Join(", ", columns.Select(Slots.Quote))} FROM "
+        + $"{Slots.Quote(table.Schema)}.{Slots.Quote(table.Name)}{(table.Filter is null ? "" : $" WHERE {table.Filter}")}";
 
     private sealed record Row(CapturedTable Table, string?[] Values, string? Mark);
 }

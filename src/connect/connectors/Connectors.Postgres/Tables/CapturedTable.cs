@@ -4,11 +4,14 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>A column as the server sends it.</summary>
-/// <param name="Position">Among the values of a row.</param>
-/// <param name="Default">As a value of a row; null for none.</param>
+/// <param name="Position">Its index among the values of a row.</param>
+/// <param name="Default">The default, formatted like a value in a row; null for none.</param>
 internal sealed record CapturedColumn(string Name, int Position, ColumnType Type, bool IsOptional, string? Default)
 {
-    /// <summary>With the default, so that readers of this schema can also read records from before the column was added. Not where the column may be null: readers would see the default in place of null.</summary>
+    /// <summary>
+    /// The column's schema. It includes the default, so that readers can also read records from before the column was added. A nullable column gets
+    /// none, because readers would see the default instead of null.
+    /// </summary>
     public Schema Schema => IsOptional ? Type.Schema.Optional() : Default is null ? Type.Schema : Type.Schema.WithDefault(ReadDefault(Default));
 
     private object? ReadDefault(string text)
@@ -16,21 +19,21 @@ internal sealed record CapturedColumn(string Name, int Position, ColumnType Type
         try
         {
             var value = Type.Read(text);
-            // JSON, in which formats write their schemas, has no infinite numbers.
+            // Drop a default that is not finite: formats write their schemas in JSON, which has no such numbers.
             return value is double or float && !double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture)) ? null : value;
         }
         catch (Exception e) when (e is DataException or FormatException or OverflowException or ArgumentException)
         {
-            // The type of the column has changed since, or holds less than the default.
+            // The column's type has changed since, or cannot hold the default.
             return null;
         }
     }
 }
 
-/// <summary>A table whose rows become records, with the schemas of these.</summary>
+/// <summary>A table whose rows become records, with the schemas of these records.</summary>
 internal sealed class CapturedTable
 {
-    /// <summary>Stands for a large value that an update has not changed. It is known by its reference.</summary>
+    /// <summary>Marks a large value that an update has not changed. Compared by reference.</summary>
     public static readonly string Unavailable = new('?', 1);
 
     private readonly IReadOnlyList<CapturedColumn> _columns;
@@ -39,7 +42,8 @@ internal sealed class CapturedTable
 
     /// <param name="columns">Those that are written.</param>
     /// <param name="keys">Those of the primary key, in its order.</param>
-    public CapturedTable(CaptureSettings settings, string schema, string name, IReadOnlyList<CapturedColumn> columns, IReadOnlyList<CapturedColumn> keys)
+    public CapturedTable(
+        CaptureSettings settings, string schema, string name, IReadOnlyList<CapturedColumn> columns, IReadOnlyList<CapturedColumn> keys)
     {
         (SchemaName, Name, Topic, _columns, _keys) = (schema, name, settings.TopicOf(schema, name), columns, keys);
         var names = settings.NameOf($"{settings.Prefix}.{schema}.{name}");
@@ -100,7 +104,10 @@ internal sealed class CapturedTable
         }
         catch (Exception e) when (e is DataException or FormatException or OverflowException or ArgumentException)
         {
-            throw new ConnectException($"A value of the column {SchemaName}.{Name}.{column.Name} cannot be written: {e.Message} {CaptureConfig.ColumnExclude} leaves the column out.", e);
+            throw new ConnectException(
+                $"A value of the column {SchemaName}.{Name}.{column.Name} cannot be written: "
+                + $"{e.Message} {CaptureConfig.ColumnExclude} leaves the column out.",
+                e);
         }
     }
 }

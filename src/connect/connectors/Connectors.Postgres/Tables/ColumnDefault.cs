@@ -2,16 +2,16 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Reads constants among the defaults of columns. The database is not asked for the others: they may call functions of its users.</summary>
+/// <summary>Reads column defaults that are constants. Other defaults are not evaluated, because they may call user-defined functions.</summary>
 internal static partial class ColumnDefault
 {
     private static readonly string[] Numbers = ["smallint", "integer", "bigint", "numeric"];
     private static readonly string[] Texts = ["text", "character varying", "bpchar"];
 
     /// <param name="expression">As the server writes it: <c>5</c>, <c>true</c>, <c>'new'::text</c>.</param>
-    /// <param name="type">Of the column, written likewise.</param>
-    /// <param name="length">To which values are filled with blanks.</param>
-    /// <returns>As the value stands in a row; null where the default is no constant of that type.</returns>
+    /// <param name="type">The column's type, as the server writes it.</param>
+    /// <param name="length">The length to which values are padded with blanks.</param>
+    /// <returns>The value as it appears in a row; null if the default is not a constant of that type.</returns>
     public static string? Read(string expression, string type, int length)
     {
         var constant = Constant().Match(expression);
@@ -25,7 +25,8 @@ internal static partial class ColumnDefault
             return expression switch { "true" => "t", "false" => "f", _ => expression };
         }
 
-        var isOfType = given == type || (Numbers.Contains(given) && (Numbers.Contains(type) || type is "real" or "double precision")) || (Texts.Contains(given) && Texts.Contains(type));
+        var isOfType = given == type || (Numbers.Contains(given) && (Numbers.Contains(type) || type is "real" or "double precision"))
+            || (Texts.Contains(given) && Texts.Contains(type));
         return isOfType ? constant.Groups["text"].Value.Replace("''", "'", StringComparison.Ordinal).PadRight(type == "bpchar" ? length : 0) : null;
     }
 

@@ -4,19 +4,26 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Hides or cuts the texts of some columns: <c>column.mask.with.12.chars</c> and <c>column.truncate.to.20.chars</c>, with patterns for SCHEMA.TABLE.COLUMN.</summary>
+/// <summary>
+/// Masks or truncates the strings of some columns: <c>column.mask.with.12.chars</c> and <c>column.truncate.to.20.chars</c>, with patterns
+/// for SCHEMA.TABLE.COLUMN.
+/// </summary>
 internal sealed partial class ColumnMasks(IReadOnlyDictionary<string, string?> settings)
 {
     private readonly List<(Patterns Columns, Func<string, string> Change)> _masks =
     [
-        .. settings.Where(one => one.Value is { Length: > 0 }).Select(one => (one.Value, Match: Setting().Match(one.Key))).Where(one => one.Match.Success)
-            .Select(one => (new Patterns(one.Value, null), ChangeOf(one.Match.Groups[1].Value, int.Parse(one.Match.Groups[2].ValueSpan, CultureInfo.InvariantCulture)))),
+        .. settings.Where(one => one.Value is { Length: > 0 }).Select(one => (one.Value, Match: Setting().Match(one.Key)))
+            .Where(one => one.Match.Success)
+            .Select(
+                one => (
+                    new Patterns(one.Value, null),
+                    ChangeOf(one.Match.Groups[1].Value, int.Parse(one.Match.Groups[2].ValueSpan, CultureInfo.InvariantCulture)))),
     ];
 
-    /// <summary>Whether a setting is one of these.</summary>
+    /// <summary>Whether a setting is a mask or a truncation.</summary>
     public static bool Has(string setting) => Setting().IsMatch(setting);
 
-    /// <returns>The type, or one whose texts are changed. Values that are no texts stay.</returns>
+    /// <returns>The type with the column's mask applied. Types other than strings are returned unchanged.</returns>
     public ColumnType Apply(ColumnType type, string schema, string table, string column) =>
         type.Schema.Type == SchemaType.String && _masks.Find(mask => mask.Columns.Has($"{schema}.{table}.{column}")).Change is { } change
             ? type with { Read = text => change((string)type.Read(text)) }

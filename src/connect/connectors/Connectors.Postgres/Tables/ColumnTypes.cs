@@ -5,21 +5,23 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>The schemas that Debezium gives to PostgreSQL's types. Types without one are texts, as the server writes them.</summary>
+/// <summary>The schemas that Debezium gives to PostgreSQL's types. Other types become strings in the server's text format.</summary>
 internal sealed class ColumnTypes(CaptureSettings settings)
 {
     private const int NoModifier = -1;
     private const int DecimalHeader = 4;
     private const decimal DaysPerMonth = 365.25m / 12;
 
-    private static readonly Schema VariableDecimal = Schema.OfStruct("io.debezium.data.VariableScaleDecimal", new Field("scale", Schema.Int32), new Field("value", Schema.Bytes)) with
+    private static readonly Schema VariableDecimal = Schema.OfStruct(
+        "io.debezium.data.VariableScaleDecimal", new Field("scale", Schema.Int32), new Field("value", Schema.Bytes)) with
     {
         Version = 1,
         Doc = "Variable scaled decimal",
     };
 
     private static readonly Schema Point = Schema.OfStruct(
-        "io.debezium.data.geometry.Point", new Field("x", Schema.Float64), new Field("y", Schema.Float64), new Field("wkb", Schema.Bytes.Optional()), new Field("srid", Schema.Int32.Optional())) with
+        "io.debezium.data.geometry.Point", new Field("x", Schema.Float64), new Field("y", Schema.Float64), new Field("wkb", Schema.Bytes.Optional()),
+        new Field("srid", Schema.Int32.Optional())) with
     {
         Version = 1,
         Doc = "Geometry (POINT)",
@@ -30,7 +32,7 @@ internal sealed class ColumnTypes(CaptureSettings settings)
     {
         if (!types.TryGetValue(number, out var type))
         {
-            // It was dropped since the change was made, as when the column has got another type.
+            // The type was dropped after the change was made, as when the column got another type.
             return Text(Schema.String);
         }
 
@@ -66,7 +68,13 @@ internal sealed class ColumnTypes(CaptureSettings settings)
         "ltree" => Text(Named(Schema.String, "io.debezium.data.Ltree")),
         "bytea" => Binary(),
         "bit" when modifier == 1 => new ColumnType(Schema.Boolean, text => text == "1", false),
-        "bit" or "varbit" => new ColumnType(Named(Schema.Bytes, "io.debezium.data.Bits", ("length", (modifier == NoModifier ? int.MaxValue : modifier).ToString(CultureInfo.InvariantCulture))), ReadBits, Array.Empty<byte>()),
+        "bit"
+            or "varbit" => new ColumnType(
+                Named(
+                    Schema.Bytes, "io.debezium.data.Bits",
+                    ("length", (modifier == NoModifier ? int.MaxValue : modifier).ToString(CultureInfo.InvariantCulture))),
+                ReadBits,
+                Array.Empty<byte>()),
         "point" => new ColumnType(Point, ReadPoint, PointOf(0, 0)),
         "date" or "time" or "timestamp" => Time(name, modifier),
         "timetz" => new ColumnType(Named(Schema.String, "io.debezium.time.ZonedTime"), TimeText.ZonedTime, "00:00:00Z"),
@@ -87,7 +95,9 @@ internal sealed class ColumnTypes(CaptureSettings settings)
 
     private ColumnType Text(Schema schema) => new(schema, text => text, "", settings.Unavailable);
 
-    /// <summary>Elements may be null in every array. For numbers, Debezium gives the letters of the placeholder.</summary>
+    /// <summary>
+    /// The type of an array, whose elements may always be null. In arrays of numbers, the placeholder becomes its character codes, as in Debezium.
+    /// </summary>
     private ColumnType ArrayOf(ColumnType element)
     {
         object?[]? unavailable = element.Schema.Type switch
@@ -101,7 +111,9 @@ internal sealed class ColumnTypes(CaptureSettings settings)
             SchemaType.Float64 => [.. settings.Unavailable.Select(letter => (object)(double)letter)],
             _ => null,
         };
-        return new ColumnType(Schema.OfArray(element.Schema.Optional()), text => ArrayText.Read(text).Select(one => one is null ? null : element.Read(one)).ToArray(), Array.Empty<object?>(), unavailable);
+        return new ColumnType(
+            Schema.OfArray(element.Schema.Optional()), text => ArrayText.Read(text).Select(one => one is null ? null : element.Read(one)).ToArray(),
+            Array.Empty<object?>(), unavailable);
     }
 
     private ColumnType Numeric(int modifier)
@@ -130,16 +142,27 @@ internal sealed class ColumnTypes(CaptureSettings settings)
                 var schema = LogicalTypes.DecimalSchema(scale);
                 if (precision is { } digits)
                 {
-                    schema = schema with { Parameters = new ReadOnlyDictionary<string, string>(new Dictionary<string, string>(schema.Parameters) { ["connect.decimal.precision"] = digits.ToString(CultureInfo.InvariantCulture) }) };
+                    schema = schema with
+                    {
+                        Parameters = new ReadOnlyDictionary<string, string>(
+                            new Dictionary<string, string>(schema.Parameters)
+                            {
+                                ["connect.decimal.precision"] = digits.ToString(CultureInfo.InvariantCulture)
+                            })
+                    };
                 }
 
                 return new ColumnType(schema, text => ReadDecimal(clean(text)).WithScale(scale), new BigDecimal(0, scale));
         }
     }
 
-    private static BigDecimal ReadDecimal(string text) => BigDecimal.TryParse(text, out var value) ? value : throw new DataException($"{text} is no number with digits: {CaptureConfig.Decimals}=double or string can write it.");
+    private static BigDecimal ReadDecimal(string text) =>
+        BigDecimal.TryParse(text, out var value)
+            ? value
+            : throw new DataException($"{text} is no number with digits: {CaptureConfig.Decimals}=double or string can write it.");
 
-    private static Struct VariableOf(BigDecimal value) => new(VariableDecimal) { ["scale"] = value.Scale, ["value"] = value.Unscaled.ToByteArray(isBigEndian: true) };
+    private static Struct VariableOf(BigDecimal value) =>
+        new(VariableDecimal) { ["scale"] = value.Scale, ["value"] = value.Unscaled.ToByteArray(isBigEndian: true) };
 
     private ColumnType Binary()
     {
@@ -179,18 +202,36 @@ internal sealed class ColumnTypes(CaptureSettings settings)
     }
 
     /// <summary>With the well-known binary form: the byte order, the type 1, and the coordinates.</summary>
-    private static Struct PointOf(double x, double y) => new(Point) { ["x"] = x, ["y"] = y, ["wkb"] = (byte[])[1, 1, 0, 0, 0, .. BitConverter.GetBytes(x), .. BitConverter.GetBytes(y)] };
+    private static Struct PointOf(double x, double y) =>
+        new(Point) { ["x"] = x, ["y"] = y, ["wkb"] = (byte[])[1, 1, 0, 0, 0, .. BitConverter.GetBytes(x), .. BitConverter.GetBytes(y)] };
 
     private ColumnType Time(string name, int modifier)
     {
         var isMilliseconds = modifier is >= 0 and <= 3;
         return (settings.Times, name) switch
         {
-            ("connect", "date") => new ColumnType(LogicalTypes.DateSchema, text => DateOnly.FromDayNumber(Math.Clamp(TimeText.Days(text) + (long)DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber, 0, DateOnly.MaxValue.DayNumber) is var day ? (int)day : 0), DateOnly.FromDateTime(DateTime.UnixEpoch)),
-            ("connect", "time") => new ColumnType(LogicalTypes.TimeSchema, text => new TimeOnly(Math.Min(TimeText.Time(text), TimeText.MicrosPerDay - 1) * TimeSpan.TicksPerMicrosecond), TimeOnly.MinValue),
-            ("connect", _) => new ColumnType(LogicalTypes.TimestampSchema, text => DateTime.UnixEpoch.AddMilliseconds(Math.Clamp(TimeText.TimestampMs(text), DateTimeOffset.MinValue.ToUnixTimeMilliseconds(), DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())), DateTime.UnixEpoch),
+            ("connect", "date") => new ColumnType(
+                LogicalTypes.DateSchema,
+                text => DateOnly.FromDayNumber(
+                    Math.Clamp(
+                            TimeText.Days(text) + (long)DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber, 0,
+                            DateOnly.MaxValue.DayNumber) is var day
+                        ? (int)day
+                        : 0),
+                DateOnly.FromDateTime(DateTime.UnixEpoch)),
+            ("connect", "time") => new ColumnType(
+                LogicalTypes.TimeSchema,
+                text => new TimeOnly(Math.Min(TimeText.Time(text), TimeText.MicrosPerDay - 1) * TimeSpan.TicksPerMicrosecond), TimeOnly.MinValue),
+            ("connect", _) => new ColumnType(
+                LogicalTypes.TimestampSchema,
+                text => DateTime.UnixEpoch.AddMilliseconds(
+                    Math.Clamp(
+                        TimeText.TimestampMs(text), DateTimeOffset.MinValue.ToUnixTimeMilliseconds(),
+                        DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())),
+                DateTime.UnixEpoch),
             (_, "date") => new ColumnType(Named(Schema.Int32, "io.debezium.time.Date"), text => TimeText.Days(text), 0),
-            ("adaptive", "time") when isMilliseconds => new ColumnType(Named(Schema.Int32, "io.debezium.time.Time"), text => (int)(TimeText.Time(text) / 1000), 0),
+            ("adaptive", "time") when isMilliseconds =>
+                new ColumnType(Named(Schema.Int32, "io.debezium.time.Time"), text => (int)(TimeText.Time(text) / 1000), 0),
             (_, "time") => new ColumnType(Named(Schema.Int64, "io.debezium.time.MicroTime"), text => TimeText.Time(text), 0L),
             _ when isMilliseconds => new ColumnType(Named(Schema.Int64, "io.debezium.time.Timestamp"), text => TimeText.TimestampMs(text), 0L),
             _ => new ColumnType(Named(Schema.Int64, "io.debezium.time.MicroTimestamp"), text => TimeText.Timestamp(text), 0L),
@@ -200,7 +241,8 @@ internal sealed class ColumnTypes(CaptureSettings settings)
     private static object ReadDuration(string text)
     {
         var (years, months, days, hours, minutes, seconds) = TimeText.Interval(text);
-        return (long)((((((((years * 12m) + months) * DaysPerMonth) + days) * 24) + hours) * 60 + minutes) * 60_000_000) + (long)(seconds * 1_000_000);
+        return (long)((((((((years * 12m) + months) * DaysPerMonth) + days) * 24) + hours) * 60 + minutes) * 60_000_000)
+            + (long)(seconds * 1_000_000);
     }
 
     private static object WriteInterval(string text)

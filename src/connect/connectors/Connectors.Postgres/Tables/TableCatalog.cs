@@ -7,13 +7,13 @@ namespace Milena.Connectors.Postgres;
 
 /// <summary>A table that the publication has.</summary>
 /// <param name="Columns">Those that the publication names; null for all.</param>
-/// <param name="Filter">The rows that it has; null for all.</param>
+/// <param name="Filter">The publication's row filter; null for all rows.</param>
 internal sealed record PublishedTable(string Schema, string Name, string[]? Columns, string? Filter);
 
 /// <summary>Asks the database for its tables.</summary>
 internal sealed class TableCatalog(Server server, CaptureSettings settings)
 {
-    /// <summary>What older servers do not have is null.</summary>
+    /// <summary>Reads the newer columns through JSON, so that they are null on older servers instead of an error.</summary>
     private const string PublishedTables = """
         SELECT schemaname::text, tablename::text, ARRAY(SELECT jsonb_array_elements_text(to_jsonb(p) -> 'attnames')), to_jsonb(p) ->> 'rowfilter'
         FROM pg_catalog.pg_publication_tables p WHERE pubname = $1 ORDER BY 1, 2
@@ -25,8 +25,9 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         """;
 
     /// <summary>
-    /// With the place of each column in the key, without those that an index only includes. The key is the index by which the server names old rows, where a user has chosen one; else the primary
-    /// key; else, as with Debezium, the first unique index. The server sends no generated columns. The last value is that of rows from before the column was added.
+    /// The columns of a table, each with its position in the key (columns that an index only includes do not count). The key is the replica identity
+    /// index, if a user has chosen one; else the primary key; else, as in Debezium, the first unique index. Generated columns are omitted, because
+    /// the server does not send them. The last value is the one for rows from before the column was added.
     /// </summary>
     private const string Columns = """
         SELECT a.attname::text, a.atttypid, a.atttypmod, a.attnotnull, array_position(i.columns, a.attnum),
@@ -47,7 +48,7 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         ORDER BY a.attnum
         """;
 
-    /// <summary>The server adds it to the length of a column.</summary>
+    /// <summary>The header size that the server adds to a column's length in its type modifier.</summary>
     private const int LengthHeader = 4;
 
     private readonly ColumnTypes _columnTypes = new(settings);
@@ -68,21 +69,25 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         while (await reader.ReadAsync(cancellation))
         {
             var columns = reader.GetFieldValue<string[]>(2);
-            tables.Add(new PublishedTable(reader.GetString(0), reader.GetString(1), columns.Length == 0 ? null : columns, reader.IsDBNull(3) ? null : reader.GetString(3)));
+            tables.Add(
+                new PublishedTable(
+                    reader.GetString(0), reader.GetString(1), columns.Length == 0 ? null : columns, reader.IsDBNull(3) ? null : reader.GetString(3)));
         }
 
         return [.. tables.Where(table => settings.HasTable(table.Schema, table.Name))];
     }
 
     /// <returns>The table, and the names of the columns whose values its rows have.</returns>
-    public async Task<(CapturedTable Table, IReadOnlyList<string> Columns)> DescribeAsync(NpgsqlConnection connection, PublishedTable published, CancellationToken cancellation)
+    public async Task<(CapturedTable Table, IReadOnlyList<string> Columns)> DescribeAsync(
+        NpgsqlConnection connection, PublishedTable published, CancellationToken cancellation)
     {
-        var columns = (await FindColumnsAsync(connection, 0, published.Schema, published.Name, cancellation)).Where(column => published.Columns?.Contains(column.Name) ?? true).ToList();
+        var columns = (await FindColumnsAsync(connection, 0, published.Schema, published.Name, cancellation))
+            .Where(column => published.Columns?.Contains(column.Name) ?? true).ToList();
         return (await MakeAsync(connection, published.Schema, published.Name, columns, cancellation), [.. columns.Select(column => column.Name)]);
     }
 
-    /// <summary>Describes a table as the server sends its rows. Whether a column may be null, and its default, are those of now.</summary>
-    /// <returns>Null for one that the lists leave out.</returns>
+    /// <summary>Describes a table as the server sends its rows. Nullability and defaults come from the current definition.</summary>
+    /// <returns>Null for a table that the lists exclude.</returns>
     public async Task<CapturedTable?> DescribeAsync(RelationMessage relation, CancellationToken cancellation)
     {
         if (!settings.HasTable(relation.Namespace, relation.RelationName))
@@ -97,28 +102,34 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         {
             var now = today.Find(column => column.Name == sent.ColumnName);
             int? position = keys.TryGetValue(sent.ColumnName, out var place) ? place : null;
-            // A default of another type than that of the rows cannot be read as theirs.
-            return new Column(sent.ColumnName, sent.DataTypeId, sent.TypeModifier, now?.IsNeeded ?? position is not null, position, now?.Type == sent.DataTypeId ? now.Default : null);
+            // Use the default only if the column still has the type of these rows.
+            return new Column(
+                sent.ColumnName, sent.DataTypeId, sent.TypeModifier, now?.IsNeeded ?? position is not null, position,
+                now?.Type == sent.DataTypeId ? now.Default : null);
         }).ToList();
         return await MakeAsync(connection, relation.Namespace, relation.RelationName, columns, cancellation);
     }
 
     /// <summary>
-    /// The server marks the columns of the key, as it was when the rows changed. Where it marks all or none, the key is that of today. Today's table also tells the order in the key: a column that
-    /// has got another name since takes the place that is left.
+    /// Finds the key columns and their order. The server marks the key columns as they were when the rows changed; if it marks all or none, the
+    /// current key is used. The current table also gives the order, in which a renamed column takes the remaining position.
     /// </summary>
     private static Dictionary<string, int> FindKeys(RelationMessage relation, List<Column> today)
     {
         var sent = relation.Columns.Select(column => column.ColumnName).ToList();
         var marked = relation.ReplicaIdentity == RelationMessage.ReplicaIdentitySetting.AllColumns ? []
-            : relation.Columns.Where(column => column.Flags == RelationMessage.Column.ColumnFlags.PartOfKey).Select(column => column.ColumnName).ToList();
+            : relation.Columns.Where(column => column.Flags == RelationMessage.Column.ColumnFlags.PartOfKey).Select(column => column.ColumnName)
+                .ToList();
         var known = today.Where(column => column.KeyPosition is not null).ToList();
-        var keys = known.Where(column => (marked.Count > 0 ? marked : sent).Contains(column.Name)).ToDictionary(column => column.Name, column => column.KeyPosition!.Value);
+        var keys = known.Where(column => (marked.Count > 0 ? marked : sent).Contains(column.Name))
+            .ToDictionary(column => column.Name, column => column.KeyPosition!.Value);
         var left = known.Where(column => !keys.ContainsKey(column.Name)).Select(column => column.KeyPosition!.Value).ToList();
-        var renamed = marked.Count > 0 ? marked.Where(name => !keys.ContainsKey(name)).ToList() : sent.Where(name => !today.Exists(column => column.Name == name)).ToList();
+        var renamed = marked.Count > 0
+            ? marked.Where(name => !keys.ContainsKey(name)).ToList()
+            : sent.Where(name => !today.Exists(column => column.Name == name)).ToList();
         if (renamed.Count == left.Count || marked.Count > 0)
         {
-            // A key of other columns than today's is in the order of the table.
+            // If the key had other columns than it has now, use the order of the table.
             for (var i = 0; i < renamed.Count; i++)
             {
                 keys[renamed[i]] = renamed.Count == left.Count ? left[i] : int.MaxValue;
@@ -128,18 +139,29 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         return keys;
     }
 
-    /// <param name="number">Of the table, which stays when its name changes; 0 to find it by name. One that is gone is also looked up by name: it may have been created anew.</param>
-    private static async Task<List<Column>> FindColumnsAsync(NpgsqlConnection connection, uint number, string schema, string table, CancellationToken cancellation)
+    /// <param name="number">
+    /// The table's OID, which survives a rename; 0 to find it by name. A dropped table is also looked up by name, because it may
+    /// have been created again.
+    /// </param>
+    private static async Task<List<Column>> FindColumnsAsync(
+        NpgsqlConnection connection, uint number, string schema, string table, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(Columns, connection)
         {
-            Parameters = { new NpgsqlParameter { Value = number, NpgsqlDbType = NpgsqlDbType.Oid }, new NpgsqlParameter { Value = schema }, new NpgsqlParameter { Value = table } },
+            Parameters =
+            {
+                new NpgsqlParameter { Value = number, NpgsqlDbType = NpgsqlDbType.Oid },
+                new NpgsqlParameter { Value = schema },
+                new NpgsqlParameter { Value = table }
+            },
         };
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         var columns = new List<Column>();
         while (await reader.ReadAsync(cancellation))
         {
-            var constant = reader.IsDBNull(5) ? null : ColumnDefault.Read(reader.GetString(5), reader.GetString(6), reader.GetInt32(2) - LengthHeader);
+            var constant = reader.IsDBNull(5)
+                ? null
+                : ColumnDefault.Read(reader.GetString(5), reader.GetString(6), reader.GetInt32(2) - LengthHeader);
             columns.Add(new Column(
                 reader.GetString(0),
                 reader.GetFieldValue<uint>(1),
@@ -152,19 +174,27 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         return columns;
     }
 
-    private async Task<CapturedTable> MakeAsync(NpgsqlConnection connection, string schema, string table, IReadOnlyList<Column> columns, CancellationToken cancellation)
+    private async Task<CapturedTable> MakeAsync(
+        NpgsqlConnection connection, string schema, string table, IReadOnlyList<Column> columns, CancellationToken cancellation)
     {
         if (!columns.All(column => _types.ContainsKey(column.Type)))
         {
             _types = await TypeCatalog.LoadAsync(connection, cancellation);
         }
 
-        var all = columns.Select((column, index) => (Column: new CapturedColumn(column.Name, index, _columnTypes.Of(_types, column.Type, column.Modifier), !column.IsNeeded, column.Default), column.KeyPosition)).ToList();
+        var all = columns.Select(
+            (column, index) => (
+                Column: new CapturedColumn(
+                    column.Name, index, _columnTypes.Of(_types, column.Type, column.Modifier), !column.IsNeeded, column.Default),
+                column.KeyPosition)).ToList();
         return new CapturedTable(
             settings,
             schema,
             table,
-            [.. all.Select(one => one.Column).Where(column => settings.HasColumn(schema, table, column.Name)).Select(column => column with { Type = settings.Masks.Apply(column.Type, schema, table, column.Name) })],
+            [
+                .. all.Select(one => one.Column).Where(column => settings.HasColumn(schema, table, column.Name))
+                    .Select(column => column with { Type = settings.Masks.Apply(column.Type, schema, table, column.Name) })
+            ],
             [.. all.Where(one => one.KeyPosition is not null).OrderBy(one => one.KeyPosition).Select(one => one.Column)]);
     }
 

@@ -4,12 +4,15 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Reads dates and times as the server writes them with DateStyle=ISO: <c>2020-01-31 23:59:59.5+00</c>, <c>0044-03-15 BC</c>. PostgreSQL knows more years than .NET.</summary>
+/// <summary>
+/// Reads dates and times as the server writes them with DateStyle=ISO: <c>2020-01-31 23:59:59.5+00</c>, <c>0044-03-15 BC</c>. PostgreSQL
+/// knows more years than .NET.
+/// </summary>
 internal static partial class TimeText
 {
     public const long MicrosPerDay = 86_400_000_000;
 
-    /// <summary>What PostgreSQL's Java driver, and so Debezium, has for times without an end.</summary>
+    /// <summary>The values that PostgreSQL's Java driver, and so Debezium, uses for infinite times.</summary>
     private const long Infinity = 9_223_372_036_825_200_000;
     private const long MinusInfinity = -9_223_372_036_832_400_000;
 
@@ -27,30 +30,31 @@ internal static partial class TimeText
     /// <summary>Milliseconds since 1970.</summary>
     public static long TimestampMs(string text) => Divide(text, 1000);
 
-    /// <summary>Microseconds since midnight. 24:00:00 is a time.</summary>
+    /// <summary>Microseconds since midnight. 24:00:00 is valid.</summary>
     public static long Time(string text)
     {
         var seconds = text.Length > 6 ? decimal.Parse(text.AsSpan(6), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture) : 0;
         return ((Number(text.AsSpan(0, 2)) * 3600) + (Number(text.AsSpan(3, 2)) * 60)) * 1_000_000L + (long)(seconds * 1_000_000);
     }
 
-    /// <summary>A time with its zone, in that of Greenwich: <c>03:04:05.5+02</c> becomes <c>01:04:05.5Z</c>.</summary>
+    /// <summary>Converts a time with a zone to UTC: <c>03:04:05.5+02</c> becomes <c>01:04:05.5Z</c>.</summary>
     public static string ZonedTime(string text)
     {
         var zone = text.LastIndexOfAny(['+', '-']);
         var parts = text[(zone + 1)..].Split(':').Select(part => Number(part)).ToList();
-        var offset = ((parts[0] * 3600) + (parts.ElementAtOrDefault(1) * 60) + parts.ElementAtOrDefault(2)) * 1_000_000L * (text[zone] == '-' ? -1 : 1);
+        var offset = ((parts[0] * 3600) + (parts.ElementAtOrDefault(1) * 60) + parts.ElementAtOrDefault(2)) * 1_000_000L
+            * (text[zone] == '-' ? -1 : 1);
         var micros = (((Time(text[..zone]) - offset) % MicrosPerDay) + MicrosPerDay) % MicrosPerDay;
         return $"{new TimeOnly(micros * 10).ToString("HH:mm:ss.FFFFFF", CultureInfo.InvariantCulture)}Z";
     }
 
-    /// <summary>A time in UTC, as the session has it: <c>2020-01-31T23:59:59.5Z</c>.</summary>
+    /// <summary>Formats a timestamp, which the session gives in UTC: <c>2020-01-31T23:59:59.5Z</c>.</summary>
     public static string ZonedTimestamp(string text) =>
         text.EndsWith("infinity", StringComparison.Ordinal) ? text
         : text.EndsWith("+00 BC", StringComparison.Ordinal) ? $"-{text[..^6].Replace(' ', 'T')}Z"
         : $"{text[..^3].Replace(' ', 'T')}Z";
 
-    /// <summary>Months and microseconds of <c>P1Y2M3DT4H5M6.7S</c>, of which each part may be negative.</summary>
+    /// <summary>The parts of an interval such as <c>P1Y2M3DT4H5M6.7S</c>. Each may be negative.</summary>
     public static (int Years, int Months, int Days, int Hours, int Minutes, decimal Seconds) Interval(string text)
     {
         var match = IntervalParts().Match(text);
@@ -58,7 +62,10 @@ internal static partial class TimeText
             ? ((int)Part(1), (int)Part(2), (int)Part(3), (int)Part(4), (int)Part(5), Part(6))
             : throw new DataException($"'{text}' is no interval.");
 
-        decimal Part(int group) => match.Groups[group] is { Success: true } part ? decimal.Parse(part.ValueSpan, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture) : 0;
+        decimal Part(int group) =>
+            match.Groups[group] is { Success: true } part
+                ? decimal.Parse(part.ValueSpan, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture)
+                : 0;
     }
 
     private static long Divide(string text, long by)
@@ -74,7 +81,7 @@ internal static partial class TimeText
         return (long)Math.Floor((decimal)micros / by);
     }
 
-    /// <summary>Counts in years that begin in March, so that the day of a leap year is the last one.</summary>
+    /// <summary>Days since 1970. It counts in years that start in March, so that a leap day is the last day of its year.</summary>
     private static int DaysOf(string date, bool isBeforeChrist)
     {
         var parts = date.Split('-');

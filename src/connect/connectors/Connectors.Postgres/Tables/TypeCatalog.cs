@@ -3,13 +3,13 @@ using Npgsql;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>A type of the database.</summary>
-/// <param name="Element">Of an array; 0 for others.</param>
-/// <param name="Base">Of a domain; 0 for others.</param>
+/// <param name="Element">The element type of an array; 0 for other types.</param>
+/// <param name="Base">The base type of a domain; 0 for other types.</param>
 /// <param name="BaseModifier">The length or precision that the domain gives to its base.</param>
-/// <param name="Labels">Of an enumeration.</param>
+/// <param name="Labels">The labels of an enumeration.</param>
 internal sealed record DatabaseType(string Name, uint Element, uint Base, int BaseModifier, IReadOnlyList<string> Labels);
 
-/// <summary>The types by their numbers, which differ between databases for all that are not built in.</summary>
+/// <summary>The types by their OIDs, which differ between databases except for built-in types.</summary>
 internal static class TypeCatalog
 {
     private const string Query = """
@@ -25,7 +25,9 @@ internal static class TypeCatalog
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         while (await reader.ReadAsync(cancellation))
         {
-            types[reader.GetFieldValue<uint>(0)] = new DatabaseType(reader.GetString(1), reader.GetFieldValue<uint>(2), reader.GetFieldValue<uint>(3), reader.GetInt32(4), reader.GetFieldValue<string[]>(5));
+            types[reader.GetFieldValue<uint>(0)] = new DatabaseType(
+                reader.GetString(1), reader.GetFieldValue<uint>(2), reader.GetFieldValue<uint>(3), reader.GetInt32(4),
+                reader.GetFieldValue<string[]>(5));
         }
 
         return types;
