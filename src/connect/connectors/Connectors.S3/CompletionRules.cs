@@ -3,11 +3,11 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.S3;
 
 /// <summary>When the open objects of a partition are complete.</summary>
-/// <param name="Records">In all of them together.</param>
-/// <param name="Interval">Between the first record and the next one.</param>
-/// <param name="Schedule">From one completion to the next by the clock, counted from midnight.</param>
+/// <param name="Records">The number of records in all open objects together.</param>
+/// <param name="Interval">The longest time from the first record to a later one.</param>
+/// <param name="Schedule">The period of completions by the clock, counted from midnight.</param>
 /// <param name="EndsWithFolder">Whether a record for another folder completes them.</param>
-/// <param name="Objects">The most that are open.</param>
+/// <param name="Objects">The maximum number of open objects.</param>
 internal sealed record CompletionRules(int Records, TimeSpan Interval, TimeSpan Schedule, TimeZoneInfo Zone, bool EndsWithFolder, int Objects)
 {
     private const int UsualObjects = 1000;
@@ -26,5 +26,6 @@ internal sealed record CompletionRules(int Records, TimeSpan Interval, TimeSpan 
 
     public DateTimeOffset NextTime(DateTimeOffset now) => Schedule == TimeSpan.MaxValue ? DateTimeOffset.MaxValue : Zone.NextPeriod(now, Schedule);
 
-    private static TimeSpan PeriodOf(long ms) => ms > 0 && ms < TimeSpan.MaxValue.TotalMilliseconds ? TimeSpan.FromMilliseconds(ms) : TimeSpan.MaxValue;
+    private static TimeSpan PeriodOf(long ms) =>
+        ms > 0 && ms < TimeSpan.MaxValue.TotalMilliseconds ? TimeSpan.FromMilliseconds(ms) : TimeSpan.MaxValue;
 }

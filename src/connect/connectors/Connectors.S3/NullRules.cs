@@ -7,8 +7,9 @@ internal sealed class NullRules(ConfigValues config)
 {
     private readonly string _behaviour = config.GetString(SinkConfig.NullValues).ToLowerInvariant();
 
-    /// <summary>With <c>errors.tolerance=none</c>, a record that is reported would end the task.</summary>
-    private readonly bool _reports = config.GetBoolean(SinkConfig.ReportNulls) && "all".Equals(config.Settings.GetValueOrDefault("errors.tolerance"), StringComparison.OrdinalIgnoreCase);
+    /// <summary>Whether skipped records are reported. Never with <c>errors.tolerance=none</c>, where a report would end the task.</summary>
+    private readonly bool _reports = config.GetBoolean(SinkConfig.ReportNulls)
+        && "all".Equals(config.Settings.GetValueOrDefault("errors.tolerance"), StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Whether their keys are written.</summary>
     public bool AreWritten => _behaviour == "write";
@@ -19,7 +20,12 @@ internal sealed class NullRules(ConfigValues config)
     {
         var isError = _behaviour == "fail";
         return isError || _reports
-            ? context.RejectAsync(record, new DataException($"The record has no value{(isError ? $": {SinkConfig.NullValues} can leave such records out (ignore) or keep their keys (write)" : "")}."), cancellation)
+            ? context.RejectAsync(
+                record,
+                new DataException(
+                    "The record has no "
+                    + $"value{(isError ? $": {SinkConfig.NullValues} can leave such records out (ignore) or keep their keys (write)" : "")}."),
+                cancellation)
             : ValueTask.CompletedTask;
     }
 }

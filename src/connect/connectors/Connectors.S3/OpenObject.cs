@@ -4,14 +4,14 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.S3;
 
 /// <summary>An object that is not complete, with the objects for keys and headers that belong to it.</summary>
-/// <param name="name">Without the ending.</param>
+/// <param name="name">The name without suffix and extension.</param>
 internal sealed class OpenObject(string name, Schema? schema, IReadOnlyList<ObjectPart> parts, StagingArea area) : IDisposable
 {
     private readonly List<Part> _parts = [.. parts.Select(part => new Part(part, part.Format.Begin(), new StagedBytes(area)))];
 
     public string Name => name;
 
-    /// <summary>Of the values.</summary>
+    /// <summary>The schema of the values.</summary>
     public Schema? Schema => schema;
 
     public int Count { get; private set; }
@@ -24,7 +24,7 @@ internal sealed class OpenObject(string name, Schema? schema, IReadOnlyList<Obje
 
     public bool Takes(SinkRecord record) => _parts.TrueForAll(part => part.Content.Takes(part.Of.View(record).Schema));
 
-    /// <exception cref="DataException">It cannot be written in the format. The object is as it was.</exception>
+    /// <exception cref="DataException">The format cannot hold the record. The object is unchanged.</exception>
     public void Add(SinkRecord record, ArrayBufferWriter<byte> scratch)
     {
         scratch.ResetWrittenCount();
@@ -45,7 +45,7 @@ internal sealed class OpenObject(string name, Schema? schema, IReadOnlyList<Obje
         LastOffset = record.Origin.Offset;
     }
 
-    /// <summary>Writes it into the store. What is there already is not written again.</summary>
+    /// <summary>Uploads the object and its companions. Those that are already stored are skipped.</summary>
     /// <param name="mayBeLeft">Whether an earlier try may have left parts in the store.</param>
     public async Task StoreAsync(ObjectStore store, ObjectTags? tags, bool mayBeLeft, CancellationToken cancellation)
     {
@@ -61,7 +61,7 @@ internal sealed class OpenObject(string name, Schema? schema, IReadOnlyList<Obje
                 }
                 catch (DataException e)
                 {
-                    // Values are checked before they wait. No single record can be blamed any more.
+                    // Fail the task: values are checked before they are staged, so no single record can be rejected now.
                     throw new ConnectException($"The object {key} cannot be written: {e.Message}", e);
                 }
 

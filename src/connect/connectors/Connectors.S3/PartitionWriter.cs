@@ -3,13 +3,15 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Sorts the records of one partition into objects. All that are open are completed together, so that there is one offset behind which everything begins anew.</summary>
+/// <summary>
+/// Sorts the records of one partition into objects. All open objects are completed together, so that there is a single offset from which to resume.
+/// </summary>
 internal sealed class PartitionWriter(SinkParts parts) : IDisposable
 {
     /// <summary>How many small objects are sent at a time.</summary>
     private const int MostAtOnce = 16;
 
-    /// <summary>Larger ones go alone: each needs memory on its way.</summary>
+    /// <summary>Larger objects are sent one at a time, because each upload needs memory.</summary>
     private const long SmallBytes = 1024 * 1024;
 
     private readonly Dictionary<string, OpenObject> _open = [];
@@ -26,11 +28,11 @@ internal sealed class PartitionWriter(SinkParts parts) : IDisposable
     /// <summary>An earlier task, or an earlier try, may have sent parts of the next objects.</summary>
     private bool _mayBeLeft = true;
 
-    /// <summary>The offset from which records must come again after a crash; null where all are in the store.</summary>
+    /// <summary>The offset from which records must be read again after a crash; null if all are in the store.</summary>
     public long? FirstWaiting => _open.Count > 0 ? _first : null;
 
-    /// <param name="isAgain">Whether the task is given records that it may have taken before.</param>
-    /// <exception cref="RetriableException">The store is away. The record is to come again.</exception>
+    /// <param name="isAgain">Whether this is a retry, so that the task may already have the record.</param>
+    /// <exception cref="RetriableException">The store is unavailable. The record must be delivered again.</exception>
     public async ValueTask AddAsync(SinkRecord record, DateTimeOffset now, bool isAgain, CancellationToken cancellation)
     {
         if (_isCompleting)
@@ -45,7 +47,7 @@ internal sealed class PartitionWriter(SinkParts parts) : IDisposable
                 return;
             }
 
-            // The topic was made anew.
+            // The offset went back, so the topic was deleted and created again.
             await CompleteAsync(cancellation);
         }
 
@@ -61,8 +63,8 @@ internal sealed class PartitionWriter(SinkParts parts) : IDisposable
         }
     }
 
-    /// <summary>Completes what time has made complete.</summary>
-    /// <exception cref="RetriableException">The store is away.</exception>
+    /// <summary>Completes the open objects if their time is up.</summary>
+    /// <exception cref="RetriableException">The store is unavailable.</exception>
     public async ValueTask PassTimeAsync(DateTimeOffset now, CancellationToken cancellation)
     {
         if (_isCompleting || (_open.Count > 0 && (now >= _due || (parts.Clock.IsWallclock && now - _began >= _rules.Interval))))
@@ -109,7 +111,9 @@ internal sealed class PartitionWriter(SinkParts parts) : IDisposable
         return now >= _due
             || place.Time - _began >= _rules.Interval
             || (_rules.EndsWithFolder && record.Value is not null && place.Folder != _lastFolder)
-            || (isOpen ? !parts.Schemas.Takes(open!.Schema, record.ValueSchema) || !open.Takes(SchemaRules.Fit(open.Schema, record)) : _open.Count >= _rules.Objects);
+            || (isOpen
+                ? !parts.Schemas.Takes(open!.Schema, record.ValueSchema) || !open.Takes(SchemaRules.Fit(open.Schema, record))
+                : _open.Count >= _rules.Objects);
     }
 
     private async ValueTask AddAsync(SinkRecord record, Place place, DateTimeOffset now, CancellationToken cancellation)
@@ -123,7 +127,7 @@ internal sealed class PartitionWriter(SinkParts parts) : IDisposable
             open.Add(SchemaRules.Fit(open.Schema, record), _scratch);
             if (ends)
             {
-                // Only now, so that a record that cannot be written completes nothing.
+                // Complete the old objects only now, so that a record that cannot be written does not complete them.
                 await CompleteAsync(cancellation);
             }
         }
@@ -181,6 +185,6 @@ internal sealed class PartitionWriter(SinkParts parts) : IDisposable
 
     private Task StoreAsync(OpenObject one, CancellationToken cancellation) => one.StoreAsync(parts.Store, parts.Tags, _mayBeLeft, cancellation);
 
-    /// <param name="Folder">With those above it.</param>
+    /// <param name="Folder">The full path of the folder.</param>
     private readonly record struct Place(string Folder, DateTimeOffset Time);
 }

@@ -8,7 +8,7 @@ namespace Milena.Connectors.S3;
 [Plugin("io.confluent.connect.s3.S3Connector")]
 public sealed class S3SinkConnector : SinkConnector
 {
-    /// <summary>For a question to the store while settings are checked.</summary>
+    /// <summary>The timeout of the request to the store during validation.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
@@ -32,7 +32,7 @@ public sealed class S3SinkConnector : SinkConnector
             }
             catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
             {
-                // A store that is away now may be there later: the task waits for it.
+                // An unavailable store is no configuration error: the task waits for it.
             }
         }
 
@@ -50,7 +50,8 @@ public sealed class S3SinkConnector : SinkConnector
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) => new([.. Enumerable.Repeat(_settings, max)]);
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+        new([.. Enumerable.Repeat(_settings, max)]);
 
     public override SinkTask CreateTask() => new S3SinkTask(TimeProvider.System);
 }

@@ -2,7 +2,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Keeps records until an object is complete. Offsets are committed behind complete objects alone, so a task that starts again writes the same objects.</summary>
+/// <summary>
+/// Buffers records until an object is complete. Offsets are committed only for complete objects, so a restarted task writes the same objects.
+/// </summary>
 internal sealed class S3SinkTask(TimeProvider time) : SinkTask
 {
     private const string Subject = "store";
@@ -39,10 +41,11 @@ internal sealed class S3SinkTask(TimeProvider time) : SinkTask
         }
     }
 
-    public override ValueTask<IReadOnlyDictionary<SinkPartition, long>> BeforeCommitAsync(IReadOnlyDictionary<SinkPartition, long> next, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyDictionary<SinkPartition, long>> BeforeCommitAsync(
+        IReadOnlyDictionary<SinkPartition, long> next, CancellationToken cancellation) =>
         new(next.ToDictionary(one => one.Key, one => Math.Min(one.Value, _writers.GetValueOrDefault(one.Key)?.FirstWaiting ?? long.MaxValue)));
 
-    /// <summary>Records of objects that are not complete are the next task's.</summary>
+    /// <summary>Discards the incomplete objects of these partitions. The next task reads their records again.</summary>
     public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
     {
         foreach (var partition in partitions)
@@ -83,7 +86,7 @@ internal sealed class S3SinkTask(TimeProvider time) : SinkTask
         }
     }
 
-    /// <summary>Tells of a store that takes long to answer.</summary>
+    /// <summary>Reports in the status when the store is slow to answer.</summary>
     private async Task WatchAsync(Task writing)
     {
         if (!writing.IsCompleted)

@@ -3,15 +3,20 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Decides whether records of another schema go into an object (<c>schema.compatibility</c>), and brings them into the schema of the object.</summary>
+/// <summary>
+/// Decides whether a record with another schema can go into an object (<c>schema.compatibility</c>), and projects it to the object's schema.
+/// </summary>
 internal sealed class SchemaRules(string compatibility)
 {
-    /// <summary>From small to large: a number goes into every type behind its own.</summary>
-    private static readonly SchemaType[] Numbers = [SchemaType.Int8, SchemaType.Int16, SchemaType.Int32, SchemaType.Int64, SchemaType.Float32, SchemaType.Float64];
+    /// <summary>The number types from narrow to wide. Each can be promoted to any later one.</summary>
+    private static readonly SchemaType[] Numbers =
+        [SchemaType.Int8, SchemaType.Int16, SchemaType.Int32, SchemaType.Int64, SchemaType.Float32, SchemaType.Float64];
 
     private readonly string _compatibility = compatibility.ToUpperInvariant();
 
-    /// <summary>Without versions there is no telling which schema is the newer one, so each change completes the object.</summary>
+    /// <summary>
+    /// Whether an object accepts a record's schema. Without versions it is unknown which schema is newer, so every change completes the object.
+    /// </summary>
     public bool Takes(Schema? current, Schema? next)
     {
         if (current is null || next is null)
@@ -19,10 +24,12 @@ internal sealed class SchemaRules(string compatibility)
             return ReferenceEquals(current, next);
         }
 
-        return current.Equals(next) || (_compatibility != "NONE" && current.Version is { } mine && next.Version is { } other && (_compatibility == "FORWARD" ? other >= mine : other <= mine) && Fits(next, current));
+        return current.Equals(next)
+            || (_compatibility != "NONE" && current.Version is { } mine && next.Version is { } other
+                && (_compatibility == "FORWARD" ? other >= mine : other <= mine) && Fits(next, current));
     }
 
-    /// <param name="current">Takes the record.</param>
+    /// <param name="current">The object's schema, which must accept the record.</param>
     public static SinkRecord Fit(Schema? current, SinkRecord record) => current is null || current.Equals(record.ValueSchema)
         ? record
         : record with { ValueSchema = current, Value = Project(current, record.Value) };
@@ -39,7 +46,10 @@ internal sealed class SchemaRules(string compatibility)
 
         return to.Type switch
         {
-            SchemaType.Struct => to.Fields.All(field => from.FieldOf(field.Name) is { } same ? Fits(same.Schema, field.Schema) : field.Schema.IsOptional || field.Schema.Default is not null),
+            SchemaType.Struct => to.Fields.All(
+                field => from.FieldOf(field.Name) is { } same
+                    ? Fits(same.Schema, field.Schema)
+                    : field.Schema.IsOptional || field.Schema.Default is not null),
             SchemaType.Array => Fits(from.ValueSchema!, to.ValueSchema!),
             SchemaType.Map => Fits(from.KeySchema!, to.KeySchema!) && Fits(from.ValueSchema!, to.ValueSchema!),
             _ => true,
@@ -56,7 +66,9 @@ internal sealed class SchemaRules(string compatibility)
                 var result = new Struct(to);
                 foreach (var field in to.Fields)
                 {
-                    result[field.Name] = fields.Schema.IndexOf(field.Name) is var index and >= 0 ? Project(field.Schema, fields[index]) : field.Schema.Default;
+                    result[field.Name] = fields.Schema.IndexOf(field.Name) is var index and >= 0
+                        ? Project(field.Schema, fields[index])
+                        : field.Schema.Default;
                 }
 
                 return result;

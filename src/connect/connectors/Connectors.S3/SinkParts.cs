@@ -5,7 +5,7 @@ namespace Milena.Connectors.S3;
 /// <summary>What the partitions of a task share.</summary>
 internal sealed class SinkParts(ISinkTaskContext context, ConfigValues config) : IDisposable
 {
-    /// <summary>Of objects that are not complete, for each task.</summary>
+    /// <summary>The memory for incomplete objects, per task.</summary>
     private const long MemoryLimit = 64 * 1024 * 1024;
 
     private readonly IReadOnlyList<ObjectPart> _parts = ObjectPart.From(config);
@@ -28,7 +28,7 @@ internal sealed class SinkParts(ISinkTaskContext context, ConfigValues config) :
 
     public StagingArea Area { get; } = new(MemoryLimit);
 
-    /// <summary>Holds connections, so it comes last: a wrong setting leaves none behind.</summary>
+    /// <summary>Initialized last because it holds connections, which a wrong setting must not leak.</summary>
     public ObjectStore Store { get; } = new(config, context.Logger);
 
     public IReadOnlyList<ObjectPart> PartsOf(SinkRecord record) => record.Value is null ? [.. _parts.Where(part => !part.IsValue)] : _parts;

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Looks at settings together.</summary>
+/// <summary>Checks settings in combination.</summary>
 internal static class ConfigCheck
 {
     /// <summary>Names settings that contradict each other.</summary>
@@ -21,12 +21,18 @@ internal static class ConfigCheck
         var writesNulls = config.GetString(SinkConfig.NullValues).Equals("write", StringComparison.OrdinalIgnoreCase);
         if (writesNulls && !config.GetBoolean(FormatConfig.StoresKeys))
         {
-            yield return new ConfigProblem(SinkConfig.NullValues, $"{SinkConfig.NullValues}=write keeps the keys of records without a value, so it needs {FormatConfig.StoresKeys}=true.");
+            yield return new ConfigProblem(
+                SinkConfig.NullValues,
+                $"{SinkConfig.NullValues}=write keeps the keys of records without a value, so it needs {FormatConfig.StoresKeys}=true.");
         }
 
-        if (config.GetString(FormatConfig.Compression) != "none" && SinkConfig.ClassName(config.GetString(FormatConfig.Values)) is FormatConfig.Avro or FormatConfig.Parquet)
+        if (config.GetString(FormatConfig.Compression) != "none"
+            && SinkConfig.ClassName(config.GetString(FormatConfig.Values)) is FormatConfig.Avro or FormatConfig.Parquet)
         {
-            yield return new ConfigProblem(FormatConfig.Compression, $"{FormatConfig.Compression} is for JSON and bytes. Avro and Parquet compress by themselves: {FormatConfig.AvroCodec}, {FormatConfig.ParquetCodec}.");
+            yield return new ConfigProblem(
+                FormatConfig.Compression,
+                $"{FormatConfig.Compression} is for JSON and bytes. Avro and Parquet compress by themselves: {FormatConfig.AvroCodec}, "
+                + $"{FormatConfig.ParquetCodec}.");
         }
 
         if (FindProblem(() => Partitioner.From(config)) is { } partitioner)
@@ -35,7 +41,7 @@ internal static class ConfigCheck
         }
     }
 
-    /// <summary>Tells what was chosen where settings are left out, and what has no effect.</summary>
+    /// <summary>Describes the defaults that were chosen, and the settings that have no effect.</summary>
     public static IEnumerable<(string Subject, string? Sentence)> Describe(ConfigValues config)
     {
         yield return ("format", IsGiven(config, FormatConfig.Values) ? null : $"JSON, because {FormatConfig.Values} is not set.");
@@ -48,7 +54,8 @@ internal static class ConfigCheck
     {
         var isTimed = config.GetLong(SinkConfig.RotateInterval) > 0 || config.GetLong(SinkConfig.RotateSchedule) > 0;
         return isTimed ? null
-            : $"An object appears when a partition has {config.GetInt(SinkConfig.FlushSize)} records more ({SinkConfig.FlushSize}). With {SinkConfig.RotateSchedule}, objects appear by the clock too.";
+            : $"An object appears when a partition has {config.GetInt(SinkConfig.FlushSize)} records more ({SinkConfig.FlushSize}). "
+                + $"With {SinkConfig.RotateSchedule}, objects appear by the clock too.";
     }
 
     private static bool IsGiven(ConfigValues config, string name) => config.Settings.GetValueOrDefault(name) is not null;

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Settings for what stands in the objects.</summary>
+/// <summary>Settings for the format of the objects.</summary>
 internal static class FormatConfig
 {
     public const string Values = "format.class";
@@ -30,18 +30,60 @@ internal static class FormatConfig
 
     public static IEnumerable<ConfigKey> Keys() =>
     [
-        new(Values, ConfigType.Class, "The format of objects.") { Default = $"{Package}.json.{Json}", Importance = ConfigImportance.High, Group = Group, FindProblem = SinkConfig.OneOf(Json, Avro, Parquet, Bytes) },
-        new(StoresKeys, ConfigType.Boolean, "Write the keys of records into objects of their own, beside the values.") { Default = "false", Importance = ConfigImportance.Low, Group = Group },
-        new(KeysFormat, ConfigType.Class, "The format of keys.") { Default = $"{Package}.avro.{Avro}", Importance = ConfigImportance.Low, Group = Group, FindProblem = SinkConfig.OneOf(Json, Avro, Parquet, Bytes) },
-        new(StoresHeaders, ConfigType.Boolean, "Write the headers of records into objects of their own, beside the values.") { Default = "false", Importance = ConfigImportance.Low, Group = Group },
-        new(Headers, ConfigType.Class, "The format of headers.") { Default = $"{Package}.avro.{Avro}", Importance = ConfigImportance.Low, Group = Group, FindProblem = SinkConfig.OneOf(Json, Avro, Parquet) },
-        new(Compression, ConfigType.String, "gzip compresses whole objects, in the formats JSON and bytes.") { Default = "none", Importance = ConfigImportance.Low, Group = Group, AllowedValues = ["none", "gzip"] },
-        new(CompressionLevel, ConfigType.Int, "From 0 to 9; -1 for the usual one.") { Default = "-1", Importance = ConfigImportance.Low, Group = Group, FindProblem = value => (int)value is >= -1 and <= 9 ? null : "It must be from -1 to 9" },
-        new(Decimals, ConfigType.String, "Decimals in JSON: BASE64 of their bytes, or NUMERIC.") { Default = "BASE64", Group = Group, AllowedValues = ["BASE64", "NUMERIC"] },
-        new(BytesExtension, ConfigType.String, "How the names of objects with bytes end.") { Default = ".bin", Importance = ConfigImportance.Low, Group = Group },
-        new(BytesSeparator, ConfigType.String, "What stands behind each record in objects with bytes. Left out, a new line.") { Importance = ConfigImportance.Low, Group = Group },
-        new(AvroCodec, ConfigType.String, "The compression within Avro's objects.") { Default = "null", Importance = ConfigImportance.Low, Group = Group, AllowedValues = ["null", "deflate", "snappy"] },
-        new(ParquetCodec, ConfigType.String, "The compression within Parquet's objects.") { Default = "snappy", Importance = ConfigImportance.Low, Group = Group, AllowedValues = [.. ParquetFormat.Codecs.Keys] },
-        new(MetaData, ConfigType.Boolean, "Whether names and versions of Connect's types stand in Avro's schemas.") { Default = "true", Importance = ConfigImportance.Low, Group = Group },
+        new(Values, ConfigType.Class, "The format of objects.")
+        {
+            Default = $"{Package}.json.{Json}", Importance = ConfigImportance.High, Group = Group,
+            FindProblem = SinkConfig.OneOf(Json, Avro, Parquet, Bytes)
+        },
+        new(StoresKeys, ConfigType.Boolean, "Write the keys of records into objects of their own, beside the values.")
+        {
+            Default = "false", Importance = ConfigImportance.Low, Group = Group
+        },
+        new(KeysFormat, ConfigType.Class, "The format of keys.")
+        {
+            Default = $"{Package}.avro.{Avro}", Importance = ConfigImportance.Low, Group = Group,
+            FindProblem = SinkConfig.OneOf(Json, Avro, Parquet, Bytes)
+        },
+        new(StoresHeaders, ConfigType.Boolean, "Write the headers of records into objects of their own, beside the values.")
+        {
+            Default = "false", Importance = ConfigImportance.Low, Group = Group
+        },
+        new(Headers, ConfigType.Class, "The format of headers.")
+        {
+            Default = $"{Package}.avro.{Avro}", Importance = ConfigImportance.Low, Group = Group, FindProblem = SinkConfig.OneOf(Json, Avro, Parquet)
+        },
+        new(Compression, ConfigType.String, "gzip compresses whole objects, in the formats JSON and bytes.")
+        {
+            Default = "none", Importance = ConfigImportance.Low, Group = Group, AllowedValues = ["none", "gzip"]
+        },
+        new(CompressionLevel, ConfigType.Int, "From 0 to 9; -1 for the usual one.")
+        {
+            Default = "-1", Importance = ConfigImportance.Low, Group = Group,
+            FindProblem = value => (int)value is >= -1 and <= 9 ? null : "It must be from -1 to 9"
+        },
+        new(Decimals, ConfigType.String, "Decimals in JSON: BASE64 of their bytes, or NUMERIC.")
+        {
+            Default = "BASE64", Group = Group, AllowedValues = ["BASE64", "NUMERIC"]
+        },
+        new(BytesExtension, ConfigType.String, "How the names of objects with bytes end.")
+        {
+            Default = ".bin", Importance = ConfigImportance.Low, Group = Group
+        },
+        new(BytesSeparator, ConfigType.String, "What stands behind each record in objects with bytes. Left out, a new line.")
+        {
+            Importance = ConfigImportance.Low, Group = Group
+        },
+        new(AvroCodec, ConfigType.String, "The compression within Avro's objects.")
+        {
+            Default = "null", Importance = ConfigImportance.Low, Group = Group, AllowedValues = ["null", "deflate", "snappy"]
+        },
+        new(ParquetCodec, ConfigType.String, "The compression within Parquet's objects.")
+        {
+            Default = "snappy", Importance = ConfigImportance.Low, Group = Group, AllowedValues = [.. ParquetFormat.Codecs.Keys]
+        },
+        new(MetaData, ConfigType.Boolean, "Whether names and versions of Connect's types stand in Avro's schemas.")
+        {
+            Default = "true", Importance = ConfigImportance.Low, Group = Group
+        },
     ];
 }

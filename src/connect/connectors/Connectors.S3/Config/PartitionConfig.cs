@@ -35,13 +35,39 @@ internal static class PartitionConfig
             Dependents = [Fields, Duration, PathFormat, Locale, TimeZone],
             FindProblem = SinkConfig.OneOf(ByDefault, ByField, ByTime, ByDay, ByHour),
         },
-        new(Fields, ConfigType.List, "The fields of the FieldPartitioner. A dot leads into a field: address.city") { Group = Group, IsVisible = config => KindOf(config) == ByField },
-        new(Duration, ConfigType.Long, "How much time goes into one folder, for the TimeBasedPartitioner. -1 for what path.format tells apart.") { Default = "-1", Group = Group, IsVisible = config => KindOf(config) == ByTime },
-        new(PathFormat, ConfigType.String, "The folders of the TimeBasedPartitioner, in Java's letters for dates: 'year'=YYYY/'month'=MM/'day'=dd/'hour'=HH") { Group = Group, FindProblem = FindFormatProblem, IsVisible = config => KindOf(config) == ByTime },
-        new(Locale, ConfigType.String, "The language of months and weekdays in path.format: English.") { Default = "en", Group = Group, IsVisible = IsByTime },
-        new(TimeZone, ConfigType.String, "The zone for folders and for rotate.schedule.interval.ms, such as Europe/Paris or +02:00.") { Default = "UTC", Group = Group, FindProblem = value => Zones.Find((string)value) is null ? "There is no such time zone on this machine" : null },
-        new(Extractor, ConfigType.String, "The time of a record: Wallclock takes the time of writing, Record the record's own, RecordField a field.") { Default = "Wallclock", Group = Group, FindProblem = IsExtractor },
-        new(TimeField, ConfigType.String, "The field with the time, for timestamp.extractor=RecordField: milliseconds since 1970, or a text such as 2026-05-01T12:00:00Z.") { Default = "timestamp", Group = Group },
+        new(Fields, ConfigType.List, "The fields of the FieldPartitioner. A dot leads into a field: address.city")
+        {
+            Group = Group, IsVisible = config => KindOf(config) == ByField
+        },
+        new(Duration, ConfigType.Long, "How much time goes into one folder, for the TimeBasedPartitioner. -1 for what path.format tells apart.")
+        {
+            Default = "-1", Group = Group, IsVisible = config => KindOf(config) == ByTime
+        },
+        new(
+            PathFormat, ConfigType.String,
+            "The folders of the TimeBasedPartitioner, in Java's letters for dates: 'year'=YYYY/'month'=MM/'day'=dd/'hour'=HH")
+        {
+            Group = Group, FindProblem = FindFormatProblem, IsVisible = config => KindOf(config) == ByTime
+        },
+        new(Locale, ConfigType.String, "The language of months and weekdays in path.format: English.")
+        {
+            Default = "en", Group = Group, IsVisible = IsByTime
+        },
+        new(TimeZone, ConfigType.String, "The zone for folders and for rotate.schedule.interval.ms, such as Europe/Paris or +02:00.")
+        {
+            Default = "UTC", Group = Group,
+            FindProblem = value => Zones.Find((string)value) is null ? "There is no such time zone on this machine" : null
+        },
+        new(Extractor, ConfigType.String, "The time of a record: Wallclock takes the time of writing, Record the record's own, RecordField a field.")
+        {
+            Default = "Wallclock", Group = Group, FindProblem = IsExtractor
+        },
+        new(
+            TimeField, ConfigType.String,
+            "The field with the time, for timestamp.extractor=RecordField: milliseconds since 1970, or a text such as 2026-05-01T12:00:00Z.")
+        {
+            Default = "timestamp", Group = Group
+        },
     ];
 
     public static string KindOf(ConfigValues config) => SinkConfig.ClassName(config.Find(Partitioner) ?? ByDefault);

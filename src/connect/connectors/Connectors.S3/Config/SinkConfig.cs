@@ -22,11 +22,13 @@ internal static class SinkConfig
     public const string ReportNulls = "report.null.values.to.dlq";
     public const string TombstoneFolder = "tombstone.encoded.partition";
 
-    /// <summary>Settings of Confluent's connector that have nothing to set here. The status names them.</summary>
+    /// <summary>Settings of Confluent's connector that have no effect here. The status lists them.</summary>
     public static readonly IReadOnlyList<string> WithoutEffect =
     [
-        "allow.optional.map.keys", "enable.conditional.writes", "enhanced.avro.schema.support", "max.files.scan.limit", "max.write.duration.ms", "retry.backoff.ms", "s3.elastic.buffer.enable",
-        "s3.elastic.buffer.init.capacity", "s3.http.send.expect.continue", "s3.retry.backoff.ms", "s3.send.digest", "schemas.cache.config", "shutdown.timeout.ms",
+        "allow.optional.map.keys", "enable.conditional.writes", "enhanced.avro.schema.support", "max.files.scan.limit", "max.write.duration.ms",
+        "retry.backoff.ms", "s3.elastic.buffer.enable",
+        "s3.elastic.buffer.init.capacity", "s3.http.send.expect.continue", "s3.retry.backoff.ms", "s3.send.digest", "schemas.cache.config",
+        "shutdown.timeout.ms",
     ];
 
     private const string Naming = "Names";
@@ -37,29 +39,77 @@ internal static class SinkConfig
     [
         .. StoreConfig.Keys(),
         .. FormatConfig.Keys(),
-        new(FlushSize, ConfigType.Int, "An object is complete when its partition has so many records.") { Default = "1000", Importance = ConfigImportance.High, Group = Completion, FindProblem = AtLeast(1) },
-        new(RotateInterval, ConfigType.Long, "An object is complete when a record is so much younger than its first one, by the time that timestamp.extractor finds. -1 for never.") { Default = "-1", Importance = ConfigImportance.High, Group = Completion },
-        new(RotateSchedule, ConfigType.Long, "Objects are complete each time when so much time has gone by, counted from midnight. -1 for never.") { Default = "-1", Group = Completion },
-        new(RotateOnChange, ConfigType.Boolean, "With rotate.interval.ms and a partitioner by time, an object is also complete when a record belongs into another folder.") { Default = "true", Importance = ConfigImportance.Low, Group = Completion },
-        new(MaxOpenFiles, ConfigType.Int, "Objects of a partition are complete when a record would begin one more than so many. -1 for 1000.") { Default = "-1", Importance = ConfigImportance.Low, Group = Completion },
-        new(Compatibility, ConfigType.String, "NONE completes an object at each change of the schema. The others bring records into the schema of the object where that is possible.") { Default = "NONE", Importance = ConfigImportance.High, Group = Completion, AllowedValues = ["NONE", "BACKWARD", "FORWARD", "FULL"] },
-        new(TopicsDir, ConfigType.String, "The folder above all others. May be empty.") { Default = "topics", Importance = ConfigImportance.High, Group = Naming },
+        new(FlushSize, ConfigType.Int, "An object is complete when its partition has so many records.")
+        {
+            Default = "1000", Importance = ConfigImportance.High, Group = Completion, FindProblem = AtLeast(1)
+        },
+        new(
+            RotateInterval, ConfigType.Long,
+            "An object is complete when a record is so much younger than its first one, by the time that timestamp.extractor finds. -1 for never.")
+        {
+            Default = "-1", Importance = ConfigImportance.High, Group = Completion
+        },
+        new(RotateSchedule, ConfigType.Long, "Objects are complete each time when so much time has gone by, counted from midnight. -1 for never.")
+        {
+            Default = "-1", Group = Completion
+        },
+        new(
+            RotateOnChange, ConfigType.Boolean,
+            "With rotate.interval.ms and a partitioner by time, an object is also complete when a record belongs into another folder.")
+        {
+            Default = "true", Importance = ConfigImportance.Low, Group = Completion
+        },
+        new(MaxOpenFiles, ConfigType.Int, "Objects of a partition are complete when a record would begin one more than so many. -1 for 1000.")
+        {
+            Default = "-1", Importance = ConfigImportance.Low, Group = Completion
+        },
+        new(
+            Compatibility, ConfigType.String,
+            "NONE completes an object at each change of the schema. The others bring records into the schema of the object where that is possible.")
+        {
+            Default = "NONE", Importance = ConfigImportance.High, Group = Completion, AllowedValues = ["NONE", "BACKWARD", "FORWARD", "FULL"]
+        },
+        new(TopicsDir, ConfigType.String, "The folder above all others. May be empty.")
+        {
+            Default = "topics", Importance = ConfigImportance.High, Group = Naming
+        },
         new(DirectoryDelimiter, ConfigType.String, "What separates folders.") { Default = "/", Group = Naming, Importance = ConfigImportance.Low },
-        new(FileDelimiter, ConfigType.String, "What separates topic, partition and offset in an object's name.") { Default = "+", Group = Naming, Importance = ConfigImportance.Low },
-        new(OffsetWidth, ConfigType.Int, "The digits of offsets in names, so that names sort as offsets do.") { Default = "10", Group = Naming, Importance = ConfigImportance.Low, FindProblem = AtLeast(0) },
-        new(Affix, ConfigType.String, "Whether a folder with the schema's name stands before or behind the others.") { Default = "NONE", Group = Naming, Importance = ConfigImportance.Low, AllowedValues = ["NONE", "PREFIX", "SUFFIX"] },
+        new(FileDelimiter, ConfigType.String, "What separates topic, partition and offset in an object's name.")
+        {
+            Default = "+", Group = Naming, Importance = ConfigImportance.Low
+        },
+        new(OffsetWidth, ConfigType.Int, "The digits of offsets in names, so that names sort as offsets do.")
+        {
+            Default = "10", Group = Naming, Importance = ConfigImportance.Low, FindProblem = AtLeast(0)
+        },
+        new(Affix, ConfigType.String, "Whether a folder with the schema's name stands before or behind the others.")
+        {
+            Default = "NONE", Group = Naming, Importance = ConfigImportance.Low, AllowedValues = ["NONE", "PREFIX", "SUFFIX"]
+        },
         .. PartitionConfig.Keys(),
-        new(NullValues, ConfigType.String, "fail rejects a record without a value, ignore leaves it out, write keeps its key.") { Default = "fail", Importance = ConfigImportance.Low, Group = Nulls, AllowedValues = ["fail", "ignore", "write"] },
-        new(ReportNulls, ConfigType.Boolean, "Whether records that are left out go to the topic of dead letters, where there is one.") { Default = "true", Importance = ConfigImportance.Low, Group = Nulls },
-        new(TombstoneFolder, ConfigType.String, "The folder for keys of records without a value.") { Default = "tombstone", Importance = ConfigImportance.Low, Group = Nulls },
+        new(NullValues, ConfigType.String, "fail rejects a record without a value, ignore leaves it out, write keeps its key.")
+        {
+            Default = "fail", Importance = ConfigImportance.Low, Group = Nulls, AllowedValues = ["fail", "ignore", "write"]
+        },
+        new(ReportNulls, ConfigType.Boolean, "Whether records that are left out go to the topic of dead letters, where there is one.")
+        {
+            Default = "true", Importance = ConfigImportance.Low, Group = Nulls
+        },
+        new(TombstoneFolder, ConfigType.String, "The folder for keys of records without a value.")
+        {
+            Default = "tombstone", Importance = ConfigImportance.Low, Group = Nulls
+        },
     ];
 
-    public static Func<object, string?> AtLeast(long least) => value => Convert.ToInt64(value, null) >= least ? null : $"Value must be at least {least}";
+    public static Func<object, string?> AtLeast(long least) =>
+        value => Convert.ToInt64(value, null) >= least ? null : $"Value must be at least {least}";
 
     /// <summary>The last part of a Java class's name: <c>JsonFormat</c> of <c>io.confluent.connect.s3.format.json.JsonFormat</c>.</summary>
     public static string ClassName(string name) => name[(name.LastIndexOfAny(['.', '$']) + 1)..].Trim();
 
-    /// <summary>Takes a class by its Java name, also without the package.</summary>
+    /// <summary>A validator that accepts these Java class names, with or without their package.</summary>
     public static Func<object, string?> OneOf(params string[] classes) =>
-        value => classes.Contains(ClassName((string)value), StringComparer.Ordinal) ? null : $"There is no such class here. It must be one of {string.Join(", ", classes)}";
+        value => classes.Contains(ClassName((string)value), StringComparer.Ordinal)
+            ? null
+            : $"There is no such class here. It must be one of {string.Join(", ", classes)}";
 }

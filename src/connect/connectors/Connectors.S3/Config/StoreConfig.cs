@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Settings for the way to the store, and for what it notes of each object.</summary>
+/// <summary>Settings for the connection to the store, and for the metadata of each object.</summary>
 internal static class StoreConfig
 {
     public const string Bucket = "s3.bucket.name";
@@ -29,16 +29,38 @@ internal static class StoreConfig
     private const string Way = "S3";
     private const string Notes = "Objects";
 
-    private static readonly string[] Acls = ["private", "public-read", "public-read-write", "authenticated-read", "aws-exec-read", "bucket-owner-read", "bucket-owner-full-control", "log-delivery-write"];
+    private static readonly string[] Acls =
+    [
+        "private", "public-read", "public-read-write", "authenticated-read", "aws-exec-read", "bucket-owner-read", "bucket-owner-full-control",
+        "log-delivery-write"
+    ];
 
     public static IEnumerable<ConfigKey> Keys() =>
     [
-        new(Bucket, ConfigType.String, "The bucket. It must exist.") { IsRequired = true, Importance = ConfigImportance.High, Group = Way, FindProblem = value => ((string)value).Length > 0 ? null : "A name is needed" },
+        new(Bucket, ConfigType.String, "The bucket. It must exist.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, Group = Way,
+            FindProblem = value => ((string)value).Length > 0 ? null : "A name is needed"
+        },
         new(Region, ConfigType.String, "The bucket's region. Other stores than Amazon's mostly take any.") { Default = "us-west-2", Group = Way },
-        new(Url, ConfigType.String, "Where another store than Amazon's listens, such as http://minio:9000.") { Importance = ConfigImportance.High, Group = Way, FindProblem = FindUrlProblem },
-        new(PathStyle, ConfigType.Boolean, "Whether the bucket stands in the path of URLs, and not in the host's name.") { Default = "true", Importance = ConfigImportance.Low, Group = Way },
-        new(Accelerates, ConfigType.Boolean, "Use Amazon's accelerated endpoint. Needs s3.path.style.access.enabled=false.") { Default = "false", Importance = ConfigImportance.Low, Group = Way },
-        new(KeyId, ConfigType.String, "The id of the access key. Left out, it is looked for where Amazon's tools do: environment, profile, the machine's role.") { Importance = ConfigImportance.High, Group = Way },
+        new(Url, ConfigType.String, "Where another store than Amazon's listens, such as http://minio:9000.")
+        {
+            Importance = ConfigImportance.High, Group = Way, FindProblem = FindUrlProblem
+        },
+        new(PathStyle, ConfigType.Boolean, "Whether the bucket stands in the path of URLs, and not in the host's name.")
+        {
+            Default = "true", Importance = ConfigImportance.Low, Group = Way
+        },
+        new(Accelerates, ConfigType.Boolean, "Use Amazon's accelerated endpoint. Needs s3.path.style.access.enabled=false.")
+        {
+            Default = "false", Importance = ConfigImportance.Low, Group = Way
+        },
+        new(
+            KeyId, ConfigType.String,
+            "The id of the access key. Left out, it is looked for where Amazon's tools do: environment, profile, the machine's role.")
+        {
+            Importance = ConfigImportance.High, Group = Way
+        },
         new(Secret, ConfigType.Password, "The secret of the access key.") { Importance = ConfigImportance.High, Group = Way },
         new(Provider, ConfigType.Class, "DefaultCredentialsProvider looks for credentials, AnonymousCredentialsProvider sends none.")
         {
@@ -47,23 +69,57 @@ internal static class StoreConfig
             Group = Way,
             FindProblem = SinkConfig.OneOf("DefaultCredentialsProvider", "DefaultAWSCredentialsProviderChain", "AnonymousCredentialsProvider"),
         },
-        new(PartSize, ConfigType.Int, "Larger objects are sent in parts of so many bytes.") { Default = "26214400", Importance = ConfigImportance.High, Group = Way, FindProblem = SinkConfig.AtLeast(5 * 1024 * 1024) },
-        new(Retries, ConfigType.Int, "How often a request is repeated before the connector makes a longer pause.") { Default = "3", Group = Way, FindProblem = SinkConfig.AtLeast(0) },
-        new(ProxyUrl, ConfigType.String, "An HTTP proxy on the way to the store.") { Importance = ConfigImportance.Low, Group = Way, FindProblem = FindUrlProblem },
+        new(PartSize, ConfigType.Int, "Larger objects are sent in parts of so many bytes.")
+        {
+            Default = "26214400", Importance = ConfigImportance.High, Group = Way, FindProblem = SinkConfig.AtLeast(5 * 1024 * 1024)
+        },
+        new(Retries, ConfigType.Int, "How often a request is repeated before the connector makes a longer pause.")
+        {
+            Default = "3", Group = Way, FindProblem = SinkConfig.AtLeast(0)
+        },
+        new(ProxyUrl, ConfigType.String, "An HTTP proxy on the way to the store.")
+        {
+            Importance = ConfigImportance.Low, Group = Way, FindProblem = FindUrlProblem
+        },
         new(ProxyUser, ConfigType.String, "The proxy's user.") { Importance = ConfigImportance.Low, Group = Way },
         new(ProxyPassword, ConfigType.Password, "The proxy's password.") { Importance = ConfigImportance.Low, Group = Way },
-        new(Acl, ConfigType.String, "One of Amazon's predefined access lists, for each object.") { Importance = ConfigImportance.Low, Group = Notes, AllowedValues = Acls },
-        new(Encryption, ConfigType.String, "How the store encrypts objects: AES256 or aws:kms.") { Importance = ConfigImportance.Low, Group = Notes, AllowedValues = ["", "AES256", "aws:kms"] },
-        new(CustomerKey, ConfigType.Password, "Your own key for the store's encryption: 32 bytes in Base64.") { Importance = ConfigImportance.Low, Group = Notes },
-        new(KmsKey, ConfigType.String, "The key of Amazon's key service, with s3.ssea.name=aws:kms.") { Importance = ConfigImportance.Low, Group = Notes },
-        new(Tagging, ConfigType.Boolean, "Tag objects with startOffset, endOffset and recordCount.") { Default = "false", Importance = ConfigImportance.Low, Group = Notes },
-        new(Tags, ConfigType.List, "Further tags: name:value,name:value.") { Importance = ConfigImportance.Low, Group = Notes, FindProblem = FindTagProblem },
-        new(TaggingErrors, ConfigType.String, "Whether an object without its tags is an error.") { Default = "ignore", Importance = ConfigImportance.Low, Group = Notes, AllowedValues = ["ignore", "fail"] },
+        new(Acl, ConfigType.String, "One of Amazon's predefined access lists, for each object.")
+        {
+            Importance = ConfigImportance.Low, Group = Notes, AllowedValues = Acls
+        },
+        new(Encryption, ConfigType.String, "How the store encrypts objects: AES256 or aws:kms.")
+        {
+            Importance = ConfigImportance.Low, Group = Notes, AllowedValues = ["", "AES256", "aws:kms"]
+        },
+        new(CustomerKey, ConfigType.Password, "Your own key for the store's encryption: 32 bytes in Base64.")
+        {
+            Importance = ConfigImportance.Low, Group = Notes
+        },
+        new(KmsKey, ConfigType.String, "The key of Amazon's key service, with s3.ssea.name=aws:kms.")
+        {
+            Importance = ConfigImportance.Low, Group = Notes
+        },
+        new(Tagging, ConfigType.Boolean, "Tag objects with startOffset, endOffset and recordCount.")
+        {
+            Default = "false", Importance = ConfigImportance.Low, Group = Notes
+        },
+        new(Tags, ConfigType.List, "Further tags: name:value,name:value.")
+        {
+            Importance = ConfigImportance.Low, Group = Notes, FindProblem = FindTagProblem
+        },
+        new(TaggingErrors, ConfigType.String, "Whether an object without its tags is an error.")
+        {
+            Default = "ignore", Importance = ConfigImportance.Low, Group = Notes, AllowedValues = ["ignore", "fail"]
+        },
     ];
 
     private static string? FindUrlProblem(object value) =>
-        (string)value is "" || (Uri.TryCreate((string)value, UriKind.Absolute, out var url) && url.Scheme is "http" or "https") ? null : "It must be a URL such as http://minio:9000";
+        (string)value is "" || (Uri.TryCreate((string)value, UriKind.Absolute, out var url) && url.Scheme is "http" or "https")
+            ? null
+            : "It must be a URL such as http://minio:9000";
 
     private static string? FindTagProblem(object value) =>
-        ((IReadOnlyList<string>)value).All(tag => tag.IndexOf(':', StringComparison.Ordinal) > 0) ? null : "Tags are written as name:value,name:value";
+        ((IReadOnlyList<string>)value).All(tag => tag.IndexOf(':', StringComparison.Ordinal) > 0)
+            ? null
+            : "Tags are written as name:value,name:value";
 }

@@ -29,7 +29,7 @@ internal sealed class AvroFormat(string codec, bool hasMetaData) : RecordFormat
         {
             var (text, block, count) = (AvroSchema.TextOf(schema, hasMetaData), new ArrayBufferWriter<byte>(2 * BlockBytes), 0);
 
-            // Any bytes do that are not in the data by chance. Those of the schema make two runs write the same object.
+            // The sync marker can be any bytes that are unlikely in the data. A hash of the schema makes two runs write the same object.
             var marker = SHA256.HashData(Encoding.UTF8.GetBytes(text))[..MarkerBytes];
             WriteHeader(to, text, marker);
             foreach (var row in rows.Values)

@@ -122,7 +122,7 @@ internal static class AvroRows
         to.Write(bytes);
     }
 
-    /// <summary>Items stand in blocks with their number, of which the last has none.</summary>
+    /// <summary>Starts the block of an array or map with its count. An empty one has only the final count of zero.</summary>
     private static void Begin(IBufferWriter<byte> to, int count)
     {
         if (count > 0)

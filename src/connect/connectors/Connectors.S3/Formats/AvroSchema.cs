@@ -7,8 +7,8 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Writes a schema as Avro has them, with the names and properties that Confluent's converter gives.</summary>
-/// <param name="hasMetaData">Whether names and versions of Connect's own types stand in it (<c>connect.meta.data</c>).</param>
+/// <summary>Writes an Avro schema, with the names and properties that Confluent's converter uses.</summary>
+/// <param name="hasMetaData">Whether it includes the names and versions of Connect's types (<c>connect.meta.data</c>).</param>
 internal sealed partial class AvroSchema(bool hasMetaData)
 {
     public const int DecimalDigits = 64;
@@ -20,7 +20,7 @@ internal sealed partial class AvroSchema(bool hasMetaData)
     private int _unnamed;
     private int _maps;
 
-    /// <exception cref="DataException">Avro has no such names, or two structs share one.</exception>
+    /// <exception cref="DataException">A field name is invalid in Avro, or two different structs share a name.</exception>
     public static string TextOf(Schema schema, bool hasMetaData)
     {
         var definition = new AvroSchema(hasMetaData);
@@ -32,7 +32,7 @@ internal sealed partial class AvroSchema(bool hasMetaData)
         return Encoding.UTF8.GetString(definition._text.WrittenSpan);
     }
 
-    /// <summary>Whether a map is one for Avro, whose keys are texts. Others are lists of keys and values.</summary>
+    /// <summary>Whether a map has string keys, as Avro maps need. Other maps become lists of key-value records.</summary>
     public static bool IsMap(Schema schema) => schema.KeySchema is { Type: SchemaType.String, IsOptional: false };
 
     private void Write(Utf8JsonWriter json, Schema schema)
@@ -109,8 +109,11 @@ internal sealed partial class AvroSchema(bool hasMetaData)
         var bare = schema with { IsOptional = false, Default = null };
         if (!_named.TryAdd(name, bare))
         {
-            // A type is defined where it stands first, and only named from then on.
-            json.WriteStringValue(_named[name].Equals(bare) ? name : throw new DataException($"Two different structs have the name {name}. Avro has no place for both."));
+            // A type is defined at its first use, and referred to by name after that.
+            json.WriteStringValue(
+                _named[name].Equals(bare)
+                    ? name
+                    : throw new DataException($"Two different structs have the name {name}. Avro has no place for both."));
             return;
         }
 
@@ -143,7 +146,9 @@ internal sealed partial class AvroSchema(bool hasMetaData)
     {
         if (!FieldName().IsMatch(name))
         {
-            throw new DataException($"Avro has no field '{name}': names are made of letters, digits and _, and begin with no digit. The transform ReplaceField can rename it.");
+            throw new DataException(
+                $"Avro has no field '{name}': names are made of letters, digits and _, and begin with no digit. "
+                + "The transform ReplaceField can rename it.");
         }
 
         json.WriteStartObject();

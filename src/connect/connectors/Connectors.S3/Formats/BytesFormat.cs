@@ -26,7 +26,9 @@ internal sealed class BytesFormat(StreamCompression compression, string extensio
                     Encoding.UTF8.GetBytes(text, to);
                     break;
                 default:
-                    throw new DataException($"The ByteArrayFormat writes bytes and texts, and this is {value?.GetType().Name ?? "null"}. The ByteArrayConverter leaves records as they are: set it as value.converter.");
+                    throw new DataException(
+                        $"The ByteArrayFormat writes bytes and texts, and this is {value?.GetType().Name ?? "null"}. "
+                        + "The ByteArrayConverter leaves records as they are: set it as value.converter.");
             }
 
             to.Write(separator);

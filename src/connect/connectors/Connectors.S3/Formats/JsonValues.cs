@@ -12,7 +12,7 @@ internal readonly struct JsonValues(Utf8JsonWriter json, bool hasNumericDecimals
 {
     private const int MostNested = 500;
 
-    /// <summary>Checks cost time, and the values come from a tree.</summary>
+    /// <summary>Validation is off: it costs time, and writing from a tree always gives well-formed JSON.</summary>
     public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
     private static readonly int Epoch = DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
@@ -106,7 +106,7 @@ internal readonly struct JsonValues(Utf8JsonWriter json, bool hasNumericDecimals
         }
     }
 
-    /// <summary>A whole number keeps its point, so that readers that guess types see a fraction.</summary>
+    /// <summary>Writes whole values with a decimal point, so that readers that infer types see a floating-point number.</summary>
     private void WriteFraction(double number, string text)
     {
         if (!double.IsFinite(number))
@@ -118,10 +118,10 @@ internal readonly struct JsonValues(Utf8JsonWriter json, bool hasNumericDecimals
         json.WriteRawValue(text.AsSpan().ContainsAny('.', 'E') ? text : $"{text}.0", skipInputValidation: true);
     }
 
-    /// <summary>Keys that are no texts make a list of pairs.</summary>
+    /// <summary>A map with non-string keys is written as a list of pairs.</summary>
     private void WriteMap(IReadOnlyDictionary<object, object?> map, int depth)
     {
-        // Most maps are of this type, which is walked through without garbage.
+        // Most maps have this type, which can be enumerated without allocations.
         var plain = map as Dictionary<object, object?> ?? map.ToDictionary();
         if (HasTexts(plain))
         {

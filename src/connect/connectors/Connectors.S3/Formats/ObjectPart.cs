@@ -3,12 +3,13 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>What is kept of records: their values, and beside them perhaps keys and headers, in objects of their own.</summary>
+/// <summary>One part of the records that gets its own objects: the values, and optionally the keys and the headers.</summary>
 /// <param name="Suffix">Before the extension: <c>.keys</c>.</param>
-/// <param name="IsValue">Whether it has nothing for records without a value.</param>
+/// <param name="IsValue">Whether this part holds the values, and so is omitted for tombstones.</param>
 internal sealed record ObjectPart(string Suffix, RecordFormat Format, bool IsValue, Func<SinkRecord, SchemaAndValue> View)
 {
-    private static readonly Schema HeaderSchema = Schema.OfStruct(null, new Field("key", Schema.String), new Field("value", Schema.String.Optional()));
+    private static readonly Schema HeaderSchema =
+        Schema.OfStruct(null, new Field("key", Schema.String), new Field("value", Schema.String.Optional()));
     private static readonly Schema HeaderList = Schema.OfArray(HeaderSchema);
     private static readonly Schema HeaderFields = Schema.OfStruct("RecordHeaders", new Field("headers", HeaderList));
 
@@ -17,17 +18,23 @@ internal sealed record ObjectPart(string Suffix, RecordFormat Format, bool IsVal
     /// <exception cref="ConfigException">A setting is wrong.</exception>
     public static IReadOnlyList<ObjectPart> From(ConfigValues config)
     {
-        List<ObjectPart> parts = [new("", FormatOf(config, FormatConfig.Values), true, record => new SchemaAndValue(record.ValueSchema, record.Value))];
+        List<ObjectPart> parts =
+        [
+            new("", FormatOf(config, FormatConfig.Values), true, record => new SchemaAndValue(record.ValueSchema, record.Value))
+        ];
         if (config.GetBoolean(FormatConfig.StoresKeys))
         {
             var format = FormatOf(config, FormatConfig.KeysFormat);
-            parts.Add(new ObjectPart(".keys", format, false, format.NeedsFields ? KeyInField : record => new SchemaAndValue(record.KeySchema, record.Key)));
+            parts.Add(
+                new ObjectPart(".keys", format, false, format.NeedsFields ? KeyInField : record => new SchemaAndValue(record.KeySchema, record.Key)));
         }
 
         if (config.GetBoolean(FormatConfig.StoresHeaders))
         {
             var format = FormatOf(config, FormatConfig.Headers);
-            parts.Add(new ObjectPart(".headers", format, false, format is AvroFormat ? record => new SchemaAndValue(HeaderList, HeadersOf(record)) : HeadersInField));
+            parts.Add(
+                new ObjectPart(
+                    ".headers", format, false, format is AvroFormat ? record => new SchemaAndValue(HeaderList, HeadersOf(record)) : HeadersInField));
         }
 
         return parts;
@@ -37,9 +44,12 @@ internal sealed record ObjectPart(string Suffix, RecordFormat Format, bool IsVal
     {
         FormatConfig.Avro => new AvroFormat(config.GetString(FormatConfig.AvroCodec).ToLowerInvariant(), config.GetBoolean(FormatConfig.MetaData)),
         FormatConfig.Parquet => new ParquetFormat(config.GetString(FormatConfig.ParquetCodec).ToLowerInvariant()),
-        // Settings are trimmed when they are read, and a separator may be white space.
-        FormatConfig.Bytes => new BytesFormat(StreamCompression.From(config), config.GetString(FormatConfig.BytesExtension), config.Settings.GetValueOrDefault(FormatConfig.BytesSeparator) ?? "\n"),
-        _ => new JsonFormat(StreamCompression.From(config), config.GetString(FormatConfig.Decimals).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase)),
+        // Read the raw setting: parsed settings are trimmed, and a separator may be white space.
+        FormatConfig.Bytes => new BytesFormat(
+            StreamCompression.From(config), config.GetString(FormatConfig.BytesExtension),
+            config.Settings.GetValueOrDefault(FormatConfig.BytesSeparator) ?? "\n"),
+        _ => new JsonFormat(
+            StreamCompression.From(config), config.GetString(FormatConfig.Decimals).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase)),
     };
 
     private static SchemaAndValue KeyInField(SinkRecord record)
@@ -53,9 +63,11 @@ internal sealed record ObjectPart(string Suffix, RecordFormat Format, bool IsVal
         return new SchemaAndValue(schema, new Struct(schema) { ["key"] = record.Key });
     }
 
-    private static SchemaAndValue HeadersInField(SinkRecord record) => new(HeaderFields, new Struct(HeaderFields) { ["headers"] = HeadersOf(record) });
+    private static SchemaAndValue HeadersInField(SinkRecord record) =>
+        new(HeaderFields, new Struct(HeaderFields) { ["headers"] = HeadersOf(record) });
 
-    private static IReadOnlyList<object?> HeadersOf(SinkRecord record) => [.. record.Headers.Select(header => new Struct(HeaderSchema) { ["key"] = header.Name, ["value"] = TextOf(header.Value) })];
+    private static IReadOnlyList<object?> HeadersOf(SinkRecord record) =>
+        [.. record.Headers.Select(header => new Struct(HeaderSchema) { ["key"] = header.Name, ["value"] = TextOf(header.Value) })];
 
     private static string? TextOf(object? value) => value switch
     {

@@ -3,7 +3,9 @@ using Parquet.Schema;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>The values of one field until their row group is written. Levels say where they stand in nested values, as Dremel does.</summary>
+/// <summary>
+/// Buffers the values of one field until their row group is written. Definition and repetition levels locate them in nested values, as in Dremel.
+/// </summary>
 internal abstract class ParquetColumn(DataField place)
 {
     public DataField Field => place;
@@ -42,7 +44,8 @@ internal sealed class ParquetColumn<T>(DataField place, Func<object, T> convert)
 
     public override async Task WriteAsync(ParquetRowGroupWriter group, CancellationToken cancellation)
     {
-        await group.WriteAllPartsAsync<T>(Field, _values.ToArray(), LevelsOf(Definitions, Field.MaxDefinitionLevel), LevelsOf(Repetitions, Field.MaxRepetitionLevel), cancellation);
+        await group.WriteAllPartsAsync<T>(
+            Field, _values.ToArray(), LevelsOf(Definitions, Field.MaxDefinitionLevel), LevelsOf(Repetitions, Field.MaxRepetitionLevel), cancellation);
         _values.Clear();
         Definitions.Clear();
         Repetitions.Clear();

@@ -7,16 +7,17 @@ namespace Milena.Connectors.S3;
 /// <summary>Parquet, with a column for each field.</summary>
 internal sealed class ParquetFormat(string codec) : RecordFormat
 {
-    /// <summary>By the names of <c>parquet.codec</c>, with what the names of objects say of them.</summary>
-    public static readonly IReadOnlyDictionary<string, (CompressionMethod Method, string Extension)> Codecs = new Dictionary<string, (CompressionMethod, string)>
-    {
-        ["none"] = (CompressionMethod.None, ""),
-        ["snappy"] = (CompressionMethod.Snappy, ".snappy"),
-        ["gzip"] = (CompressionMethod.Gzip, ".gz"),
-        ["zstd"] = (CompressionMethod.Zstd, ".zstd"),
-        ["brotli"] = (CompressionMethod.Brotli, ".br"),
-        ["lz4_raw"] = (CompressionMethod.Lz4Raw, ".lz4raw"),
-    };
+    /// <summary>The codecs by their names in <c>parquet.codec</c>, each with its part of the file extension.</summary>
+    public static readonly IReadOnlyDictionary<string, (CompressionMethod Method, string Extension)> Codecs =
+        new Dictionary<string, (CompressionMethod, string)>
+        {
+            ["none"] = (CompressionMethod.None, ""),
+            ["snappy"] = (CompressionMethod.Snappy, ".snappy"),
+            ["gzip"] = (CompressionMethod.Gzip, ".gz"),
+            ["zstd"] = (CompressionMethod.Zstd, ".zstd"),
+            ["brotli"] = (CompressionMethod.Brotli, ".br"),
+            ["lz4_raw"] = (CompressionMethod.Lz4Raw, ".lz4raw"),
+        };
 
     public override string Extension => $"{Codecs[codec].Extension}.parquet";
 
@@ -29,7 +30,7 @@ internal sealed class ParquetFormat(string codec) : RecordFormat
         /// <summary>Rows are held in memory until their group is written.</summary>
         private const long GroupBytes = 16 * 1024 * 1024;
 
-        /// <summary>After so many texts that are all different, no dictionary is tried.</summary>
+        /// <summary>If this many strings are all different, no dictionary encoding is tried.</summary>
         private const int Sample = 1000;
 
         protected override int MostDigits => ParquetRow.DecimalDigits;

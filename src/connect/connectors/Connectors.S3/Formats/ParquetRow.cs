@@ -9,17 +9,19 @@ namespace Milena.Connectors.S3;
 /// <summary>Takes rows apart into the columns of a Parquet file.</summary>
 internal sealed class ParquetRow
 {
-    /// <summary>More than these digits no engine reads.</summary>
+    /// <summary>The maximum precision that query engines read.</summary>
     public const int DecimalDigits = 38;
 
     private readonly List<Node> _nodes;
 
-    /// <exception cref="DataException">Parquet has no place for such values.</exception>
+    /// <exception cref="DataException">Parquet cannot represent the schema.</exception>
     public ParquetRow(Schema schema)
     {
         if (schema.Type != SchemaType.Struct)
         {
-            throw new DataException($"Parquet has columns, so it needs values with fields, and these are {schema}. The transform HoistField puts such a value into a field. Text that holds JSON needs the JsonConverter as value.converter.");
+            throw new DataException(
+                $"Parquet has columns, so it needs values with fields, and these are {schema}. The transform HoistField puts such a value into a "
+                + "field. Text that holds JSON needs the JsonConverter as value.converter.");
         }
 
         try
@@ -37,7 +39,7 @@ internal sealed class ParquetRow
 
     public List<ParquetColumn> Columns { get; } = [];
 
-    /// <param name="values">Of the fields, in the form of <see cref="RowCodec"/>.</param>
+    /// <param name="values">The values of the fields, in the form of <see cref="RowCodec"/>.</param>
     public void Add(object?[] values)
     {
         for (var i = 0; i < _nodes.Count; i++)
@@ -117,7 +119,8 @@ internal sealed class ParquetRow
                 var item = NodeOf("element", schema.ValueSchema!, schema.ValueSchema!.IsOptional);
                 return new Node(new ListField(name, item.Field), null, [item]);
             case SchemaType.Map:
-                var (key, value) = (NodeOf("key", schema.KeySchema!, isOptional: false), NodeOf("value", schema.ValueSchema!, schema.ValueSchema!.IsOptional));
+                var (key, value) = (
+                    NodeOf("key", schema.KeySchema!, isOptional: false), NodeOf("value", schema.ValueSchema!, schema.ValueSchema!.IsOptional));
                 return new Node(new MapField(name, key.Field, value.Field), null, [key, value]);
         }
 
@@ -128,22 +131,34 @@ internal sealed class ParquetRow
 
     private static ParquetColumn ColumnOf(string name, Schema schema, bool isOptional) => (schema.Name, schema.Type) switch
     {
-        (LogicalTypes.Date, SchemaType.Int32) => new ParquetColumn<DateOnly>(new DataField(name, typeof(DateOnly), isOptional), value => (DateOnly)value),
-        (LogicalTypes.Time, SchemaType.Int32) => new ParquetColumn<int>(new TimeDataField(name, TimeUnitPrecision.Millis, isOptional), value => (int)(((TimeOnly)value).Ticks / TimeSpan.TicksPerMillisecond)),
-        (LogicalTypes.Timestamp, SchemaType.Int64) => new ParquetColumn<DateTime>(new DateTimeDataField(name, DateTimeFormat.DateAndTime, isNullable: isOptional), value => (DateTime)value),
+        (LogicalTypes.Date, SchemaType.Int32) =>
+            new ParquetColumn<DateOnly>(new DataField(name, typeof(DateOnly), isOptional), value => (DateOnly)value),
+        (LogicalTypes.Time, SchemaType.Int32) =>
+            new ParquetColumn<int>(
+                new TimeDataField(name, TimeUnitPrecision.Millis, isOptional),
+                value => (int)(((TimeOnly)value).Ticks / TimeSpan.TicksPerMillisecond)),
+        (LogicalTypes.Timestamp, SchemaType.Int64) =>
+            new ParquetColumn<DateTime>(new DateTimeDataField(name, DateTimeFormat.DateAndTime, isNullable: isOptional), value => (DateTime)value),
         (LogicalTypes.Decimal, SchemaType.Bytes) => DecimalColumnOf(name, LogicalTypes.ScaleOf(schema), isOptional),
         (_, SchemaType.Boolean) => new ParquetColumn<bool>(new DataField(name, typeof(bool), isOptional), value => (bool)value),
-        (_, SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32) => new ParquetColumn<int>(new DataField(name, typeof(int), isOptional), value => Convert.ToInt32(value, CultureInfo.InvariantCulture)),
+        (_, SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32) =>
+            new ParquetColumn<int>(new DataField(name, typeof(int), isOptional), value => Convert.ToInt32(value, CultureInfo.InvariantCulture)),
         (_, SchemaType.Int64) => new ParquetColumn<long>(new DataField(name, typeof(long), isOptional), value => (long)value),
         (_, SchemaType.Float32) => new ParquetColumn<float>(new DataField(name, typeof(float), isOptional), value => (float)value),
         (_, SchemaType.Float64) => new ParquetColumn<double>(new DataField(name, typeof(double), isOptional), value => (double)value),
-        (_, SchemaType.String) => new ParquetColumn<ReadOnlyMemory<char>>(new DataField(name, typeof(string), isOptional), value => ((string)value).AsMemory()),
+        (_, SchemaType.String) =>
+            new ParquetColumn<ReadOnlyMemory<char>>(new DataField(name, typeof(string), isOptional), value => ((string)value).AsMemory()),
         _ => new ParquetColumn<ReadOnlyMemory<byte>>(new DataField(name, typeof(byte[]), isOptional, isArray: false), value => (byte[])value),
     };
 
-    private static ParquetColumn<Parquet.Data.BigDecimal> DecimalColumnOf(string name, int scale, bool isOptional) => scale is >= 0 and <= DecimalDigits
-        ? new(new BigDecimalDataField(name, DecimalDigits, scale, isOptional), value => new Parquet.Data.BigDecimal(((BigDecimal)value).WithScale(scale).Unscaled, DecimalDigits, scale))
-        : throw new DataException($"Parquet has decimals with up to {DecimalDigits} digits, and the field '{name}' has {scale.ToString(CultureInfo.InvariantCulture)} behind the point.");
+    private static ParquetColumn<Parquet.Data.BigDecimal> DecimalColumnOf(string name, int scale, bool isOptional) =>
+        scale is >= 0 and <= DecimalDigits
+            ? new(
+                new BigDecimalDataField(name, DecimalDigits, scale, isOptional),
+                value => new Parquet.Data.BigDecimal(((BigDecimal)value).WithScale(scale).Unscaled, DecimalDigits, scale))
+            : throw new DataException(
+                $"Parquet has decimals with up to {DecimalDigits} digits, "
+                + $"and the field '{name}' has {scale.ToString(CultureInfo.InvariantCulture)} behind the point.");
 
     /// <param name="Column">Null for nested values.</param>
     private sealed record Node(Field Field, ParquetColumn? Column, List<Node> Inner);

@@ -6,8 +6,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>The form in which values wait for an object with columns or blocks. Each says of which type it is, so that they can be read without their schema.</summary>
-/// <remarks>Values come back as they were, but for structs and lists, which are arrays, and maps, which are arrays of pairs.</remarks>
+/// <summary>
+/// The form in which values are staged for Avro and Parquet objects. Each value has a type tag, so that it can be read without its schema.
+/// </summary>
+/// <remarks>Values are read back unchanged, except that structs and lists become arrays, and maps become arrays of pairs.</remarks>
 internal static class RowCodec
 {
     private const int MostNested = 200;
@@ -33,8 +35,10 @@ internal static class RowCodec
         Map,
     }
 
-    /// <param name="schema">Null where none is known. With one, values are checked: when the object is complete, it is too late to refuse one.</param>
-    /// <param name="mostDigits">Of decimals.</param>
+    /// <param name="schema">
+    /// Null if unknown. Otherwise values are checked against it now, because it is too late to reject one when the object is complete.
+    /// </param>
+    /// <param name="mostDigits">The maximum precision of decimals.</param>
     /// <exception cref="DataException">The value does not fit its schema, or there is no such value in Connect's data model.</exception>
     public static void Write(IBufferWriter<byte> to, Schema? schema, object? value, int mostDigits, int depth = 0)
     {
@@ -109,7 +113,10 @@ internal static class RowCodec
                 for (var i = 0; i < fields.Schema.Fields.Count; i++)
                 {
                     var field = fields.Schema.Fields[i];
-                    var item = fields[i] ?? (field.Schema.IsOptional ? null : throw new DataException($"The field '{field.Name}' has no value, and its schema is not optional."));
+                    var item = fields[i]
+                        ?? (field.Schema.IsOptional
+                            ? null
+                            : throw new DataException($"The field '{field.Name}' has no value, and its schema is not optional."));
                     Write(to, field.Schema, item, mostDigits, depth + 1);
                 }
 

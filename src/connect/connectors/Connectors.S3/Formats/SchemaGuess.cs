@@ -3,10 +3,13 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Finds one schema for values that came without. Every field is optional, and whole numbers become fractions where a fraction is among them. Values that contradict each other are refused.</summary>
+/// <summary>
+/// Infers one schema for values without a schema. Every field is optional, and integers widen to doubles if a double is among them. Values with
+/// conflicting types are refused.
+/// </summary>
 internal static class SchemaGuess
 {
-    /// <summary>Objects whose names are data, such as ids of users, would make ever more columns.</summary>
+    /// <summary>A limit, because objects whose member names are data, such as user ids, would create ever more columns.</summary>
     private const int MostFields = 1000;
 
     private static readonly Schema Whole = Schema.Int64.Optional();
@@ -18,12 +21,12 @@ internal static class SchemaGuess
     private static readonly Schema Time = LogicalTypes.TimeSchema.Optional();
     private static readonly Schema Timestamp = LogicalTypes.TimestampSchema.Optional();
 
-    /// <summary>Of what was always null or empty.</summary>
+    /// <summary>The schema of a value that has so far always been null or empty.</summary>
     private static readonly Schema Unknown = new(SchemaType.String) { Name = "unknown", IsOptional = true };
 
-    /// <param name="known">Of the values before; null for the first one.</param>
+    /// <param name="known">The schema of the earlier values; null for the first one.</param>
     /// <returns>The same instance where the value fits.</returns>
-    /// <exception cref="DataException">No schema has a place for all of them.</exception>
+    /// <exception cref="DataException">No schema fits all values.</exception>
     public static Schema Widen(Schema? known, object? value, string place = "The value")
     {
         if (value is null or IReadOnlyDictionary<object, object?> { Count: 0 })
@@ -34,7 +37,8 @@ internal static class SchemaGuess
         known = ReferenceEquals(known, Unknown) ? null : known;
         var found = value switch
         {
-            IReadOnlyDictionary<object, object?> map => known is { Type: not SchemaType.Struct } ? throw Contradicts("an object") : WidenFields(known, map, place),
+            IReadOnlyDictionary<object, object?> map =>
+                known is { Type: not SchemaType.Struct } ? throw Contradicts("an object") : WidenFields(known, map, place),
             IReadOnlyList<object?> list => known is { Type: not SchemaType.Array } ? throw Contradicts("a list") : WidenItems(known, list, place),
             sbyte or short or int or long => known?.Type == SchemaType.Float64 ? known : Whole,
             float or double => known?.Type == SchemaType.Int64 && known.Name is null ? Fraction : known ?? Fraction,
@@ -47,14 +51,17 @@ internal static class SchemaGuess
             DateTime => Timestamp,
             _ => throw new DataException($"{place} is {value.GetType().Name}, for which there is no type."),
         };
-        return known is null || found.Type is SchemaType.Struct or SchemaType.Array || (known.Type == SchemaType.Int64 && known.Name is null && ReferenceEquals(found, Fraction)) ? found
+        return known is null || found.Type is SchemaType.Struct or SchemaType.Array
+            || (known.Type == SchemaType.Int64 && known.Name is null && ReferenceEquals(found, Fraction))
+            ? found
             : known.Equals(found) ? known
             : throw Contradicts(found.ToString());
 
-        DataException Contradicts(string what) => new($"{place} is {what} here, and was {known} in a record before it. Records without a schema must agree on the types of their fields.");
+        DataException Contradicts(string what) =>
+            new($"{place} is {what} here, and was {known} in a record before it. Records without a schema must agree on the types of their fields.");
     }
 
-    /// <summary>Gives a type to what was always null.</summary>
+    /// <summary>Makes the fields that were always null strings.</summary>
     public static Schema Complete(Schema schema) => schema switch
     {
         _ when ReferenceEquals(schema, Unknown) => Text,
@@ -71,7 +78,7 @@ internal static class SchemaGuess
         (SchemaType.Array, object?[] list) => Array.ConvertAll(list, item => Fit(schema.ValueSchema!, item)),
         (SchemaType.Int64, sbyte or short or int) => Convert.ToInt64(value, CultureInfo.InvariantCulture),
         (SchemaType.Float64, not double) => Convert.ToDouble(value, CultureInfo.InvariantCulture),
-        // An empty object, where nothing else was found.
+        // An empty object in a field that never had members becomes null.
         (_, KeyValuePair<object, object?>[]) => null,
         _ => value,
     };

@@ -20,7 +20,7 @@ internal abstract class StreamContent(StreamCompression compression) : ObjectCon
     }
 }
 
-/// <param name="Level">Of gzip; null for none.</param>
+/// <param name="Level">The gzip level; null for no compression.</param>
 internal readonly record struct StreamCompression(int? Level)
 {
     private const int UsualLevel = 6;
@@ -30,6 +30,7 @@ internal readonly record struct StreamCompression(int? Level)
     public static StreamCompression From(ConfigValues config)
     {
         var level = config.GetInt(FormatConfig.CompressionLevel);
-        return new StreamCompression(config.GetString(FormatConfig.Compression).Equals("gzip", StringComparison.OrdinalIgnoreCase) ? level < 0 ? UsualLevel : level : null);
+        return new StreamCompression(
+            config.GetString(FormatConfig.Compression).Equals("gzip", StringComparison.OrdinalIgnoreCase) ? level < 0 ? UsualLevel : level : null);
     }
 }

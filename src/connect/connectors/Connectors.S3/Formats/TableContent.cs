@@ -4,13 +4,13 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Objects that have one schema for all of their values. Where values come without, one is found that fits them all.</summary>
+/// <summary>Objects that have one schema for all their values. For values without a schema, one is inferred.</summary>
 internal abstract class TableContent : ObjectContent
 {
     private Schema? _given;
     private Schema? _guessed;
 
-    /// <summary>Of decimals.</summary>
+    /// <summary>The maximum precision of decimals.</summary>
     protected abstract int MostDigits { get; }
 
     public sealed override bool Takes(Schema? schema) => schema is null || (_guessed is null && (_given?.Equals(schema) ?? true));
@@ -34,7 +34,9 @@ internal abstract class TableContent : ObjectContent
             return;
         }
 
-        var guessed = _given is null ? SchemaGuess.Widen(_guessed, value) : throw new DataException("The value has no schema, and those before it in the same object have one.");
+        var guessed = _given is null
+            ? SchemaGuess.Widen(_guessed, value)
+            : throw new DataException("The value has no schema, and those before it in the same object have one.");
         if (!ReferenceEquals(guessed, _guessed))
         {
             Check(SchemaGuess.Complete(guessed));
@@ -53,7 +55,7 @@ internal abstract class TableContent : ObjectContent
         await WriteAsync(schema, new Rows(Enumerable.Range(0, count).Select(_ => Read(schema, reader)), () => source.Position), to, cancellation);
     }
 
-    /// <exception cref="DataException">The format has no place for such values.</exception>
+    /// <exception cref="DataException">The format cannot represent the schema.</exception>
     protected abstract void Check(Schema schema);
 
     protected abstract Task WriteAsync(Schema schema, Rows rows, ObjectUpload to, CancellationToken cancellation);
@@ -65,6 +67,6 @@ internal abstract class TableContent : ObjectContent
     }
 
     /// <param name="Values">In the form of <see cref="RowCodec"/>.</param>
-    /// <param name="BytesRead">So far, more or less: the measure for what is held in memory.</param>
+    /// <param name="BytesRead">Roughly the bytes read so far, as a measure of the memory in use.</param>
     protected readonly record struct Rows(IEnumerable<object?> Values, Func<long> BytesRead);
 }

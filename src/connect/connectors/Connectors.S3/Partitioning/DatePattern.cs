@@ -3,7 +3,10 @@ using System.Text;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Writes times in the letters of Joda-Time, which Confluent's connector uses for paths. <c>Y</c> is the year there, and not the year of the week.</summary>
+/// <summary>
+/// Formats times with Joda-Time's pattern letters, which Confluent's connector uses for paths. <c>Y</c> is the calendar year
+/// there, not the week year.
+/// </summary>
 internal sealed class DatePattern
 {
     private const string Letters = "GCYyxwMdDeEaHkKhmsSZ";
@@ -13,7 +16,7 @@ internal sealed class DatePattern
 
     private readonly List<Part> _parts;
 
-    /// <exception cref="FormatException">It is no such pattern. The message says why.</exception>
+    /// <exception cref="FormatException">The pattern is invalid. The message says why.</exception>
     public DatePattern(string pattern) => _parts = [.. Split(pattern)];
 
     /// <summary>Whether the language matters.</summary>
@@ -52,12 +55,14 @@ internal sealed class DatePattern
                 var next = pattern.AsSpan(i).IndexOfAnyExcept(letter);
                 var count = next < 0 ? pattern.Length - i : next;
                 i += count;
-                yield return Letters.Contains(letter, StringComparison.Ordinal) ? new Part(letter, count, "") : throw new FormatException($"The letter '{letter}' means nothing here. Put texts in quotes: 'year'=YYYY");
+                yield return Letters.Contains(letter, StringComparison.Ordinal)
+                    ? new Part(letter, count, "")
+                    : throw new FormatException($"The letter '{letter}' means nothing here. Put texts in quotes: 'year'=YYYY");
             }
         }
     }
 
-    /// <summary>Two quotes are one, within a quoted text and outside.</summary>
+    /// <summary>Two quotes stand for one, both inside and outside a quoted string.</summary>
     private static string ReadQuoted(string pattern, ref int at)
     {
         var text = new StringBuilder();
@@ -116,6 +121,6 @@ internal sealed class DatePattern
         string Year(int year) => count == 2 ? (year % 100).ToString("00", CultureInfo.InvariantCulture) : Number(year);
     }
 
-    /// <param name="Letter">None for a text that stands there as it is.</param>
+    /// <param name="Letter">The pattern letter; the default character for literal text.</param>
     private readonly record struct Part(char Letter, int Count, string Text);
 }

@@ -4,10 +4,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Names objects by the place of their first record, so that the same records always make the same object.</summary>
+/// <summary>Names objects by the topic, partition and offset of their first record, so that the same records always make the same object.</summary>
 internal sealed class ObjectNames(ConfigValues config)
 {
-    /// <summary>Of all stores.</summary>
+    /// <summary>The maximum length of an object's name, the same in all stores.</summary>
     private const int MostBytes = 1024;
 
     private readonly string _top = config.GetString(SinkConfig.TopicsDir).Trim();
@@ -16,11 +16,11 @@ internal sealed class ObjectNames(ConfigValues config)
     private readonly string _offsetFormat = $"D{config.GetInt(SinkConfig.OffsetWidth)}";
     private readonly string _affix = config.GetString(SinkConfig.Affix).ToUpperInvariant();
 
-    /// <summary>Neighbours mostly share their folder.</summary>
+    /// <summary>The last result, because consecutive records usually share their folder.</summary>
     private (string Topic, string Folder, string? Schema, string Whole)? _last;
 
-    /// <summary>The folder of a record, with those above it.</summary>
-    /// <param name="folder">Below that of the topic.</param>
+    /// <summary>The full path of a record's folder.</summary>
+    /// <param name="folder">The part below the topic's folder.</param>
     public string FolderOf(SinkRecord record, string folder)
     {
         if (_last is not { } last || last.Topic != record.Topic || last.Folder != folder || last.Schema != record.ValueSchema?.Name)
@@ -31,18 +31,24 @@ internal sealed class ObjectNames(ConfigValues config)
         return last.Whole;
     }
 
-    /// <summary>The name of an object that begins with a record, without its ending. It has the topic from which the record was read, which is another one than the folder's when a transform has changed it.</summary>
-    /// <exception cref="DataException">No store would take it.</exception>
+    /// <summary>
+    /// The name of an object that starts with this record, without its extension. It uses the record's original topic, which differs from the
+    /// folder's if a transform has changed it.
+    /// </summary>
+    /// <exception cref="DataException">No store would accept the name.</exception>
     public string NameOf(SinkRecord record, string folder)
     {
-        var name = $"{folder}{_between}{record.Origin.Topic}{_inName}{record.Origin.Partition.ToString(CultureInfo.InvariantCulture)}{_inName}{record.Origin.Offset.ToString(_offsetFormat, CultureInfo.InvariantCulture)}";
+        var name = $"{folder}{_between}{record.Origin.Topic}{_inName}{record.Origin.Partition.ToString(CultureInfo.InvariantCulture)}"
+            + $"{_inName}{record.Origin.Offset.ToString(_offsetFormat, CultureInfo.InvariantCulture)}";
         if (Encoding.UTF8.GetByteCount(name) > MostBytes - 64)
         {
             throw new DataException($"The object's name would be longer than the {MostBytes} bytes that stores take: {name[..100]}...");
         }
 
-        // On the way, these would be taken for steps between folders.
-        return name.Split('/').Any(part => part is "." or "..") || name.Any(char.IsControl) ? throw new DataException($"No object can have the name {name}") : name;
+        // Refuse segments of one or two dots, which would be resolved as relative paths in the URL.
+        return name.Split('/').Any(part => part is "." or "..") || name.Any(char.IsControl)
+            ? throw new DataException($"No object can have the name {name}")
+            : name;
     }
 
     private string Join(SinkRecord record, string folder)

@@ -16,15 +16,18 @@ internal abstract class Partitioner
         return PartitionConfig.KindOf(config) switch
         {
             PartitionConfig.ByField => new FieldPartitioner([.. config.GetList(PartitionConfig.Fields).Where(name => name.Length > 0)], between),
-            PartitionConfig.ByTime => new TimePartitioner(config, config.Find(PartitionConfig.PathFormat) is { Length: > 0 } format ? format : $"{TimePartitioner.Daily("/")}/'hour'=HH", config.GetLong(PartitionConfig.Duration)),
+            PartitionConfig.ByTime =>
+                new TimePartitioner(
+                    config, config.Find(PartitionConfig.PathFormat) is { Length: > 0 } format ? format : $"{TimePartitioner.Daily("/")}/'hour'=HH",
+                    config.GetLong(PartitionConfig.Duration)),
             PartitionConfig.ByDay => new TimePartitioner(config, TimePartitioner.Daily(between), 0),
             PartitionConfig.ByHour => new TimePartitioner(config, $"{TimePartitioner.Daily(between)}{between}'hour'=HH", 0),
             _ => new KafkaPartitioner(),
         };
     }
 
-    /// <param name="time">Of the record.</param>
-    /// <exception cref="DataException">The record has no place.</exception>
+    /// <param name="time">The record's time.</param>
+    /// <exception cref="DataException">No folder can be derived from the record.</exception>
     public abstract string FolderOf(SinkRecord record, DateTimeOffset time);
 }
 
@@ -52,9 +55,11 @@ internal sealed class FieldPartitioner : Partitioner
 
     /// <exception cref="ConfigException">No field is named.</exception>
     public FieldPartitioner(IReadOnlyList<string> fields, string between) =>
-        (_fields, _between) = (fields.Count > 0 ? fields : throw new ConfigException($"The {PartitionConfig.ByField} needs {PartitionConfig.Fields}."), between);
+        (_fields, _between) = (
+            fields.Count > 0 ? fields : throw new ConfigException($"The {PartitionConfig.ByField} needs {PartitionConfig.Fields}."), between);
 
-    public override string FolderOf(SinkRecord record, DateTimeOffset time) => string.Join(_between, _fields.Select(field => $"{field}={TextOf(field, RecordFields.Find(record.Value, field))}"));
+    public override string FolderOf(SinkRecord record, DateTimeOffset time) =>
+        string.Join(_between, _fields.Select(field => $"{field}={TextOf(field, RecordFields.Find(record.Value, field))}"));
 
     private static string TextOf(string field, object? value) => value switch
     {
@@ -67,7 +72,7 @@ internal sealed class FieldPartitioner : Partitioner
     };
 }
 
-/// <summary>A folder for each piece of time.</summary>
+/// <summary>A folder for each period of time.</summary>
 internal sealed class TimePartitioner : Partitioner
 {
     private readonly DatePattern _pattern;
@@ -75,7 +80,7 @@ internal sealed class TimePartitioner : Partitioner
     private readonly long _duration;
     private (DateTimeOffset Time, string Folder) _last;
 
-    /// <param name="duration">In milliseconds; none for what the format tells apart.</param>
+    /// <param name="duration">The period in milliseconds; zero or less for the smallest unit of the format.</param>
     /// <exception cref="ConfigException">A setting is wrong.</exception>
     public TimePartitioner(ConfigValues config, string format, long duration)
     {
@@ -86,7 +91,9 @@ internal sealed class TimePartitioner : Partitioner
         var language = config.GetString(PartitionConfig.Locale);
         if (_pattern.HasNames && language.Length > 0 && !language.StartsWith("en", StringComparison.OrdinalIgnoreCase))
         {
-            throw new ConfigException(PartitionConfig.Locale, language, $"Names of months and weekdays are written in English only. Use numbers in {PartitionConfig.PathFormat}, such as MM");
+            throw new ConfigException(
+                PartitionConfig.Locale, language,
+                $"Names of months and weekdays are written in English only. Use numbers in {PartitionConfig.PathFormat}, such as MM");
         }
     }
 
@@ -96,7 +103,7 @@ internal sealed class TimePartitioner : Partitioner
 
     public override string FolderOf(SinkRecord record, DateTimeOffset time)
     {
-        // Neighbours mostly share their second.
+        // Cache the folder per second, because consecutive records usually share their second.
         var second = time.AddTicks(-(time.Ticks % TimeSpan.TicksPerSecond));
         if (_last.Folder is null || _last.Time != second || _pattern.HasFractions)
         {

@@ -13,22 +13,26 @@ internal enum TimeSource
 /// <summary>Finds the time of a record.</summary>
 internal sealed class RecordClock(TimeSource source, string field)
 {
-    /// <summary>A zone's offset must not lead out of the calendar.</summary>
+    /// <summary>The earliest time accepted, with a margin so that adding a zone's offset stays within the calendar.</summary>
     private static readonly long First = DateTimeOffset.MinValue.AddDays(2).ToUnixTimeMilliseconds();
     private static readonly long Last = DateTimeOffset.MaxValue.AddDays(-2).ToUnixTimeMilliseconds();
 
-    /// <summary>Whether time goes on without records.</summary>
+    /// <summary>Whether time advances even without records.</summary>
     public bool IsWallclock => source == TimeSource.Wallclock;
 
-    /// <summary>Partitioners that do not go by time take the records' own, unless an extractor is given: then a second run of the same records makes the same objects.</summary>
+    /// <summary>
+    /// Creates the clock. Without a time-based partitioner or an explicit extractor it uses the record's timestamp, so that a replay
+    /// makes the same objects.
+    /// </summary>
     public static RecordClock From(ConfigValues config) => new(
         config.Settings.GetValueOrDefault(PartitionConfig.Extractor) is null && !PartitionConfig.IsByTime(config)
             ? TimeSource.Record
-            : Enum.Parse<TimeSource>(SinkConfig.ClassName(config.GetString(PartitionConfig.Extractor)).Replace("TimestampExtractor", "", StringComparison.Ordinal)),
+            : Enum.Parse<TimeSource>(
+                SinkConfig.ClassName(config.GetString(PartitionConfig.Extractor)).Replace("TimestampExtractor", "", StringComparison.Ordinal)),
         config.GetString(PartitionConfig.TimeField));
 
     /// <param name="now">The time of writing.</param>
-    /// <exception cref="DataException">The record has none.</exception>
+    /// <exception cref="DataException">The record has no usable time.</exception>
     public DateTimeOffset TimeOf(SinkRecord record, DateTimeOffset now) => source switch
     {
         TimeSource.Wallclock => now,
@@ -41,14 +45,19 @@ internal sealed class RecordClock(TimeSource source, string field)
         DateTime time => new DateTimeOffset(time.Ticks, TimeSpan.Zero),
         DateOnly date => new DateTimeOffset(date.ToDateTime(TimeOnly.MinValue), TimeSpan.Zero),
         sbyte or short or int or long => FromMs(Convert.ToInt64(value, CultureInfo.InvariantCulture)),
-        float or double when Convert.ToDouble(value, CultureInfo.InvariantCulture) is var number && number > First && number < Last => FromMs((long)number),
+        float or double when Convert.ToDouble(value, CultureInfo.InvariantCulture) is var number && number > First && number < Last =>
+            FromMs((long)number),
         string text when long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var ms) => FromMs(ms),
-        // What begins with a year is written as ISO 8601 wants it. Days and months cannot be mixed up.
-        string { Length: >= 10 } text when text[4] == '-' && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) => FromMs(time.ToUnixTimeMilliseconds()),
-        _ => throw new DataException($"The field '{field}' has no time but {value ?? "null"}. It must be milliseconds since 1970 or a text such as 2026-05-01T12:00:00Z."),
+        // Accept only strings that start with a year, as in ISO 8601, so that day and month cannot be confused.
+        string { Length: >= 10 } text
+            when text[4] == '-' && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) =>
+            FromMs(time.ToUnixTimeMilliseconds()),
+        _ => throw new DataException(
+            $"The field '{field}' has no time but {value ?? "null"}. It must be milliseconds since 1970 or a text such as 2026-05-01T12:00:00Z."),
     };
 
     private DateTimeOffset FromMs(long ms) => ms >= First && ms <= Last
         ? DateTimeOffset.FromUnixTimeMilliseconds(ms)
-        : throw new DataException($"The field '{field}' has {ms.ToString(CultureInfo.InvariantCulture)}, which is no time in milliseconds since 1970.");
+        : throw new DataException(
+            $"The field '{field}' has {ms.ToString(CultureInfo.InvariantCulture)}, which is no time in milliseconds since 1970.");
 }

@@ -5,7 +5,7 @@ namespace Milena.Connectors.S3;
 /// <summary>Finds fields in a record's value, with a schema and without.</summary>
 internal static class RecordFields
 {
-    /// <param name="name">A dot leads into a field, unless there is one of the whole name.</param>
+    /// <param name="name">Dots separate nested fields, unless a field has the whole name.</param>
     /// <returns>Null where it has no value.</returns>
     /// <exception cref="DataException">The value's schema has no such field, or the value has no fields at all.</exception>
     public static object? Find(object? value, string name)
@@ -18,7 +18,8 @@ internal static class RecordFields
             case Struct fields when dot > 0 && fields.Schema.IndexOf(name[..dot]) is var index and >= 0:
                 return fields[index] is { } inner ? Find(inner, name[(dot + 1)..]) : null;
             case Struct fields:
-                throw new DataException($"{fields.Schema} has no field '{name}'. It has {string.Join(", ", fields.Schema.Fields.Select(field => field.Name))}.");
+                throw new DataException(
+                    $"{fields.Schema} has no field '{name}'. It has {string.Join(", ", fields.Schema.Fields.Select(field => field.Name))}.");
             case IReadOnlyDictionary<object, object?> map when map.TryGetValue(name, out var found):
                 return found;
             case IReadOnlyDictionary<object, object?> map:

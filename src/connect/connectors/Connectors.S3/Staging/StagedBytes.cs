@@ -48,7 +48,7 @@ internal sealed class StagedBytes(StagingArea area) : IDisposable
         }
     }
 
-    /// <summary>Small objects are many, so they begin with little.</summary>
+    /// <summary>Grows the buffer. It starts small, because there may be many small objects.</summary>
     private void Grow(int needed)
     {
         if (_tail?.Length >= needed)
@@ -103,7 +103,8 @@ internal sealed class StagedBytes(StagingArea area) : IDisposable
 
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => new(Read(buffer.Span));
 
-        public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => Task.FromResult(Read(buffer.AsSpan(offset, count)));
+        public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+            Task.FromResult(Read(buffer.AsSpan(offset, count)));
 
         public override void Flush()
         {

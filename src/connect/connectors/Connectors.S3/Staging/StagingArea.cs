@@ -72,7 +72,7 @@ internal sealed class StagingArea(long memoryLimit) : IDisposable
         var file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Delete, FileOptions.DeleteOnClose);
         if (!OperatingSystem.IsWindows())
         {
-            // Without a name it goes with the process, also with one that is killed.
+            // Unlink the file, so that it disappears with the process, even if that is killed.
             File.Delete(path);
         }
 
@@ -81,5 +81,5 @@ internal sealed class StagingArea(long memoryLimit) : IDisposable
 }
 
 /// <param name="Bytes">Null where the block is in the file.</param>
-/// <param name="Place">In the file.</param>
+/// <param name="Place">The block's position in the file.</param>
 internal readonly record struct StagedBlock(byte[]? Bytes, long Place);

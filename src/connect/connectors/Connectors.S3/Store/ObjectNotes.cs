@@ -4,11 +4,13 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>What requests say of each object: access and encryption.</summary>
+/// <summary>Adds the access list and the encryption settings to the requests for each object.</summary>
 internal sealed class ObjectNotes(ConfigValues config)
 {
     private readonly S3CannedACL? _acl = Given(config, StoreConfig.Acl) is { } acl ? S3CannedACL.FindValue(acl) : null;
-    private readonly ServerSideEncryptionMethod? _encryption = Given(config, StoreConfig.Encryption) is { } method ? ServerSideEncryptionMethod.FindValue(method) : null;
+    private readonly ServerSideEncryptionMethod? _encryption = Given(config, StoreConfig.Encryption) is { } method
+        ? ServerSideEncryptionMethod.FindValue(method)
+        : null;
     private readonly string? _kmsKey = Given(config, StoreConfig.KmsKey);
     private readonly string? _customerKey = Given(config, StoreConfig.CustomerKey);
 

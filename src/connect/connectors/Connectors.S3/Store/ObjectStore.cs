@@ -7,10 +7,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>The bucket into which objects are written. Safe for several threads.</summary>
+/// <summary>The bucket into which objects are written. Thread-safe.</summary>
 internal sealed partial class ObjectStore : IDisposable
 {
-    /// <summary>For one request, which sends no more than a part.</summary>
+    /// <summary>The timeout of one request, which sends at most one part.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);
@@ -21,7 +21,7 @@ internal sealed partial class ObjectStore : IDisposable
     private readonly ObjectNotes _notes;
     private readonly ILogger _log;
 
-    /// <summary>Some stores and credentials do not tell which uploads are not complete.</summary>
+    /// <summary>Set when the store or the credentials do not allow listing incomplete uploads.</summary>
     private volatile bool _cannotList;
 
     /// <exception cref="ConfigException">Settings contradict each other.</exception>
@@ -38,10 +38,10 @@ internal sealed partial class ObjectStore : IDisposable
 
     public int PartSize { get; }
 
-    /// <summary>Of the store and the bucket, for messages.</summary>
+    /// <summary>A description of the store and the bucket, for messages.</summary>
     public string Where => _errors.Where;
 
-    /// <returns>False only where the store says that there is none: many credentials may write objects and not ask this.</returns>
+    /// <returns>False only if the store says that the bucket does not exist. Many credentials may write objects but not list them.</returns>
     public async Task<bool> HasBucketAsync(CancellationToken cancellation)
     {
         try
@@ -59,7 +59,7 @@ internal sealed partial class ObjectStore : IDisposable
         }
     }
 
-    /// <exception cref="RetriableException">The store is away or overloaded.</exception>
+    /// <exception cref="RetriableException">The store is unavailable or overloaded.</exception>
     /// <exception cref="ConnectException">The store refuses.</exception>
     public Task PutAsync(string key, ArraySegment<byte> bytes, CancellationToken cancellation) => AskAsync(
         () =>
@@ -71,7 +71,7 @@ internal sealed partial class ObjectStore : IDisposable
         cancellation);
 
     /// <inheritdoc cref="PutAsync"/>
-    /// <returns>The id of an object that is sent in parts.</returns>
+    /// <returns>The id of the multipart upload.</returns>
     public async Task<string> BeginAsync(string key, CancellationToken cancellation)
     {
         var request = new InitiateMultipartUploadRequest { BucketName = _bucket, Key = key };
@@ -86,7 +86,16 @@ internal sealed partial class ObjectStore : IDisposable
         var response = await AskAsync(
             () =>
             {
-                var request = new UploadPartRequest { BucketName = _bucket, Key = key, UploadId = upload, PartNumber = number, InputStream = StreamOf(bytes), PartSize = bytes.Count, UseChunkEncoding = false };
+                var request = new UploadPartRequest
+                {
+                    BucketName = _bucket,
+                    Key = key,
+                    UploadId = upload,
+                    PartNumber = number,
+                    InputStream = StreamOf(bytes),
+                    PartSize = bytes.Count,
+                    UseChunkEncoding = false
+                };
                 _notes.Add(request);
                 return _client.UploadPartAsync(request, cancellation);
             },
@@ -96,14 +105,20 @@ internal sealed partial class ObjectStore : IDisposable
 
     /// <inheritdoc cref="PutAsync"/>
     public Task CompleteAsync(string key, string upload, List<PartETag> parts, CancellationToken cancellation) =>
-        AskAsync(() => _client.CompleteMultipartUploadAsync(new CompleteMultipartUploadRequest { BucketName = _bucket, Key = key, UploadId = upload, PartETags = parts }, cancellation), cancellation);
+        AskAsync(
+            () => _client.CompleteMultipartUploadAsync(
+                new CompleteMultipartUploadRequest { BucketName = _bucket, Key = key, UploadId = upload, PartETags = parts }, cancellation),
+            cancellation);
 
     /// <inheritdoc cref="PutAsync"/>
     public Task AbortAsync(string key, string upload, CancellationToken cancellation) =>
-        AskAsync(() => _client.AbortMultipartUploadAsync(new AbortMultipartUploadRequest { BucketName = _bucket, Key = key, UploadId = upload }, cancellation), cancellation);
+        AskAsync(
+            () => _client.AbortMultipartUploadAsync(
+                new AbortMultipartUploadRequest { BucketName = _bucket, Key = key, UploadId = upload }, cancellation),
+            cancellation);
 
-    /// <summary>Removes the parts of an object that were sent before a crash. They cost money, and are not to be seen.</summary>
-    /// <exception cref="RetriableException">The store is away or overloaded.</exception>
+    /// <summary>Aborts the uploads of an object that a crash left incomplete. Their parts are invisible but cost money.</summary>
+    /// <exception cref="RetriableException">The store is unavailable or overloaded.</exception>
     public async Task RemovePartsAsync(string key, CancellationToken cancellation)
     {
         if (_cannotList)
@@ -113,7 +128,9 @@ internal sealed partial class ObjectStore : IDisposable
 
         try
         {
-            var found = await AskAsync(() => _client.ListMultipartUploadsAsync(new ListMultipartUploadsRequest { BucketName = _bucket, Prefix = key }, cancellation), cancellation);
+            var found = await AskAsync(
+                () => _client.ListMultipartUploadsAsync(new ListMultipartUploadsRequest { BucketName = _bucket, Prefix = key }, cancellation),
+                cancellation);
             foreach (var upload in (found.MultipartUploads ?? []).Where(upload => upload.Key == key))
             {
                 await AbortAsync(key, upload.UploadId, cancellation);
@@ -130,7 +147,10 @@ internal sealed partial class ObjectStore : IDisposable
     public Task TagAsync(string key, IEnumerable<KeyValuePair<string, string>> tags, CancellationToken cancellation)
     {
         var set = tags.Select(tag => new Tag { Key = tag.Key, Value = tag.Value }).ToList();
-        return AskAsync(() => _client.PutObjectTaggingAsync(new PutObjectTaggingRequest { BucketName = _bucket, Key = key, Tagging = new Tagging { TagSet = set } }, cancellation), cancellation);
+        return AskAsync(
+            () => _client.PutObjectTaggingAsync(
+                new PutObjectTaggingRequest { BucketName = _bucket, Key = key, Tagging = new Tagging { TagSet = set } }, cancellation),
+            cancellation);
     }
 
     public void Dispose() => _client.Dispose();
@@ -149,7 +169,9 @@ internal sealed partial class ObjectStore : IDisposable
         }
     }
 
-    /// <remarks>Checksums beyond those that an operation needs are left out, and bodies are sent in one piece: MinIO, Ceph, R2 and others do not all know the newer ways. The signature covers the body.</remarks>
+    /// <remarks>
+    /// Optional checksums and chunked bodies are off, because not all of MinIO, Ceph, R2 and others support them. The signature covers the body.
+    /// </remarks>
     private static AmazonS3Config ClientConfigOf(ConfigValues config)
     {
         var (region, accelerates) = (config.GetString(StoreConfig.Region), config.GetBoolean(StoreConfig.Accelerates));
@@ -182,14 +204,17 @@ internal sealed partial class ObjectStore : IDisposable
             var user = config.Find(StoreConfig.ProxyUser) ?? Uri.UnescapeDataString(at.UserInfo.Split(':')[0]);
             if (user.Length > 0)
             {
-                client.ProxyCredentials = new System.Net.NetworkCredential(user, config.Find(StoreConfig.ProxyPassword) ?? Uri.UnescapeDataString(at.UserInfo[(at.UserInfo.IndexOf(':', StringComparison.Ordinal) + 1)..]));
+                client.ProxyCredentials = new System.Net.NetworkCredential(
+                    user,
+                    config.Find(StoreConfig.ProxyPassword)
+                        ?? Uri.UnescapeDataString(at.UserInfo[(at.UserInfo.IndexOf(':', StringComparison.Ordinal) + 1)..]));
             }
         }
 
         return client;
     }
 
-    /// <returns>Null for those that Amazon's client finds itself.</returns>
+    /// <returns>Null to let Amazon's client find the credentials itself.</returns>
     private static AWSCredentials? CredentialsOf(ConfigValues config) => (config.Find(StoreConfig.KeyId), config.Find(StoreConfig.Secret)) switch
     {
         ({ Length: > 0 } id, { Length: > 0 } secret) => new BasicAWSCredentials(id, secret),
@@ -198,6 +223,9 @@ internal sealed partial class ObjectStore : IDisposable
         _ => SinkConfig.ClassName(config.GetString(StoreConfig.Provider)) == "AnonymousCredentialsProvider" ? new AnonymousAWSCredentials() : null,
     };
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Parts of objects that were sent before a crash stay in the store, because it does not list them. A lifecycle rule can remove them. {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Parts of objects that were sent before a crash stay in the store, because it does not list them. "
+            + "A lifecycle rule can remove them. {Reason}")]
     private static partial void KeepsParts(ILogger log, string reason);
 }

@@ -4,8 +4,11 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>One object on its way into the store: in one request, or in parts of equal size where it is larger than one.</summary>
-/// <remarks>What is written without <c>await</c> only lies in memory until <see cref="SendPartsAsync"/>. An upload that is disposed before <see cref="CompleteAsync"/> leaves nothing in the store.</remarks>
+/// <summary>Uploads one object: in one request, or in parts of equal size if it is larger than one part.</summary>
+/// <remarks>
+/// Synchronous writes stay in memory until <see cref="SendPartsAsync"/>. An upload that is disposed before <see cref="CompleteAsync"/>
+/// leaves nothing in the store.
+/// </remarks>
 internal sealed class ObjectUpload(ObjectStore store, string key, int expectedBytes) : Stream
 {
     private readonly List<PartETag> _parts = [];
@@ -32,7 +35,8 @@ internal sealed class ObjectUpload(ObjectStore store, string key, int expectedBy
     {
         if (_buffer.Length - _length < buffer.Length)
         {
-            var larger = ArrayPool<byte>.Shared.Rent(checked((int)Math.Min(Array.MaxLength, Math.Max(_length + (long)buffer.Length, _buffer.Length * 2L))));
+            var larger = ArrayPool<byte>.Shared.Rent(
+                checked((int)Math.Min(Array.MaxLength, Math.Max(_length + (long)buffer.Length, _buffer.Length * 2L))));
             _buffer.AsSpan(0, _length).CopyTo(larger);
             ArrayPool<byte>.Shared.Return(_buffer);
             _buffer = larger;
@@ -50,7 +54,8 @@ internal sealed class ObjectUpload(ObjectStore store, string key, int expectedBy
         await SendPartsAsync(cancellationToken);
     }
 
-    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     /// <summary>Sends the parts that are full. The last one waits for <see cref="CompleteAsync"/>.</summary>
     public async ValueTask SendPartsAsync(CancellationToken cancellation)
@@ -68,7 +73,7 @@ internal sealed class ObjectUpload(ObjectStore store, string key, int expectedBy
         }
     }
 
-    /// <summary>When it returns, the object is in the store. Before, it is not to be seen there.</summary>
+    /// <summary>Completes the upload. Only then does the object become visible in the store.</summary>
     public async Task CompleteAsync(CancellationToken cancellation)
     {
         await SendPartsAsync(cancellation);
@@ -101,7 +106,7 @@ internal sealed class ObjectUpload(ObjectStore store, string key, int expectedBy
             }
             catch (ConnectException)
             {
-                // The store is away. What is left there is found when the same object is written again.
+                // The store is unavailable. The leftover parts are removed when the same object is written again.
             }
         }
 
