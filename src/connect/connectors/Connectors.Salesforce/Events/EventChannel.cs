@@ -6,7 +6,7 @@ namespace Milena.Connectors.Salesforce;
 /// <param name="ReplayId">Opaque: it is sent back as it came.</param>
 internal readonly record struct ChannelEvent(JsonElement Data, JsonElement ReplayId);
 
-/// <summary>Subscribes to one channel by CometD, over long polls, and goes on behind the last event after each interruption.</summary>
+/// <summary>Subscribes to one channel with CometD long polling, and continues after the last event after each interruption.</summary>
 internal sealed class EventChannel(SalesforceClient client, string channel, JsonElement start, Func<JsonElement> startAgain)
 {
     /// <summary>Salesforce answers a poll without events after 110 s.</summary>
@@ -19,7 +19,7 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
     public static JsonElement Number(int value) => JsonSerializer.SerializeToElement(value);
 
     /// <summary>The next events; none when there were none for a while.</summary>
-    /// <exception cref="RetriableException">Salesforce is away, or wants a new connection.</exception>
+    /// <exception cref="RetriableException">Salesforce is unavailable, or asks for a new connection.</exception>
     /// <exception cref="ConnectException">There is no such channel, or the user may not read it.</exception>
     public async Task<IReadOnlyList<ChannelEvent>> ReadAsync(CancellationToken cancellation)
     {
@@ -35,7 +35,8 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
                 }
             }
 
-            var answer = await SendAsync(new() { ["channel"] = "/meta/connect", ["clientId"] = _clientId, ["connectionType"] = "long-polling" }, LongestPoll, cancellation);
+            var answer = await SendAsync(
+                new() { ["channel"] = "/meta/connect", ["clientId"] = _clientId, ["connectionType"] = "long-polling" }, LongestPoll, cancellation);
             if (Reply(answer, "/meta/connect") is { } reply && !IsSuccessful(reply))
             {
                 Disconnect(reply);
@@ -45,27 +46,41 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
         }
         catch (RetriableException)
         {
-            // What was on its way in the answer that broke off comes again after a new subscription.
+            // Subscribe again on the next call, which replays the events of the interrupted answer.
             _clientId = null;
             throw;
         }
     }
 
     private static JsonElement? Reply(JsonElement answer, string kind) =>
-        answer.EnumerateArray().Where(message => message.GetProperty("channel").GetString() == kind).Select(message => (JsonElement?)message).FirstOrDefault();
+        answer.EnumerateArray().Where(message => message.GetProperty("channel").GetString() == kind).Select(message => (JsonElement?)message)
+            .FirstOrDefault();
 
-    private static bool IsSuccessful(JsonElement reply) => reply.TryGetProperty("successful", out var successful) && successful.ValueKind == JsonValueKind.True;
+    private static bool IsSuccessful(JsonElement reply) =>
+        reply.TryGetProperty("successful", out var successful) && successful.ValueKind == JsonValueKind.True;
 
     private static string ErrorOf(JsonElement reply)
     {
-        var reason = reply.TryGetProperty("ext", out var ext) && ext.TryGetProperty("sfdc", out var inner) && inner.TryGetProperty("failureReason", out var cause) ? cause.GetString() : null;
+        var reason = reply.TryGetProperty("ext", out var ext) && ext.TryGetProperty("sfdc", out var inner)
+                && inner.TryGetProperty("failureReason", out var cause)
+            ? cause.GetString()
+            : null;
         return reason ?? (reply.TryGetProperty("error", out var error) ? error.GetString() ?? "" : "no reason");
     }
 
     private async Task HandshakeAsync(CancellationToken cancellation)
     {
         var answer = await SendAsync(
-            new() { ["channel"] = "/meta/handshake", ["version"] = "1.0", ["minimumVersion"] = "1.0", ["supportedConnectionTypes"] = new[] { "long-polling" }, ["ext"] = new Dictionary<string, object> { ["replay"] = true } }, null, cancellation);
+            new()
+            {
+                ["channel"] = "/meta/handshake",
+                ["version"] = "1.0",
+                ["minimumVersion"] = "1.0",
+                ["supportedConnectionTypes"] = new[] { "long-polling" },
+                ["ext"] = new Dictionary<string, object> { ["replay"] = true }
+            },
+            null,
+            cancellation);
         var reply = Reply(answer, "/meta/handshake") ?? throw new RetriableException("Salesforce answers a handshake with nothing.");
         if (!IsSuccessful(reply))
         {
@@ -80,7 +95,15 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
         while (true)
         {
             var answer = await SendAsync(
-                new() { ["channel"] = "/meta/subscribe", ["clientId"] = _clientId, ["subscription"] = channel, ["ext"] = new Dictionary<string, object> { ["replay"] = new Dictionary<string, object> { [channel] = _replayId } } }, null, cancellation);
+                new()
+                {
+                    ["channel"] = "/meta/subscribe",
+                    ["clientId"] = _clientId,
+                    ["subscription"] = channel,
+                    ["ext"] = new Dictionary<string, object> { ["replay"] = new Dictionary<string, object> { [channel] = _replayId } }
+                },
+                null,
+                cancellation);
             var reply = Reply(answer, "/meta/subscribe") ?? throw new RetriableException("Salesforce answers a subscription with nothing.");
             if (IsSuccessful(reply))
             {
@@ -94,7 +117,8 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
                 continue;
             }
 
-            if (error.StartsWith("401", StringComparison.Ordinal) || error.Contains("Unknown client", StringComparison.OrdinalIgnoreCase) || error.StartsWith('5'))
+            if (error.StartsWith("401", StringComparison.Ordinal) || error.Contains("Unknown client", StringComparison.OrdinalIgnoreCase)
+                || error.StartsWith('5'))
             {
                 Disconnect(reply);
             }
@@ -103,7 +127,7 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
         }
     }
 
-    /// <exception cref="RetriableException">Always: the next call connects anew.</exception>
+    /// <exception cref="RetriableException">Always thrown. The next call connects again.</exception>
     private void Disconnect(JsonElement reply)
     {
         _clientId = null;
@@ -120,7 +144,8 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
     {
         var events = answer.EnumerateArray()
             .Where(message => message.GetProperty("channel").GetString() == channel && message.TryGetProperty("data", out _))
-            .Select(message => new ChannelEvent(message.GetProperty("data"), message.GetProperty("data").GetProperty("event").GetProperty("replayId")))
+            .Select(
+                message => new ChannelEvent(message.GetProperty("data"), message.GetProperty("data").GetProperty("event").GetProperty("replayId")))
             .ToList();
         if (events.Count > 0)
         {
@@ -135,7 +160,8 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
         message["id"] = (++_messageId).ToString(System.Globalization.CultureInfo.InvariantCulture);
         try
         {
-            using var answer = await client.SendAsync(HttpMethod.Post, $"/cometd/{await client.VersionAsync(cancellation)}", new[] { message }, cancellation, timeout);
+            using var answer = await client.SendAsync(
+                HttpMethod.Post, $"/cometd/{await client.VersionAsync(cancellation)}", new[] { message }, cancellation, timeout);
             return answer.RootElement.Clone();
         }
         catch (SalesforceException e) when (e.Status is 400 or 403)

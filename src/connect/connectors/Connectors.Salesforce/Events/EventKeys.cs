@@ -17,7 +17,15 @@ internal static class EventKeys
     [
         .. SalesforceKeys.Connection(),
         .. SalesforceKeys.Topics(),
-        new(Start, ConfigType.String, "Where to begin: with new events, or with all that Salesforce keeps, which are those of the last 24 or 72 hours.") { Default = "latest", Importance = ConfigImportance.High, Group = "Events", AllowedValues = ["latest", "all"] },
-        new(InvalidReplay, ConfigType.String, "Where to go on when Salesforce does not keep the last event any more.") { Default = "all", Group = "Events", Importance = ConfigImportance.Low, AllowedValues = ["all", "latest"] },
+        new(
+            Start, ConfigType.String,
+            "Where to begin: with new events, or with all that Salesforce keeps, which are those of the last 24 or 72 hours.")
+        {
+            Default = "latest", Importance = ConfigImportance.High, Group = "Events", AllowedValues = ["latest", "all"]
+        },
+        new(InvalidReplay, ConfigType.String, "Where to go on when Salesforce does not keep the last event any more.")
+        {
+            Default = "all", Group = "Events", Importance = ConfigImportance.Low, AllowedValues = ["all", "latest"]
+        },
     ];
 }

@@ -3,24 +3,30 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>Makes records of events: their fields as data without a schema, with what has happened to which type.</summary>
-/// <param name="name">What events without a header are called.</param>
+/// <summary>Converts events to records: their fields as data without a schema, plus the object type and the event type.</summary>
+/// <param name="name">The object type of events without a header.</param>
 /// <param name="entities">The types whose changes are wanted; empty for all.</param>
-internal sealed class EventRecords(ConfigValues config, string name, IReadOnlyDictionary<string, object?> partition, IReadOnlyCollection<string> entities)
+internal sealed class EventRecords(
+    ConfigValues config, string name, IReadOnlyDictionary<string, object?> partition, IReadOnlyCollection<string> entities)
 {
     public const string ReplayName = "replayId";
 
     private const string Header = "ChangeEventHeader";
 
-    /// <returns>One record for each Salesforce record that has changed: equal changes of several come as one event.</returns>
-    /// <param name="before">The offset behind the last event. Only the last record of this one has the next.</param>
+    /// <returns>One record for each changed Salesforce record, because equal changes of several records come as one event.</returns>
+    /// <param name="before">The offset after the previous event. Only the last record of this event carries the new offset.</param>
     public IReadOnlyList<SourceRecord> Read(ChannelEvent one, IReadOnlyDictionary<string, object?> before)
     {
         var offset = OffsetOf(one.ReplayId);
         if (one.Data.TryGetProperty("sobject", out var changed))
         {
             var notice = one.Data.GetProperty("event");
-            return [Make(changed, name, notice.GetProperty("type").GetString()!, changed.TryGetProperty("Id", out var known) ? known.GetString() : null, TimeOf(notice, "createdDate"), offset)];
+            return
+            [
+                Make(
+                    changed, name, notice.GetProperty("type").GetString()!, changed.TryGetProperty("Id", out var known) ? known.GetString() : null,
+                    TimeOf(notice, "createdDate"), offset)
+            ];
         }
 
         var payload = one.Data.GetProperty("payload");
@@ -36,7 +42,9 @@ internal sealed class EventRecords(ConfigValues config, string name, IReadOnlyDi
         }
 
         var ids = header.GetProperty("recordIds").EnumerateArray().Select(id => id.GetString()).ToList();
-        var committed = header.TryGetProperty("commitTimestamp", out var at) && at.TryGetInt64(out var milliseconds) ? DateTimeOffset.FromUnixTimeMilliseconds(milliseconds) : (DateTimeOffset?)null;
+        var committed = header.TryGetProperty("commitTimestamp", out var at) && at.TryGetInt64(out var milliseconds)
+            ? DateTimeOffset.FromUnixTimeMilliseconds(milliseconds)
+            : (DateTimeOffset?)null;
         var eventType = change.ToLowerInvariant() switch
         {
             "create" => "created",
@@ -48,12 +56,20 @@ internal sealed class EventRecords(ConfigValues config, string name, IReadOnlyDi
         return [.. ids.Select((id, index) => Make(payload, entity, eventType, id, committed, index == ids.Count - 1 ? offset : before))];
     }
 
-    public static IReadOnlyDictionary<string, object?> OffsetOf(JsonElement replayId) => new Dictionary<string, object?> { [ReplayName] = replayId.ValueKind == JsonValueKind.Number && replayId.TryGetInt64(out var number) ? number : replayId.ToString() };
+    public static IReadOnlyDictionary<string, object?> OffsetOf(JsonElement replayId) =>
+        new Dictionary<string, object?>
+        {
+            [ReplayName] = replayId.ValueKind == JsonValueKind.Number && replayId.TryGetInt64(out var number) ? number : replayId.ToString()
+        };
 
     private static DateTimeOffset? TimeOf(JsonElement json, string member) =>
-        json.TryGetProperty(member, out var date) && date.ValueKind == JsonValueKind.String && DateTimeOffset.TryParse(date.GetString(), System.Globalization.CultureInfo.InvariantCulture, out var time) ? time : null;
+        json.TryGetProperty(member, out var date) && date.ValueKind == JsonValueKind.String
+                && DateTimeOffset.TryParse(date.GetString(), System.Globalization.CultureInfo.InvariantCulture, out var time)
+            ? time
+            : null;
 
-    private SourceRecord Make(JsonElement payload, string objectType, string eventType, string? id, DateTimeOffset? time, IReadOnlyDictionary<string, object?> offset)
+    private SourceRecord Make(
+        JsonElement payload, string objectType, string eventType, string? id, DateTimeOffset? time, IReadOnlyDictionary<string, object?> offset)
     {
         var value = (Dictionary<object, object?>)ReadJson(payload)!;
         (value[ObjectType.ObjectTypeField], value[ObjectType.EventTypeField]) = (objectType, eventType);
@@ -62,7 +78,9 @@ internal sealed class EventRecords(ConfigValues config, string name, IReadOnlyDi
             value["Id"] = id;
         }
 
-        return new SourceRecord(partition, offset, SalesforceKeys.TopicOf(config, objectType, eventType), null, value, id is null ? null : Schema.String, id, Timestamp: time);
+        return new SourceRecord(
+            partition, offset, SalesforceKeys.TopicOf(config, objectType, eventType), null, value, id is null ? null : Schema.String, id,
+            Timestamp: time);
     }
 
     private static object? ReadJson(JsonElement json) => json.ValueKind switch

@@ -33,7 +33,8 @@ public abstract class EventSourceConnector : SourceConnector
     }
 
     /// <summary>One task: a channel's events come in their order.</summary>
-    public sealed override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) => new([_settings]);
+    public sealed override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+        new([_settings]);
 
     public sealed override SourceTask CreateTask() => new SalesforceEventSourceTask(FindChannel);
 
@@ -41,11 +42,12 @@ public abstract class EventSourceConnector : SourceConnector
     {
         if (!partition.ContainsKey("channel") || offset is { Count: > 0 } && !offset.ContainsKey(EventRecords.ReplayName))
         {
-            throw new ConnectException("""The partition of this connector is {"channel": "/data/LeadChangeEvent"}, and its offset {"replayId": 123}.""");
+            throw new ConnectException(
+                """The partition of this connector is {"channel": "/data/LeadChangeEvent"}, and its offset {"replayId": 123}.""");
         }
     }
 
-    /// <exception cref="ConfigException">It is not named.</exception>
+    /// <exception cref="ConfigException">The settings name no channel.</exception>
     private protected abstract (string Path, string Name) FindChannel(ConfigValues config);
 }
 
@@ -56,9 +58,18 @@ public sealed class SalesforceCdcSourceConnector : EventSourceConnector
     public override ConfigDefinition Config { get; } =
     [
         .. EventKeys.Common(),
-        new(EventKeys.Channel, ConfigType.String, "The channel: LeadChangeEvent, Invoice__ChangeEvent, ChangeEvents for all, or one of your own.") { Importance = ConfigImportance.High, Group = "Events" },
-        new(EventKeys.OldChannel, ConfigType.String, "The old name of salesforce.cdc.channel.") { Group = "Events", Importance = ConfigImportance.Low },
-        new(EventKeys.Entities, ConfigType.List, "The types whose changes are wanted, in a channel for several: Lead, Account. Left out, all are.") { Default = "", Group = "Events" },
+        new(EventKeys.Channel, ConfigType.String, "The channel: LeadChangeEvent, Invoice__ChangeEvent, ChangeEvents for all, or one of your own.")
+        {
+            Importance = ConfigImportance.High, Group = "Events"
+        },
+        new(EventKeys.OldChannel, ConfigType.String, "The old name of salesforce.cdc.channel.")
+        {
+            Group = "Events", Importance = ConfigImportance.Low
+        },
+        new(EventKeys.Entities, ConfigType.List, "The types whose changes are wanted, in a channel for several: Lead, Account. Left out, all are.")
+        {
+            Default = "", Group = "Events"
+        },
     ];
 
     private protected override (string Path, string Name) FindChannel(ConfigValues config)
@@ -75,10 +86,15 @@ public sealed class SalesforcePlatformEventSourceConnector : EventSourceConnecto
     public override ConfigDefinition Config { get; } =
     [
         .. EventKeys.Common(),
-        new(EventKeys.PlatformEvent, ConfigType.String, "The event: Login__e.") { IsRequired = true, Importance = ConfigImportance.High, Group = "Events", FindProblem = value => ((string)value).EndsWith("__e", StringComparison.Ordinal) ? null : "It must end in __e" },
+        new(EventKeys.PlatformEvent, ConfigType.String, "The event: Login__e.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, Group = "Events",
+            FindProblem = value => ((string)value).EndsWith("__e", StringComparison.Ordinal) ? null : "It must end in __e"
+        },
     ];
 
-    private protected override (string Path, string Name) FindChannel(ConfigValues config) => ($"/event/{config.GetString(EventKeys.PlatformEvent)}", config.GetString(EventKeys.PlatformEvent));
+    private protected override (string Path, string Name) FindChannel(ConfigValues config) =>
+        ($"/event/{config.GetString(EventKeys.PlatformEvent)}", config.GetString(EventKeys.PlatformEvent));
 }
 
 /// <summary>Brings the notifications of a PushTopic into topics.</summary>
@@ -88,9 +104,16 @@ public sealed class SalesforcePushTopicSourceConnector : EventSourceConnector
     public override ConfigDefinition Config { get; } =
     [
         .. EventKeys.Common(),
-        new(EventKeys.PushTopic, ConfigType.String, "The PushTopic, which must be there.") { IsRequired = true, Importance = ConfigImportance.High, Group = "Events" },
-        new(SalesforceKeys.Object, ConfigType.String, "The type of its records: Lead.") { IsRequired = true, Importance = ConfigImportance.High, Group = "Events", FindProblem = QueryKeys.FindNameProblem },
+        new(EventKeys.PushTopic, ConfigType.String, "The PushTopic, which must be there.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, Group = "Events"
+        },
+        new(SalesforceKeys.Object, ConfigType.String, "The type of its records: Lead.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, Group = "Events", FindProblem = QueryKeys.FindNameProblem
+        },
     ];
 
-    private protected override (string Path, string Name) FindChannel(ConfigValues config) => ($"/topic/{config.GetString(EventKeys.PushTopic)}", config.GetString(SalesforceKeys.Object));
+    private protected override (string Path, string Name) FindChannel(ConfigValues config) =>
+        ($"/topic/{config.GetString(EventKeys.PushTopic)}", config.GetString(SalesforceKeys.Object));
 }

@@ -9,7 +9,7 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
 {
     private const string Trouble = "Salesforce";
 
-    /// <summary>A poll of Salesforce takes minutes, and goes on while the worker does other things.</summary>
+    /// <summary>The longest wait within one poll. Salesforce's long poll takes minutes, and continues in the background meanwhile.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(5);
 
     private readonly CancellationTokenSource _ending = new();
@@ -33,10 +33,20 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
         _channel = new EventChannel(_client, path, start, () =>
         {
             var behavior = config.GetString(EventKeys.InvalidReplay).ToLowerInvariant();
-            context.Tell("replay", $"Salesforce does not keep the last event any more. Events may be missing; it goes on with {(behavior == "all" ? "all that are kept" : "new ones")} ({EventKeys.InvalidReplay}).");
+            context.Tell(
+                "replay",
+                "Salesforce does not keep the last event any more. Events may be missing; it goes on with "
+                + $"{(behavior == "all" ? "all that are kept" : "new ones")} ({EventKeys.InvalidReplay}).");
             return Code(behavior);
         });
-        _records = new EventRecords(config, name, partition, [.. (config.Settings.GetValueOrDefault(EventKeys.Entities) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)]);
+        _records = new EventRecords(
+            config,
+            name,
+            partition,
+            [
+                .. (config.Settings.GetValueOrDefault(EventKeys.Entities) ?? "")
+                    .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            ]);
     }
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
@@ -88,6 +98,6 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
         await base.DisposeAsync();
     }
 
-    /// <summary>Salesforce's numbers for new events, and for all.</summary>
+    /// <summary>Salesforce's special replay ids: -1 for new events, -2 for all.</summary>
     private static JsonElement Code(string start) => EventChannel.Number(start.Equals("all", StringComparison.OrdinalIgnoreCase) ? -2 : -1);
 }

@@ -16,17 +16,33 @@ internal static class QueryKeys
     [
         .. SalesforceKeys.Connection(),
         .. SalesforceKeys.Topics(),
-        new(SalesforceKeys.Object, ConfigType.String, "The type of the records: Lead, Invoice__c.") { IsRequired = true, Importance = ConfigImportance.High, Group = "Records", FindProblem = FindNameProblem },
+        new(SalesforceKeys.Object, ConfigType.String, "The type of the records: Lead, Invoice__c.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, Group = "Records", FindProblem = FindNameProblem
+        },
         new(Fields, ConfigType.List, "The fields. Left out, all that the user may see.") { Default = "", Group = "Records" },
         new(Condition, ConfigType.String, "A condition for the records, in SOQL: Status = 'Open'.") { Group = "Records" },
-        new(Deleted, ConfigType.Boolean, "Whether deleted records come as well, with the event type deleted.") { Default = "true", Group = "Records" },
+        new(Deleted, ConfigType.Boolean, "Whether deleted records come as well, with the event type deleted.")
+        {
+            Default = "true", Group = "Records"
+        },
         new(Since, ConfigType.String, "Changes since that day are read at first: 2026-01-31. Left out, all records.")
         {
-            Group = "Records", Importance = ConfigImportance.High, FindProblem = value => DateOnly.TryParseExact((string)value, "yyyy-MM-dd", out _) ? null : "It must be a day such as 2026-01-31",
+            Group = "Records", Importance = ConfigImportance.High,
+            FindProblem = value => DateOnly.TryParseExact((string)value, "yyyy-MM-dd", out _) ? null : "It must be a day such as 2026-01-31",
         },
-        new(Delay, ConfigType.Long, "How old a change must be before it is read, so that transactions that began earlier have ended.") { Default = "5000", Group = "Records", FindProblem = SalesforceKeys.AtLeast(0) },
-        new(PollEvery, ConfigType.Long, "How often new records are asked for.") { Default = "10000", Group = "Records", Importance = ConfigImportance.High, FindProblem = SalesforceKeys.AtLeast(0) },
+        new(Delay, ConfigType.Long, "How old a change must be before it is read, so that transactions that began earlier have ended.")
+        {
+            Default = "5000", Group = "Records", FindProblem = SalesforceKeys.AtLeast(0)
+        },
+        new(PollEvery, ConfigType.Long, "How often new records are asked for.")
+        {
+            Default = "10000", Group = "Records", Importance = ConfigImportance.High, FindProblem = SalesforceKeys.AtLeast(0)
+        },
     ];
 
-    public static string? FindNameProblem(object value) => ((string)value).Length > 0 && ((string)value).All(one => char.IsAsciiLetterOrDigit(one) || one == '_') ? null : "It must be a name such as Lead or Invoice__c";
+    public static string? FindNameProblem(object value) =>
+        ((string)value).Length > 0 && ((string)value).All(one => char.IsAsciiLetterOrDigit(one) || one == '_')
+            ? null
+            : "It must be a name such as Lead or Invoice__c";
 }

@@ -24,7 +24,13 @@ internal sealed class RecordReader
         var named = config.GetList(QueryKeys.Fields).Where(one => one.Length > 0).ToList();
         _fields = named.Count == 0
             ? [.. type.Fields.Where(field => field.IsQueryable)]
-            : [.. named.Prepend("Id").Distinct(StringComparer.OrdinalIgnoreCase).Select(name => type.Find(name) ?? throw new ConnectException($"{type.Name} has no field '{name}' ({QueryKeys.Fields}), or the user may not see it."))];
+            :
+            [
+                .. named.Prepend("Id").Distinct(StringComparer.OrdinalIgnoreCase)
+                    .Select(
+                        name => type.Find(name)
+                            ?? throw new ConnectException($"{type.Name} has no field '{name}' ({QueryKeys.Fields}), or the user may not see it."))
+            ];
         if (type.Find(Time) is null)
         {
             throw new ConnectException($"{type.Name} has no {Time}, by which changes are found.");
@@ -54,13 +60,15 @@ internal sealed class RecordReader
         return $"{(_config.GetBoolean(QueryKeys.Deleted) ? "queryAll" : "query")}/?q={Uri.EscapeDataString(query)}";
     }
 
-    /// <param name="known">Up to when records were read before: one that was created later is new.</param>
+    /// <param name="known">The time up to which records were read before. A record that was created later is new.</param>
     public SourceRecord Read(JsonElement json, DateTimeOffset? known)
     {
         var id = json.GetProperty("Id").GetString()!;
         var time = ObjectType.ReadTime(json.GetProperty(Time).GetString()!);
         var isDeleted = json.TryGetProperty(Deleted, out var deleted) && deleted.ValueKind == JsonValueKind.True;
-        var isNew = known is null || (json.TryGetProperty(Created, out var created) && created.ValueKind == JsonValueKind.String && ObjectType.ReadTime(created.GetString()!) >= known);
+        var isNew = known is null
+            || (json.TryGetProperty(Created, out var created) && created.ValueKind == JsonValueKind.String
+                && ObjectType.ReadTime(created.GetString()!) >= known);
         var eventType = isDeleted ? "deleted" : isNew ? "created" : "updated";
         var value = new Struct(_schema) { [ObjectType.ObjectTypeField] = _type.Name, [ObjectType.EventTypeField] = eventType };
         foreach (var field in _fields)
@@ -68,6 +76,8 @@ internal sealed class RecordReader
             value[field.Name] = json.TryGetProperty(field.Name, out var member) ? ObjectType.Read(field, member) : null;
         }
 
-        return new SourceRecord(_partition, new QueryPosition(time, id).ToOffset(), SalesforceKeys.TopicOf(_config, _type.Name, eventType), _schema, value, Schema.String, id, Timestamp: time);
+        return new SourceRecord(
+            _partition, new QueryPosition(time, id).ToOffset(), SalesforceKeys.TopicOf(_config, _type.Name, eventType), _schema, value, Schema.String,
+            id, Timestamp: time);
     }
 }

@@ -10,7 +10,8 @@ public sealed class SalesforceQuerySourceConnector : SourceConnector
 
     public override ConfigDefinition Config { get; } = QueryKeys.Definition();
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) => new(SalesforceKeys.FindProblems(config));
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
+        new(SalesforceKeys.FindProblems(config));
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -19,7 +20,8 @@ public sealed class SalesforceQuerySourceConnector : SourceConnector
     }
 
     /// <summary>One task: the changes are read in their order.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) => new([_settings]);
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+        new([_settings]);
 
     public override SourceTask CreateTask() => new SalesforceQuerySourceTask();
 

@@ -21,7 +21,8 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
     private long _dueAt;
     private bool _isInTrouble;
 
-    public static IReadOnlyDictionary<string, object?> PartitionOf(ConfigValues config) => new Dictionary<string, object?> { ["sobject"] = config.GetString(SalesforceKeys.Object) };
+    public static IReadOnlyDictionary<string, object?> PartitionOf(ConfigValues config) =>
+        new Dictionary<string, object?> { ["sobject"] = config.GetString(SalesforceKeys.Object) };
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -69,7 +70,8 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
 
     private async Task<IReadOnlyList<SourceRecord>> ReadPageAsync(CancellationToken cancellation)
     {
-        _reader ??= new RecordReader(_config, await ObjectType.DescribeAsync(_client, _config.GetString(SalesforceKeys.Object), cancellation), _partition);
+        _reader ??= new RecordReader(
+            _config, await ObjectType.DescribeAsync(_client, _config.GetString(SalesforceKeys.Object), cancellation), _partition);
         JsonDocument answer;
         if (_nextPage is null)
         {
@@ -84,7 +86,7 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
             }
             catch (SalesforceException e) when (e.Code == "INVALID_QUERY_LOCATOR")
             {
-                // Salesforce keeps the rest of an answer for a while only. The same records are asked for anew.
+                // Salesforce keeps the rest of a result only for a while. Query the remaining records again.
                 _nextPage = null;
                 return [];
             }
@@ -117,7 +119,9 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
         }
         catch (SalesforceException e) when (e.Status is 414 or 431)
         {
-            throw new ConnectException($"{_config.GetString(SalesforceKeys.Object)} has more fields than fit into a query. Name those that you need: {QueryKeys.Fields}.", e);
+            throw new ConnectException(
+                $"{_config.GetString(SalesforceKeys.Object)} has more fields than fit into a query. Name those that you need: {QueryKeys.Fields}.",
+                e);
         }
         catch (SalesforceException e) when (e.Code == "INVALID_FIELD" && _config.GetList(QueryKeys.Fields).All(one => one.Length == 0))
         {

@@ -6,8 +6,8 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>Asks Salesforce for a session, by one of three ways of OAuth 2.0.</summary>
-/// <param name="Form">Makes the request: an assertion is good for minutes only.</param>
+/// <summary>Requests a session from Salesforce with one of three OAuth 2.0 grants.</summary>
+/// <param name="Form">Builds the form for each login, because an assertion is valid only for minutes.</param>
 internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<KeyValuePair<string, string>>> Form)
 {
     private static readonly TimeSpan AssertionLife = TimeSpan.FromMinutes(3);
@@ -17,28 +17,47 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
     {
         var instance = new Uri(config.GetString(SalesforceKeys.Instance));
         var grant = config.Find(SalesforceKeys.Grant)?.ToUpperInvariant()
-            ?? (config.Find(SalesforceKeys.KeyStore) is { Length: > 0 } ? SalesforceKeys.JwtGrant : config.Find(SalesforceKeys.User) is { Length: > 0 } ? SalesforceKeys.PasswordGrant : SalesforceKeys.ClientGrant);
+            ?? (config.Find(SalesforceKeys.KeyStore) is { Length: > 0 } ? SalesforceKeys.JwtGrant
+                : config.Find(SalesforceKeys.User) is { Length: > 0 } ? SalesforceKeys.PasswordGrant
+                : SalesforceKeys.ClientGrant);
         var client = config.GetString(SalesforceKeys.ClientId);
         return new Login(new Uri(instance, "/services/oauth2/token"), grant switch
         {
-            SalesforceKeys.JwtGrant => ByAssertion(client, config.GetString(SalesforceKeys.User), config.Find(SalesforceKeys.Audience) ?? AudienceOf(instance), ReadKey(config.GetString(SalesforceKeys.KeyStore), config.Find(SalesforceKeys.KeyStoreSecret))),
-            SalesforceKeys.ClientGrant => Always(new("grant_type", "client_credentials"), new("client_id", client), new("client_secret", config.GetString(SalesforceKeys.ClientSecret))),
+            SalesforceKeys.JwtGrant =>
+                ByAssertion(
+                    client, config.GetString(SalesforceKeys.User), config.Find(SalesforceKeys.Audience) ?? AudienceOf(instance),
+                    ReadKey(config.GetString(SalesforceKeys.KeyStore), config.Find(SalesforceKeys.KeyStoreSecret))),
+            SalesforceKeys.ClientGrant =>
+                Always(
+                    new("grant_type", "client_credentials"), new("client_id", client),
+                    new("client_secret", config.GetString(SalesforceKeys.ClientSecret))),
             _ => Always(
-                new("grant_type", "password"), new("client_id", client), new("client_secret", config.GetString(SalesforceKeys.ClientSecret)), new("username", config.GetString(SalesforceKeys.User)),
+                new("grant_type", "password"), new("client_id", client), new("client_secret", config.GetString(SalesforceKeys.ClientSecret)),
+                new("username", config.GetString(SalesforceKeys.User)),
                 new("password", config.GetString(SalesforceKeys.Secret) + config.Find(SalesforceKeys.SecurityToken))),
         });
     }
 
-    /// <summary>Salesforce's own servers are the audience also where a domain's address is used.</summary>
-    private static string AudienceOf(Uri instance) => !instance.Host.EndsWith(".salesforce.com", StringComparison.OrdinalIgnoreCase) ? instance.GetLeftPart(UriPartial.Authority)
-        : instance.Host.StartsWith("test.", StringComparison.OrdinalIgnoreCase) || instance.Host.Contains(".sandbox.", StringComparison.OrdinalIgnoreCase) ? "https://test.salesforce.com"
-        : "https://login.salesforce.com";
+    /// <summary>The audience of an assertion. It is Salesforce's login server, even if the instance is a customer's domain.</summary>
+    private static string AudienceOf(Uri instance) =>
+        !instance.Host.EndsWith(".salesforce.com", StringComparison.OrdinalIgnoreCase) ? instance.GetLeftPart(UriPartial.Authority)
+            : instance.Host.StartsWith("test.", StringComparison.OrdinalIgnoreCase)
+                || instance.Host.Contains(".sandbox.", StringComparison.OrdinalIgnoreCase)
+                ? "https://test.salesforce.com"
+            : "https://login.salesforce.com";
 
     private static Func<DateTimeOffset, IReadOnlyList<KeyValuePair<string, string>>> Always(params KeyValuePair<string, string>[] form) => _ => form;
 
-    private static Func<DateTimeOffset, IReadOnlyList<KeyValuePair<string, string>>> ByAssertion(string client, string user, string audience, RSA key) => now =>
+    private static Func<DateTimeOffset, IReadOnlyList<KeyValuePair<string, string>>> ByAssertion(
+        string client, string user, string audience, RSA key) => now =>
     {
-        var claims = new Dictionary<string, object> { ["iss"] = client, ["sub"] = user, ["aud"] = audience, ["exp"] = (now + AssertionLife).ToUnixTimeSeconds() };
+        var claims = new Dictionary<string, object>
+        {
+            ["iss"] = client,
+            ["sub"] = user,
+            ["aud"] = audience,
+            ["exp"] = (now + AssertionLife).ToUnixTimeSeconds()
+        };
         var signed = $"{Encode("""{"alg":"RS256"}"""u8)}.{Encode(JsonSerializer.SerializeToUtf8Bytes(claims))}";
         var signature = key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
         return [new("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"), new("assertion", $"{signed}.{Encode(signature)}")];
@@ -72,7 +91,10 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException or IOException or UnauthorizedAccessException)
         {
-            throw new ConfigException($"The key in {path} cannot be read ({SalesforceKeys.KeyStore}): {e.Message} It must be PKCS #12 or PEM. 'keytool -importkeystore -deststoretype pkcs12' converts others.", e);
+            throw new ConfigException(
+                $"The key in {path} cannot be read ({SalesforceKeys.KeyStore}): {e.Message} It must be PKCS #12 or PEM. "
+                + "'keytool -importkeystore -deststoretype pkcs12' converts others.",
+                e);
         }
     }
 }

@@ -7,7 +7,7 @@ namespace Milena.Connectors.Salesforce;
 /// <param name="Type">As Salesforce names it: <c>string</c>, <c>double</c>, <c>datetime</c>, <c>reference</c>.</param>
 internal sealed record ObjectField(string Name, string Type, bool IsCreatable, bool IsUpdatable)
 {
-    /// <summary>Fields that are made of others, and files, which queries for many records do not return.</summary>
+    /// <summary>False for compound fields and files, which queries for many records do not return.</summary>
     public bool IsQueryable => Type is not ("address" or "location" or "base64" or "complexvalue");
 }
 
@@ -19,7 +19,8 @@ internal sealed class ObjectType
 
     private readonly Dictionary<string, ObjectField> _fields;
 
-    private ObjectType(string name, IEnumerable<ObjectField> fields) => (Name, _fields) = (name, fields.ToDictionary(field => field.Name, StringComparer.OrdinalIgnoreCase));
+    private ObjectType(string name, IEnumerable<ObjectField> fields) =>
+        (Name, _fields) = (name, fields.ToDictionary(field => field.Name, StringComparer.OrdinalIgnoreCase));
 
     public string Name { get; }
 
@@ -31,8 +32,11 @@ internal sealed class ObjectType
         try
         {
             using var json = await client.CallAsync(HttpMethod.Get, $"sobjects/{Uri.EscapeDataString(name)}/describe", null, cancellation);
-            return new ObjectType(json.RootElement.GetProperty("name").GetString()!, json.RootElement.GetProperty("fields").EnumerateArray().Select(field => new ObjectField(
-                field.GetProperty("name").GetString()!, field.GetProperty("type").GetString()!, field.GetProperty("createable").GetBoolean(), field.GetProperty("updateable").GetBoolean())));
+            return new ObjectType(
+                json.RootElement.GetProperty("name").GetString()!,
+                json.RootElement.GetProperty("fields").EnumerateArray().Select(field => new ObjectField(
+                    field.GetProperty("name").GetString()!, field.GetProperty("type").GetString()!, field.GetProperty("createable").GetBoolean(),
+                    field.GetProperty("updateable").GetBoolean())));
         }
         catch (SalesforceException e) when (e.Status == 404)
         {
@@ -42,10 +46,13 @@ internal sealed class ObjectType
 
     public ObjectField? Find(string field) => _fields.GetValueOrDefault(field);
 
-    /// <summary>For records with these fields, and what has become of them.</summary>
+    /// <summary>The schema of records with these fields, plus the object type and the event type.</summary>
     public Schema ToSchema(IEnumerable<ObjectField> fields) => Schema.OfStruct(
         $"io.confluent.salesforce.{Name}",
-        [.. fields.Select(field => new Field(field.Name, SchemaOf(field).Optional())), new Field(ObjectTypeField, Schema.String.Optional()), new Field(EventTypeField, Schema.String.Optional())]);
+        [
+            .. fields.Select(field => new Field(field.Name, SchemaOf(field).Optional())), new Field(ObjectTypeField, Schema.String.Optional()),
+            new Field(EventTypeField, Schema.String.Optional())
+        ]);
 
     /// <exception cref="DataException">The value is not what the description says.</exception>
     public static object? Read(ObjectField field, JsonElement json)
@@ -72,7 +79,10 @@ internal sealed class ObjectType
 
     /// <summary>Salesforce writes <c>2026-01-31T12:00:00.000+0000</c>.</summary>
     /// <exception cref="FormatException">It is no time.</exception>
-    public static DateTimeOffset ReadTime(string text) => DateTimeOffset.ParseExact(text, ["yyyy-MM-dd'T'HH:mm:ss.fffzzz", "yyyy-MM-dd'T'HH:mm:sszzz", "yyyy-MM-dd'T'HH:mm:ss.fff'Z'", "yyyy-MM-dd'T'HH:mm:ss'Z'"], CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
+    public static DateTimeOffset ReadTime(string text) =>
+        DateTimeOffset.ParseExact(
+            text, ["yyyy-MM-dd'T'HH:mm:ss.fffzzz", "yyyy-MM-dd'T'HH:mm:sszzz", "yyyy-MM-dd'T'HH:mm:ss.fff'Z'", "yyyy-MM-dd'T'HH:mm:ss'Z'"],
+            CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
 
     private static Schema SchemaOf(ObjectField field) => field.Type switch
     {

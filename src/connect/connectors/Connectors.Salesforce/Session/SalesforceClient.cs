@@ -6,8 +6,8 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>Sends requests within a session, and begins a new one when it has ended.</summary>
-/// <remarks>For one task: its calls come one after the other, but for the long poll of events.</remarks>
+/// <summary>Sends requests within a session, and logs in again when it has expired.</summary>
+/// <remarks>Used by one task. Its calls come one at a time, except for the long poll of events.</remarks>
 internal sealed class SalesforceClient : IDisposable
 {
     private const long LargestAnswer = 256 << 20;
@@ -34,15 +34,15 @@ internal sealed class SalesforceClient : IDisposable
             Proxy = proxy,
             UseProxy = proxy is not null,
         };
-        // Events need the cookies of their session.
+        // Cookies stay enabled, because the event API needs them for its session.
         _http = new HttpClient(handler) { Timeout = System.Threading.Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = LargestAnswer };
     }
 
-    /// <summary>The time at Salesforce with the last answer: changes are read up to there.</summary>
+    /// <summary>Salesforce's clock at the last answer. Changes are read up to this time.</summary>
     public DateTimeOffset ServerTime { get; private set; } = DateTimeOffset.UtcNow;
 
-    /// <summary>Such as <c>65.0</c>.</summary>
-    /// <exception cref="RetriableException">Salesforce is away.</exception>
+    /// <summary>The version of the API, such as <c>65.0</c>.</summary>
+    /// <exception cref="RetriableException">Salesforce is unavailable.</exception>
     public async ValueTask<string> VersionAsync(CancellationToken cancellation)
     {
         if (_wantedVersion != "latest")
@@ -64,9 +64,9 @@ internal sealed class SalesforceClient : IDisposable
     public async Task<JsonDocument> CallAsync(HttpMethod method, string path, object? body, CancellationToken cancellation) =>
         await SendAsync(method, $"/services/data/v{await VersionAsync(cancellation)}/{path}", body, cancellation);
 
-    /// <param name="path">From the root on.</param>
+    /// <param name="path">The path from the server's root.</param>
     /// <param name="timeout">Null for the usual one.</param>
-    /// <exception cref="RetriableException">Salesforce is away or busy.</exception>
+    /// <exception cref="RetriableException">Salesforce is unavailable or busy.</exception>
     /// <exception cref="SalesforceException">It refuses the request.</exception>
     public async Task<JsonDocument> SendAsync(HttpMethod method, string path, object? body, CancellationToken cancellation, TimeSpan? timeout = null)
     {
@@ -80,7 +80,12 @@ internal sealed class SalesforceClient : IDisposable
 
             using var request = new HttpRequestMessage(method, new Uri(_instance!, path));
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", _token);
-            request.Content = body is null ? null : new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(body)) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };
+            request.Content = body is null
+                ? null
+                : new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(body))
+                {
+                    Headers = { ContentType = new MediaTypeHeaderValue("application/json") }
+                };
             try
             {
                 return await ReadAsync(request, timeout ?? _timeout, cancellation);
@@ -96,14 +101,17 @@ internal sealed class SalesforceClient : IDisposable
         }
     }
 
-    /// <summary>Has the next request log in again.</summary>
+    /// <summary>Discards the session, so that the next request logs in again.</summary>
     public void EndSession() => _token = null;
 
     public void Dispose() => _http.Dispose();
 
     private async Task LogInAsync(CancellationToken cancellation)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, _login.Address) { Content = new FormUrlEncodedContent(_login.Form(DateTimeOffset.UtcNow)) };
+        using var request = new HttpRequestMessage(HttpMethod.Post, _login.Address)
+        {
+            Content = new FormUrlEncodedContent(_login.Form(DateTimeOffset.UtcNow))
+        };
         try
         {
             using var answer = await ReadAsync(request, _timeout, cancellation);
@@ -116,7 +124,8 @@ internal sealed class SalesforceClient : IDisposable
         }
         catch (Exception e) when (e is KeyNotFoundException or InvalidOperationException or UriFormatException or ArgumentNullException)
         {
-            throw new ConnectException($"{_login.Address.Authority} answers a login with no session. {SalesforceKeys.Instance} must be an address of Salesforce.", e);
+            throw new ConnectException(
+                $"{_login.Address.Authority} answers a login with no session. {SalesforceKeys.Instance} must be an address of Salesforce.", e);
         }
     }
 
@@ -151,7 +160,8 @@ internal sealed class SalesforceClient : IDisposable
         }
         catch (JsonException e)
         {
-            throw new ConnectException($"{host} answers with something else than JSON. {SalesforceKeys.Instance} must be an address of Salesforce.", e);
+            throw new ConnectException(
+                $"{host} answers with something else than JSON. {SalesforceKeys.Instance} must be an address of Salesforce.", e);
         }
     }
 }

@@ -20,11 +20,14 @@ internal sealed class SalesforceException(int status, string code, string messag
         try
         {
             using var json = JsonDocument.Parse(body);
-            var error = json.RootElement.ValueKind == JsonValueKind.Array && json.RootElement.GetArrayLength() > 0 ? json.RootElement[0] : json.RootElement;
+            var error = json.RootElement.ValueKind == JsonValueKind.Array && json.RootElement.GetArrayLength() > 0
+                ? json.RootElement[0]
+                : json.RootElement;
             var code = Find(error, "errorCode") ?? Find(error, "error");
             if (code is not null)
             {
-                return new SalesforceException(status, code, $"Salesforce answered {status} {code}: {Find(error, "message") ?? Find(error, "error_description")}");
+                return new SalesforceException(
+                    status, code, $"Salesforce answered {status} {code}: {Find(error, "message") ?? Find(error, "error_description")}");
             }
         }
         catch (JsonException)
@@ -36,5 +39,8 @@ internal sealed class SalesforceException(int status, string code, string messag
         return new SalesforceException(status, "", $"Salesforce answered {status} {reason}: {(text.Length > 200 ? $"{text[..200]}…" : text)}");
     }
 
-    private static string? Find(JsonElement error, string name) => error.ValueKind == JsonValueKind.Object && error.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+    private static string? Find(JsonElement error, string name) =>
+        error.ValueKind == JsonValueKind.Object && error.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
+            ? value.GetString()
+            : null;
 }

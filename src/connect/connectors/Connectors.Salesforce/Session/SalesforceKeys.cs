@@ -28,46 +28,74 @@ internal static class SalesforceKeys
 
     public static IEnumerable<ConfigKey> Connection() =>
     [
-        new(Instance, ConfigType.String, "Where to log in: https://login.salesforce.com, https://test.salesforce.com for sandboxes, or the address of your domain, which CLIENT_CREDENTIALS needs.")
+        new(
+            Instance,
+            ConfigType.String,
+            "Where to log in: https://login.salesforce.com, https://test.salesforce.com for sandboxes, or the address of your domain, "
+            + "which CLIENT_CREDENTIALS needs.")
         {
-            Default = "https://login.salesforce.com", Importance = ConfigImportance.High, Group = "Connection", FindProblem = value => IsAddress((string)value) ? null : "It must be an address such as https://login.salesforce.com",
+            Default = "https://login.salesforce.com", Importance = ConfigImportance.High, Group = "Connection",
+            FindProblem = value => IsAddress((string)value) ? null : "It must be an address such as https://login.salesforce.com",
         },
-        new(Grant, ConfigType.String, "How to log in. Left out, it is JWT_BEARER with a key store, CLIENT_CREDENTIALS without a user, and PASSWORD otherwise.")
+        new(
+            Grant, ConfigType.String,
+            "How to log in. Left out, it is JWT_BEARER with a key store, CLIENT_CREDENTIALS without a user, and PASSWORD otherwise.")
         {
             Importance = ConfigImportance.High, Group = "Connection", AllowedValues = [PasswordGrant, ClientGrant, JwtGrant],
         },
         new(User, ConfigType.String, "The user.") { Importance = ConfigImportance.High, Group = "Connection" },
         new(Secret, ConfigType.Password, "The user's password.") { Importance = ConfigImportance.High, Group = "Connection" },
-        new(SecurityToken, ConfigType.Password, "The user's security token, which Salesforce wants behind the password from unknown networks.") { Importance = ConfigImportance.High, Group = "Connection" },
-        new(ClientId, ConfigType.String, "The consumer key of the connected app.") { IsRequired = true, Importance = ConfigImportance.High, Group = "Connection" },
-        new(ClientSecret, ConfigType.Password, "The consumer secret of the connected app.") { Importance = ConfigImportance.High, Group = "Connection" },
+        new(SecurityToken, ConfigType.Password, "The user's security token, which Salesforce wants behind the password from unknown networks.")
+        {
+            Importance = ConfigImportance.High, Group = "Connection"
+        },
+        new(ClientId, ConfigType.String, "The consumer key of the connected app.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, Group = "Connection"
+        },
+        new(ClientSecret, ConfigType.Password, "The consumer secret of the connected app.")
+        {
+            Importance = ConfigImportance.High, Group = "Connection"
+        },
         new(KeyStore, ConfigType.String, "A file with the private key for JWT_BEARER, in PKCS #12 or PEM.") { Group = "Connection" },
         new(KeyStoreSecret, ConfigType.Password, "The password of that file.") { Group = "Connection" },
-        new(Audience, ConfigType.String, "The audience of JWT_BEARER. Left out, it follows from salesforce.instance.") { Group = "Connection", Importance = ConfigImportance.Low },
+        new(Audience, ConfigType.String, "The audience of JWT_BEARER. Left out, it follows from salesforce.instance.")
+        {
+            Group = "Connection", Importance = ConfigImportance.Low
+        },
         new(Version, ConfigType.String, "The version of the API, such as 65.0.")
         {
             Default = "latest", Group = "Connection", Importance = ConfigImportance.Low,
-            FindProblem = value => (string)value == "latest" || System.Version.TryParse((string)value, out _) ? null : "It must be a version such as 65.0, or latest",
+            FindProblem = value =>
+                (string)value == "latest" || System.Version.TryParse((string)value, out _) ? null : "It must be a version such as 65.0, or latest",
         },
         new(Proxy, ConfigType.String, "The proxy: host:port.") { Group = "Connection", Importance = ConfigImportance.Low },
-        new(Timeout, ConfigType.Long, "The longest wait for an answer.") { Default = "30000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = AtLeast(1) },
+        new(Timeout, ConfigType.Long, "The longest wait for an answer.")
+        {
+            Default = "30000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = AtLeast(1)
+        },
     ];
 
     public static IEnumerable<ConfigKey> Topics() =>
     [
-        new(Topic, ConfigType.String, "The topic. ${_ObjectType} and ${_EventType} stand for what a record has.") { IsRequired = true, Importance = ConfigImportance.High, Group = "Topic" },
+        new(Topic, ConfigType.String, "The topic. ${_ObjectType} and ${_EventType} stand for what a record has.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, Group = "Topic"
+        },
         new(LowerCase, ConfigType.Boolean, "Whether the topic's name is in lower case.") { Default = "true", Group = "Topic" },
     ];
 
-    public static Func<object, string?> AtLeast(long least) => value => Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) >= least ? null : $"Value must be at least {least}";
+    public static Func<object, string?> AtLeast(long least) =>
+        value => Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) >= least ? null : $"Value must be at least {least}";
 
     public static string TopicOf(ConfigValues config, string objectType, string eventType)
     {
-        var topic = config.GetString(Topic).Replace("${_ObjectType}", objectType, StringComparison.Ordinal).Replace("${_EventType}", eventType, StringComparison.Ordinal);
+        var topic = config.GetString(Topic).Replace("${_ObjectType}", objectType, StringComparison.Ordinal)
+            .Replace("${_EventType}", eventType, StringComparison.Ordinal);
         return config.GetBoolean(LowerCase) ? topic.ToLowerInvariant() : topic;
     }
 
-    /// <summary>Problems that no setting shows alone.</summary>
+    /// <summary>Finds problems that involve several settings.</summary>
     public static IReadOnlyList<ConfigProblem> FindProblems(ConfigValues config)
     {
         try

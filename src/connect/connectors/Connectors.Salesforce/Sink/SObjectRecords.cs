@@ -5,24 +5,33 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Salesforce;
 
 /// <summary>A record as it is written.</summary>
-/// <param name="Id">By which Salesforce finds it: its own id, or the external one. Null for new records.</param>
+/// <param name="Id">The id by which Salesforce finds the record: its own, or the external one. Null for new records.</param>
 /// <param name="Fields">Without the id.</param>
 internal sealed record SObjectChange(SinkRecord Record, SObjectOperation Operation, string? Id, IReadOnlyDictionary<string, object?> Fields);
 
-/// <summary>Makes changes of records: finds out what is to be done, and keeps the fields that may be written.</summary>
+/// <summary>Converts records to changes: chooses the operation, and keeps the fields that may be written.</summary>
 internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType type)
 {
     private const string IdName = "Id";
 
-    /// <summary>What the sources add to a record's fields.</summary>
-    private static readonly HashSet<string> Known = new(StringComparer.OrdinalIgnoreCase) { ObjectType.ObjectTypeField, ObjectType.EventTypeField, "ChangeEventHeader", "attributes", "ReplayId" };
+    /// <summary>The fields that the Salesforce sources add to a record. They are not written.</summary>
+    private static readonly HashSet<string> Known = new(StringComparer.OrdinalIgnoreCase)
+    {
+        ObjectType.ObjectTypeField,
+        ObjectType.EventTypeField,
+        "ChangeEventHeader",
+        "attributes",
+        "ReplayId"
+    };
 
     /// <exception cref="DataException">The record cannot be written.</exception>
     public SObjectChange Make(SinkRecord record)
     {
         if (record.Value is null)
         {
-            return new SObjectChange(record, SObjectOperation.Delete, TextOf(record.Key) ?? throw new DataException("The record has neither a key nor a value."), new Dictionary<string, object?>());
+            return new SObjectChange(
+                record, SObjectOperation.Delete, TextOf(record.Key) ?? throw new DataException("The record has neither a key nor a value."),
+                new Dictionary<string, object?>());
         }
 
         var fields = FieldsOf(record.Value);
@@ -36,15 +45,22 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
             null => settings.Otherwise,
             var other => throw new DataException($"Nothing is known to do for a record whose {ObjectType.EventTypeField} is '{other}'."),
         };
-        var id = operation == SObjectOperation.Insert ? null : TextOf(fields.GetValueOrDefault(settings.ExternalId ?? IdName)) ?? throw new DataException($"The record has no {settings.ExternalId ?? IdName}, by which Salesforce finds it.");
-        return new SObjectChange(record, operation, id, operation == SObjectOperation.Delete ? new Dictionary<string, object?>() : Writable(fields, operation));
+        var id = operation == SObjectOperation.Insert
+            ? null
+            : TextOf(fields.GetValueOrDefault(settings.ExternalId ?? IdName))
+                ?? throw new DataException($"The record has no {settings.ExternalId ?? IdName}, by which Salesforce finds it.");
+        return new SObjectChange(
+            record, operation, id, operation == SObjectOperation.Delete ? new Dictionary<string, object?>() : Writable(fields, operation));
     }
 
     private static Dictionary<string, object?> FieldsOf(object value) => value switch
     {
-        Struct one => one.Schema.Fields.Select((field, index) => (field.Name, Value: one[index])).ToDictionary(field => field.Name, field => field.Value, StringComparer.OrdinalIgnoreCase),
-        IReadOnlyDictionary<object, object?> map => map.ToDictionary(one => Convert.ToString(one.Key, CultureInfo.InvariantCulture)!, one => one.Value, StringComparer.OrdinalIgnoreCase),
-        _ => throw new DataException($"The value must have fields, and it is {value.GetType().Name}. Its converter should be one for JSON, Avro or Protobuf."),
+        Struct one => one.Schema.Fields.Select((field, index) => (field.Name, Value: one[index]))
+            .ToDictionary(field => field.Name, field => field.Value, StringComparer.OrdinalIgnoreCase),
+        IReadOnlyDictionary<object, object?> map =>
+            map.ToDictionary(one => Convert.ToString(one.Key, CultureInfo.InvariantCulture)!, one => one.Value, StringComparer.OrdinalIgnoreCase),
+        _ => throw new DataException(
+            $"The value must have fields, and it is {value.GetType().Name}. Its converter should be one for JSON, Avro or Protobuf."),
     };
 
     private static string? TextOf(object? value) => value switch
@@ -59,37 +75,44 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
     {
         (_, null or string or bool or sbyte or short or int or float or double) when field.Type is not "date" => value,
         ("date", int days) => DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays(days).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
-        ("date", long days and < 1_000_000) => DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays((int)days).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
+        ("date", long days and < 1_000_000) =>
+            DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays((int)days).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
         ("date" or "datetime", long milliseconds) => Write(field, DateTimeOffset.FromUnixTimeMilliseconds(milliseconds).UtcDateTime),
         ("date" or "datetime", DateTime time) => Write(field, time),
         (_, DateOnly date) => date.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
         (_, TimeOnly time) => time.ToString("HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture),
         (_, BigDecimal number) => System.Text.Json.JsonSerializer.Deserialize<System.Text.Json.JsonElement>(number.ToString()),
         (_, byte[] bytes) => Convert.ToBase64String(bytes),
-        (_, Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?>) => throw new DataException($"The field {field.Name} of {field.Type} cannot take a value with parts."),
+        (_, Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?>) =>
+            throw new DataException($"The field {field.Name} of {field.Type} cannot take a value with parts."),
         _ => value,
     };
 
-    private static string Write(ObjectField field, DateTime time) => time.ToString(field.Type == "date" ? "yyyy-MM-dd" : "yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+    private static string Write(ObjectField field, DateTime time) =>
+        time.ToString(field.Type == "date" ? "yyyy-MM-dd" : "yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
     private Dictionary<string, object?> Writable(Dictionary<string, object?> fields, SObjectOperation operation)
     {
         var result = new Dictionary<string, object?>();
         foreach (var (name, value) in fields)
         {
-            if (Known.Contains(name) || name.Equals(IdName, StringComparison.OrdinalIgnoreCase) || name.Equals(settings.ExternalId, StringComparison.OrdinalIgnoreCase) || settings.Ignored.Contains(name, StringComparer.OrdinalIgnoreCase))
+            if (Known.Contains(name) || name.Equals(IdName, StringComparison.OrdinalIgnoreCase)
+                || name.Equals(settings.ExternalId, StringComparison.OrdinalIgnoreCase)
+                || settings.Ignored.Contains(name, StringComparer.OrdinalIgnoreCase))
             {
                 continue;
             }
 
-            var field = type.Find(name) ?? throw new DataException($"{type.Name} has no field '{name}', or the user may not see it. {SObjectSinkSettings.IgnoredKey} leaves fields out.");
+            var field = type.Find(name)
+                ?? throw new DataException(
+                    $"{type.Name} has no field '{name}', or the user may not see it. {SObjectSinkSettings.IgnoredKey} leaves fields out.");
             var isWritable = operation switch
             {
                 SObjectOperation.Insert => field.IsCreatable,
                 SObjectOperation.Update => field.IsUpdatable,
                 _ => field.IsCreatable && field.IsUpdatable,
             };
-            // Fields that Salesforce fills itself come with the records of its sources.
+            // Skip read-only fields instead of failing: records from the Salesforce sources contain fields that Salesforce fills itself.
             if (isWritable && !(settings.IgnoresReferences && field.Type == "reference") && !(value is null && operation == SObjectOperation.Insert))
             {
                 result[field.Name] = ToJson(field, value);

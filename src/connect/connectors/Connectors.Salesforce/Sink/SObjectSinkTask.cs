@@ -3,12 +3,14 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>Writes records in their order, up to 200 of one kind in a request. What Salesforce refuses is rejected alone.</summary>
+/// <summary>
+/// Writes records in order, with up to 200 of one operation per request. Records that Salesforce refuses are rejected individually.
+/// </summary>
 internal sealed partial class SObjectSinkTask : SinkTask
 {
     private const string Trouble = "Salesforce";
 
-    /// <summary>Those that were written or rejected, where the rest of the records is given again.</summary>
+    /// <summary>The records of the current batch that are already written or rejected, so that a retry skips them.</summary>
     private readonly HashSet<RecordOrigin> _done = [];
 
     private ISinkTaskContext _context = null!;
@@ -49,7 +51,7 @@ internal sealed partial class SObjectSinkTask : SinkTask
         }
     }
 
-    /// <summary>Partitions may come back with other records at these offsets.</summary>
+    /// <summary>Forgets the progress in these partitions, because they may come back with other records at the same offsets.</summary>
     public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
     {
         _done.RemoveWhere(one => partitions.Contains(new SinkPartition(one.Topic, one.Partition)));
@@ -86,7 +88,9 @@ internal sealed partial class SObjectSinkTask : SinkTask
             }
 
             // Salesforce refuses a request that has the same record twice.
-            if (batch.Count > 0 && (batch.Count == SObjectWriter.MostChanges || batch[0].Operation != change.Operation || (change.Id is not null && ids.Contains(change.Id))))
+            if (batch.Count > 0
+                && (batch.Count == SObjectWriter.MostChanges || batch[0].Operation != change.Operation
+                    || (change.Id is not null && ids.Contains(change.Id))))
             {
                 await SendAsync(batch, cancellation);
                 batch.Clear();

@@ -3,7 +3,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>Writes changes of one kind in one request, of which each succeeds or fails alone.</summary>
+/// <summary>Writes changes of one operation in one request. Each change succeeds or fails by itself.</summary>
 internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings settings, ObjectType type)
 {
     /// <summary>Salesforce takes no more in one request.</summary>
@@ -16,16 +16,32 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
         if (operation is SObjectOperation.Insert or SObjectOperation.Upsert)
         {
             var path = operation == SObjectOperation.Insert ? "composite/sobjects" : $"composite/sobjects/{type.Name}/{settings.ExternalId}";
-            return await SendAsync(operation == SObjectOperation.Insert ? HttpMethod.Post : HttpMethod.Patch, path, [.. changes.Select(change => Body(change, operation == SObjectOperation.Upsert ? settings.ExternalId : null, change.Id))], cancellation);
+            return await SendAsync(
+                operation == SObjectOperation.Insert ? HttpMethod.Post : HttpMethod.Patch, path,
+                [.. changes.Select(change => Body(change, operation == SObjectOperation.Upsert ? settings.ExternalId : null, change.Id))],
+                cancellation);
         }
 
-        var ids = settings.ExternalId is null ? changes.ToDictionary(change => change.Id!, change => change.Id!) : await FindIdsAsync(settings.ExternalId, changes, cancellation);
+        var ids = settings.ExternalId is null
+            ? changes.ToDictionary(change => change.Id!, change => change.Id!)
+            : await FindIdsAsync(settings.ExternalId, changes, cancellation);
         var found = changes.Where(change => ids.ContainsKey(change.Id!)).ToList();
         var errors = found.Count == 0 ? [] : operation == SObjectOperation.Update
             ? await SendAsync(HttpMethod.Patch, "composite/sobjects", [.. found.Select(change => Body(change, "id", ids[change.Id!]))], cancellation)
-            : await SendAsync(HttpMethod.Delete, $"composite/sobjects?ids={string.Join(',', found.Select(change => Uri.EscapeDataString(ids[change.Id!])))}&allOrNone=false", null, cancellation);
-        var byChange = new Dictionary<SObjectChange, SalesforceException?>(found.Zip(errors, KeyValuePair.Create), ReferenceEqualityComparer.Instance);
-        return [.. changes.Select(change => byChange.TryGetValue(change, out var error) ? error : new SalesforceException(404, "NOT_FOUND", $"There is no {type.Name} whose {settings.ExternalId} is '{change.Id}'."))];
+            : await SendAsync(
+                HttpMethod.Delete,
+                $"composite/sobjects?ids={string.Join(',', found.Select(change => Uri.EscapeDataString(ids[change.Id!])))}&allOrNone=false",
+                null,
+                cancellation);
+        var byChange = new Dictionary<SObjectChange, SalesforceException?>(
+            found.Zip(errors, KeyValuePair.Create), ReferenceEqualityComparer.Instance);
+        return
+        [
+            .. changes.Select(
+                change => byChange.TryGetValue(change, out var error)
+                    ? error
+                    : new SalesforceException(404, "NOT_FOUND", $"There is no {type.Name} whose {settings.ExternalId} is '{change.Id}'."))
+        ];
     }
 
     private Dictionary<string, object?> Body(SObjectChange change, string? idField, string? id)
@@ -44,9 +60,11 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
         return body;
     }
 
-    private async Task<IReadOnlyList<SalesforceException?>> SendAsync(HttpMethod method, string path, IReadOnlyList<object>? records, CancellationToken cancellation)
+    private async Task<IReadOnlyList<SalesforceException?>> SendAsync(
+        HttpMethod method, string path, IReadOnlyList<object>? records, CancellationToken cancellation)
     {
-        using var answer = await client.CallAsync(method, path, records is null ? null : new Dictionary<string, object> { ["allOrNone"] = false, ["records"] = records }, cancellation);
+        using var answer = await client.CallAsync(
+            method, path, records is null ? null : new Dictionary<string, object> { ["allOrNone"] = false, ["records"] = records }, cancellation);
         return [.. answer.RootElement.EnumerateArray().Select(ErrorOf)];
     }
 
@@ -59,22 +77,38 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
 
         var error = result.GetProperty("errors")[0];
         var code = error.GetProperty("statusCode").GetString()!;
-        var fields = error.TryGetProperty("fields", out var names) && names.GetArrayLength() > 0 ? $" ({string.Join(", ", names.EnumerateArray())})" : "";
+        var fields = error.TryGetProperty("fields", out var names) && names.GetArrayLength() > 0
+            ? $" ({string.Join(", ", names.EnumerateArray())})"
+            : "";
         return new SalesforceException(200, code, $"Salesforce refuses the record: {code}: {error.GetProperty("message").GetString()}{fields}");
     }
 
-    /// <summary>Only upserts know external ids. For the others, Salesforce's own ids are asked for.</summary>
-    private async Task<Dictionary<string, string>> FindIdsAsync(string externalId, IReadOnlyList<SObjectChange> changes, CancellationToken cancellation)
+    /// <summary>Looks up Salesforce's own ids for updates and deletes, because only upserts accept external ids.</summary>
+    private async Task<Dictionary<string, string>> FindIdsAsync(
+        string externalId, IReadOnlyList<SObjectChange> changes, CancellationToken cancellation)
     {
         var isNumber = type.Find(externalId)?.Type is "double" or "int";
-        var wanted = changes.Select(change => isNumber ? NumberOf(change.Id!) : $"'{change.Id!.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "\\'", StringComparison.Ordinal)}'").Distinct();
-        using var answer = await client.CallAsync(HttpMethod.Get, $"query/?q={Uri.EscapeDataString($"SELECT Id,{externalId} FROM {type.Name} WHERE {externalId} IN ({string.Join(',', wanted)})")}", null, cancellation);
-        var byExternalId = answer.RootElement.GetProperty("records").EnumerateArray().ToLookup(record => TextOf(record.GetProperty(externalId)), record => record.GetProperty("Id").GetString()!, StringComparer.OrdinalIgnoreCase);
-        return changes.Select(change => change.Id!).Distinct().Where(id => byExternalId.Contains(isNumber ? NumberOf(id) : id)).ToDictionary(id => id, id => byExternalId[isNumber ? NumberOf(id) : id].First());
+        var wanted = changes.Select(
+            change => isNumber
+                ? NumberOf(change.Id!)
+                : $"'{change.Id!.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "\\'", StringComparison.Ordinal)}'").Distinct();
+        using var answer = await client.CallAsync(
+            HttpMethod.Get,
+            $"query/?q={Uri.EscapeDataString($"SELECT Id,{externalId} FROM {type.Name} WHERE {externalId} IN ({string.Join(',', wanted)})")}",
+            null,
+            cancellation);
+        var byExternalId = answer.RootElement.GetProperty("records").EnumerateArray()
+            .ToLookup(
+                record => TextOf(record.GetProperty(externalId)), record => record.GetProperty("Id").GetString()!, StringComparer.OrdinalIgnoreCase);
+        return changes.Select(change => change.Id!).Distinct().Where(id => byExternalId.Contains(isNumber ? NumberOf(id) : id))
+            .ToDictionary(id => id, id => byExternalId[isNumber ? NumberOf(id) : id].First());
     }
 
     private static string TextOf(JsonElement value) => value.ValueKind == JsonValueKind.Number ? NumberOf(value.GetRawText()) : value.ToString();
 
-    /// <summary>1 and 1.0 are the same number.</summary>
-    private static string NumberOf(string text) => double.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number) ? number.ToString("R", System.Globalization.CultureInfo.InvariantCulture) : throw new DataException($"'{text}' is no number.");
+    /// <summary>Normalizes a number, so that 1 and 1.0 are equal.</summary>
+    private static string NumberOf(string text) =>
+        double.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number)
+            ? number.ToString("R", System.Globalization.CultureInfo.InvariantCulture)
+            : throw new DataException($"'{text}' is no number.");
 }

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>Writes records into one type of Salesforce's.</summary>
+/// <summary>Writes records to one Salesforce object type.</summary>
 [Plugin("io.confluent.salesforce.SalesforceSObjectSinkConnector")]
 public sealed class SalesforceSObjectSinkConnector : SinkConnector
 {
@@ -31,7 +31,8 @@ public sealed class SalesforceSObjectSinkConnector : SinkConnector
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) => new([.. Enumerable.Repeat(_settings, max)]);
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+        new([.. Enumerable.Repeat(_settings, max)]);
 
     public override SinkTask CreateTask() => new SObjectSinkTask();
 }
