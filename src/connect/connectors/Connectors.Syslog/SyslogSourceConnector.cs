@@ -25,16 +25,40 @@ public sealed class SyslogSourceConnector : SourceConnector
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Port, ConfigType.Int, "The port to listen on. Devices send to 514, for which the program needs special rights.") { IsRequired = true, Importance = ConfigImportance.High, Group = "Listener", FindProblem = value => (int)value is < 1 or > 65535 ? "Value must be between 1 and 65535" : null },
-        new(Protocol, ConfigType.String, "How messages come.") { Default = "UDP", Importance = ConfigImportance.High, Group = "Listener", AllowedValues = ["UDP", "TCP", "TCPSSL"] },
-        new(Address, ConfigType.String, "The address of this machine to listen on: 0.0.0.0 for all of them.") { Default = "127.0.0.1", Group = "Listener", FindProblem = value => IPAddress.TryParse((string)value, out _) ? null : "An IP address is needed" },
-        new(Topic, ConfigType.String, "The topic that the messages go to.") { Default = "syslog", Importance = ConfigImportance.High, Group = "Messages" },
-        new(OldTopic, ConfigType.String, "The old name of topic.") { Importance = ConfigImportance.Low, Group = "Messages", IsVisible = config => config.Find(OldTopic) is not null },
-        new(Zone, ConfigType.String, "The time zone of messages that name none, such as Europe/Oslo. Left out, that of this machine.") { Group = "Messages", FindProblem = value => TimeZoneInfo.TryFindSystemTimeZoneById((string)value, out _) ? null : "There is no such time zone" },
+        new(Port, ConfigType.Int, "The port to listen on. Devices send to 514, for which the program needs special rights.")
+        {
+            IsRequired = true, Importance = ConfigImportance.High, Group = "Listener",
+            FindProblem = value => (int)value is < 1 or > 65535 ? "Value must be between 1 and 65535" : null
+        },
+        new(Protocol, ConfigType.String, "How messages come.")
+        {
+            Default = "UDP", Importance = ConfigImportance.High, Group = "Listener", AllowedValues = ["UDP", "TCP", "TCPSSL"]
+        },
+        new(Address, ConfigType.String, "The address of this machine to listen on: 0.0.0.0 for all of them.")
+        {
+            Default = "127.0.0.1", Group = "Listener",
+            FindProblem = value => IPAddress.TryParse((string)value, out _) ? null : "An IP address is needed"
+        },
+        new(Topic, ConfigType.String, "The topic that the messages go to.")
+        {
+            Default = "syslog", Importance = ConfigImportance.High, Group = "Messages"
+        },
+        new(OldTopic, ConfigType.String, "The old name of topic.")
+        {
+            Importance = ConfigImportance.Low, Group = "Messages", IsVisible = config => config.Find(OldTopic) is not null
+        },
+        new(Zone, ConfigType.String, "The time zone of messages that name none, such as Europe/Oslo. Left out, that of this machine.")
+        {
+            Group = "Messages",
+            FindProblem = value => TimeZoneInfo.TryFindSystemTimeZoneById((string)value, out _) ? null : "There is no such time zone"
+        },
         new(Chain, ConfigType.String, "For TCPSSL: a PEM file with the certificate and those that it is signed with.") { Group = "TLS" },
         new(Key, ConfigType.String, "For TCPSSL: a PEM file with the private key.") { Group = "TLS" },
         new(KeySecret, ConfigType.Password, "The password of the private key.") { Group = "TLS" },
-        new(Names, ConfigType.Boolean, "Not supported: remoteAddress has the address of the sender.") { Default = "false", Importance = ConfigImportance.Low, Group = "Listener" },
+        new(Names, ConfigType.Boolean, "Not supported: remoteAddress has the address of the sender.")
+        {
+            Default = "false", Importance = ConfigImportance.Low, Group = "Listener"
+        },
     ];
 
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
@@ -75,7 +99,8 @@ public sealed class SyslogSourceConnector : SourceConnector
         }
     }
 
-    internal static string TopicOf(ConfigValues config) => config.Settings.GetValueOrDefault(Topic) is null && config.Find(OldTopic) is { } old ? old : config.GetString(Topic);
+    internal static string TopicOf(ConfigValues config) =>
+        config.Settings.GetValueOrDefault(Topic) is null && config.Find(OldTopic) is { } old ? old : config.GetString(Topic);
 
     /// <returns>Null for plain text.</returns>
     /// <exception cref="ConfigException">A file cannot be read.</exception>
@@ -94,11 +119,17 @@ public sealed class SyslogSourceConnector : SourceConnector
 
         try
         {
-            using var own = config.Find(KeySecret) is { } password && !string.IsNullOrWhiteSpace(password) ? X509Certificate2.CreateFromEncryptedPemFile(chain, password, key) : X509Certificate2.CreateFromPemFile(chain, key);
+            using var own = config.Find(KeySecret) is { } password && !string.IsNullOrWhiteSpace(password)
+                ? X509Certificate2.CreateFromEncryptedPemFile(chain, password, key)
+                : X509Certificate2.CreateFromPemFile(chain, key);
             X509Certificate2Collection others = [];
             others.ImportFromPemFile(chain);
-            // Windows takes no key that lives in memory alone.
-            return new SslServerAuthenticationOptions { ServerCertificateContext = SslStreamCertificateContext.Create(X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null), others, offline: true) };
+            // Load the key again from PKCS #12, because TLS on Windows does not accept a key that exists only in memory.
+            return new SslServerAuthenticationOptions
+            {
+                ServerCertificateContext = SslStreamCertificateContext.Create(
+                    X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null), others, offline: true)
+            };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {

@@ -3,7 +3,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Syslog;
 
-/// <summary>Makes a record of each message. One that cannot be read is a record too, with its text.</summary>
+/// <summary>Converts each message to a record. A message that cannot be parsed also becomes a record, with its raw text.</summary>
 internal sealed class SyslogSourceTask : SourceTask
 {
     private const int MostRecords = 2000;
@@ -22,8 +22,11 @@ internal sealed class SyslogSourceTask : SourceTask
         var (protocol, port) = (config.GetString(SyslogSourceConnector.Protocol).ToUpperInvariant(), config.GetInt(SyslogSourceConnector.Port));
         _partition = new Dictionary<string, object?> { ["listener"] = $"{protocol}:{port}" };
         _topic = SyslogSourceConnector.TopicOf(config);
-        _parser = new SyslogParser(config.Find(SyslogSourceConnector.Zone) is { } zone ? TimeZoneInfo.FindSystemTimeZoneById(zone) : TimeZoneInfo.Local);
-        _listener = new SyslogListener(new IPEndPoint(IPAddress.Parse(config.GetString(SyslogSourceConnector.Address)), port), protocol != "UDP", SyslogSourceConnector.TlsOf(config), _messages, context.Logger);
+        _parser = new SyslogParser(
+            config.Find(SyslogSourceConnector.Zone) is { } zone ? TimeZoneInfo.FindSystemTimeZoneById(zone) : TimeZoneInfo.Local);
+        _listener = new SyslogListener(
+            new IPEndPoint(IPAddress.Parse(config.GetString(SyslogSourceConnector.Address)), port), protocol != "UDP",
+            SyslogSourceConnector.TlsOf(config), _messages, context.Logger);
         return Task.CompletedTask;
     }
 
@@ -51,6 +54,8 @@ internal sealed class SyslogSourceTask : SourceTask
     private SourceRecord RecordOf(Received received)
     {
         var message = _parser.Parse(received.Bytes, received.Time);
-        return new SourceRecord(_partition, NoOffset, _topic, SyslogMessage.Schema, message.ToStruct(received.From, received.Time), Schema.String, message.Host ?? received.From, Timestamp: received.Time);
+        return new SourceRecord(
+            _partition, NoOffset, _topic, SyslogMessage.Schema, message.ToStruct(received.From, received.Time), Schema.String,
+            message.Host ?? received.From, Timestamp: received.Time);
     }
 }

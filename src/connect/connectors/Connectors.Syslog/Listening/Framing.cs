@@ -3,17 +3,17 @@ using System.Buffers.Text;
 
 namespace Milena.Connectors.Syslog;
 
-/// <summary>Divides a stream into messages, in both ways of RFC 6587: the length before the message, or the end of a line behind it.</summary>
+/// <summary>Splits a stream into messages, with both framings of RFC 6587: a length before the message, or a line end after it.</summary>
 internal static class Framing
 {
-    /// <summary>Longer messages are divided.</summary>
+    /// <summary>Longer messages are split.</summary>
     public const int MostBytes = 256 << 10;
 
-    /// <summary>Digits of a length, and the space behind them.</summary>
+    /// <summary>The maximum length of a prefix: the digits and the space after them.</summary>
     private const int LongestPrefix = 8;
 
-    /// <param name="buffer">Afterwards what is left.</param>
-    /// <param name="isEnd">Whether nothing follows: then the rest is a message.</param>
+    /// <param name="buffer">On return, the bytes that remain.</param>
+    /// <param name="isEnd">Whether the stream has ended. The remaining bytes are then a message.</param>
     /// <returns>False where more bytes are needed.</returns>
     public static bool TryRead(ref ReadOnlySequence<byte> buffer, bool isEnd, out ReadOnlySequence<byte> message)
     {
@@ -27,7 +27,7 @@ internal static class Framing
         {
             if (prefix == 0)
             {
-                // It may become a length.
+                // Wait for more bytes: these may turn out to be a length prefix.
                 return false;
             }
 
@@ -60,7 +60,10 @@ internal static class Framing
         return true;
     }
 
-    /// <summary>A length is a number with a space and the priority behind it. Lines may begin with numbers too.</summary>
+    /// <summary>
+    /// Reads a length prefix: a number followed by a space and the start of the priority. The number alone is not enough, because lines
+    /// may start with one too.
+    /// </summary>
     /// <param name="prefix">The bytes before the message; 0 where it is not yet known.</param>
     /// <returns>False where there is no length.</returns>
     private static bool TryReadLength(ReadOnlySequence<byte> buffer, bool isEnd, out int prefix, out int length)

@@ -27,7 +27,7 @@ internal sealed class ReceivedMessages
         await _messages.Writer.WriteAsync(message, cancellation);
     }
 
-    /// <summary>The next messages. It comes back with none when there are none for so long.</summary>
+    /// <summary>The next messages; empty if none come within the given time.</summary>
     public async ValueTask<IReadOnlyList<Received>> TakeAsync(int most, TimeSpan patience, CancellationToken cancellation)
     {
         if (!_messages.Reader.TryPeek(out _))

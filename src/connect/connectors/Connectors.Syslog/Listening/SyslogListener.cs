@@ -17,7 +17,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
     private const int MostConnections = 1000;
     private const int LongestDatagram = 65_535;
 
-    /// <summary>Senders come all at once when something has happened.</summary>
+    /// <summary>A large receive buffer, because devices all send at once during an incident.</summary>
     private const int DatagramBuffer = 8 << 20;
 
     private static readonly TimeSpan HandshakePatience = TimeSpan.FromSeconds(10);
@@ -33,7 +33,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
 
     /// <param name="isStream">TCP rather than UDP.</param>
     /// <param name="tls">Null for plain text.</param>
-    /// <exception cref="ConnectException">The port cannot be had.</exception>
+    /// <exception cref="ConnectException">The port cannot be bound.</exception>
     public SyslogListener(IPEndPoint address, bool isStream, SslServerAuthenticationOptions? tls, ReceivedMessages messages, ILogger log)
     {
         (_messages, _tls, _log) = (messages, tls, log);
@@ -78,7 +78,8 @@ internal sealed partial class SyslogListener : IAsyncDisposable
         while (true)
         {
             var datagram = await _socket.ReceiveFromAsync(buffer, SocketFlags.None, anyone, _ending.Token);
-            await _messages.AddAsync(new Received(buffer[..datagram.ReceivedBytes], NameOf(datagram.RemoteEndPoint), DateTimeOffset.UtcNow), _ending.Token);
+            await _messages.AddAsync(
+                new Received(buffer[..datagram.ReceivedBytes], NameOf(datagram.RemoteEndPoint), DateTimeOffset.UtcNow), _ending.Token);
         }
     }
 
@@ -128,7 +129,8 @@ internal sealed partial class SyslogListener : IAsyncDisposable
                 }
             }
         }
-        catch (Exception e) when (e is IOException or SocketException or AuthenticationException or OperationCanceledException && !_ending.IsCancellationRequested)
+        catch (Exception e)
+            when (e is IOException or SocketException or AuthenticationException or OperationCanceledException && !_ending.IsCancellationRequested)
         {
             Lost(_log, from, e.GetBaseException().Message);
         }
@@ -143,7 +145,8 @@ internal sealed partial class SyslogListener : IAsyncDisposable
         return stream;
     }
 
-    private static string NameOf(EndPoint? sender) => sender is not IPEndPoint ip ? "" : (ip.Address.IsIPv4MappedToIPv6 ? ip.Address.MapToIPv4() : ip.Address).ToString();
+    private static string NameOf(EndPoint? sender) =>
+        sender is not IPEndPoint ip ? "" : (ip.Address.IsIPv4MappedToIPv6 ? ip.Address.MapToIPv4() : ip.Address).ToString();
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The connection of {Sender} is refused: there are {Most} already")]
     private static partial void TooMany(ILogger log, string sender, int most);

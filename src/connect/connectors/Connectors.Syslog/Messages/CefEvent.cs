@@ -4,13 +4,17 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Connectors.Syslog;
 
-/// <summary>An event in the Common Event Format of security devices: <c>CEF:0|vendor|product|version|id|name|severity|key=value key=value</c>.</summary>
-internal sealed partial record CefEvent(int? Version, string Vendor, string Product, string ProductVersion, string ClassId, string Name, string Severity, IReadOnlyDictionary<object, object?> Extension)
+/// <summary>
+/// An event in the Common Event Format of security devices: <c>CEF:0|vendor|product|version|id|name|severity|key=value key=value</c>.
+/// </summary>
+internal sealed partial record CefEvent(
+    int? Version, string Vendor, string Product, string ProductVersion, string ClassId, string Name, string Severity,
+    IReadOnlyDictionary<object, object?> Extension)
 {
     public const string Begin = "CEF:";
     private const int HeaderFields = 7;
 
-    /// <returns>Null where the text is no such event.</returns>
+    /// <returns>Null if the text is not a CEF event.</returns>
     public static CefEvent? TryParse(string text)
     {
         if (!text.StartsWith(Begin, StringComparison.Ordinal))
@@ -40,15 +44,17 @@ internal sealed partial record CefEvent(int? Version, string Vendor, string Prod
 
         if (fields.Count == HeaderFields - 1 && at == text.Length)
         {
-            // There is no extension, nor the line before it.
+            // The event has no extension, and omits the bar before it.
             fields.Add(field.ToString());
         }
 
         return fields.Count < HeaderFields ? null
-            : new CefEvent(int.TryParse(fields[0], NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version : null, fields[1], fields[2], fields[3], fields[4], fields[5], fields[6], ReadExtension(text[at..]));
+            : new CefEvent(
+                int.TryParse(fields[0], NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version : null, fields[1], fields[2],
+                fields[3], fields[4], fields[5], fields[6], ReadExtension(text[at..]));
     }
 
-    /// <summary>Values have spaces, and end where the next key begins.</summary>
+    /// <summary>Reads the key-value pairs. A value may contain spaces, and ends where the next key begins.</summary>
     private static Dictionary<object, object?> ReadExtension(string text)
     {
         var values = new Dictionary<object, object?>();
@@ -57,7 +63,8 @@ internal sealed partial record CefEvent(int? Version, string Vendor, string Prod
         {
             var from = keys[i].Index + keys[i].Length;
             var value = text[from..(i + 1 < keys.Count ? keys[i + 1].Index : text.Length)].TrimEnd(' ');
-            values[keys[i].Groups["key"].Value] = Escape().Replace(value, match => match.Value[1] switch { 'n' => "\n", 'r' => "\r", var other => other.ToString() });
+            values[keys[i].Groups["key"].Value] =
+                Escape().Replace(value, match => match.Value[1] switch { 'n' => "\n", 'r' => "\r", var other => other.ToString() });
         }
 
         return values;

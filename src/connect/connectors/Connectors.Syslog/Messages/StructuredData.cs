@@ -5,7 +5,7 @@ namespace Milena.Connectors.Syslog;
 /// <summary>The data that RFC 5424 puts before the text: <c>[origin ip="10.0.0.1" software="su"][meta sequenceId="7"]</c>.</summary>
 internal static class StructuredData
 {
-    /// <param name="at">Where it begins; afterwards the place behind it.</param>
+    /// <param name="at">The start position; on return, the position after the data.</param>
     /// <returns>False where the text has another form.</returns>
     public static bool TryRead(string text, ref int at, out Dictionary<object, object?>? elements)
     {
@@ -75,7 +75,7 @@ internal static class StructuredData
                 value.Append(text[i]);
             }
 
-            // The end of the value. A name may stand there several times.
+            // Skip the closing quote. The values of a repeated name are joined with commas.
             i++;
             values[name] = values.TryGetValue(name, out var before) ? $"{before},{value}" : value.ToString();
         }

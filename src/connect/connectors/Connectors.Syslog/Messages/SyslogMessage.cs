@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Syslog;
 
-/// <summary>What one message says. Null stands for what it does not say.</summary>
+/// <summary>The content of one message. Absent fields are null.</summary>
 /// <param name="Type">RFC3164, RFC5424, CEF, or UNKNOWN for a text in which nothing was recognized.</param>
 internal sealed record SyslogMessage(string Type, string RawMessage, string Message)
 {
@@ -60,7 +60,7 @@ internal sealed record SyslogMessage(string Type, string RawMessage, string Mess
 
     public CefEvent? Event { get; init; }
 
-    /// <param name="received">Stands for a time that the message does not say.</param>
+    /// <param name="received">Used if the message has no time.</param>
     public Struct ToStruct(string remoteAddress, DateTimeOffset received) => new(Schema)
     {
         ["date"] = (Date ?? received).UtcDateTime,

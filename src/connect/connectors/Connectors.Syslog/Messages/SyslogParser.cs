@@ -6,8 +6,8 @@ using System.Text.Unicode;
 
 namespace Milena.Connectors.Syslog;
 
-/// <summary>Reads messages as devices really send them. RFC 3164 describes what was seen in 2001, and few keep to it.</summary>
-/// <param name="zone">Of times that name none.</param>
+/// <summary>Parses messages as devices really send them. RFC 3164 only describes what was seen in 2001, and few devices follow it.</summary>
+/// <param name="zone">The zone of times that name none.</param>
 internal sealed partial class SyslogParser(TimeZoneInfo zone)
 {
     private const int HighestPriority = 191;
@@ -19,12 +19,15 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
 
     private static readonly string[] Months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
-    /// <param name="received">Tells the year, where the message does not.</param>
+    /// <param name="received">Gives the year if the message has none.</param>
     public SyslogMessage Parse(ReadOnlySpan<byte> bytes, DateTimeOffset received)
     {
         var raw = TextOf(bytes);
         var at = 0;
-        int? priority = Priority().Match(raw) is { Success: true } match && int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture) is var value and <= HighestPriority ? value : null;
+        int? priority = Priority().Match(raw) is { Success: true } match
+                && int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture) is var value and <= HighestPriority
+            ? value
+            : null;
         if (priority is not null)
         {
             at = raw.IndexOf('>') + 1;
@@ -34,7 +37,7 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
         return message with { Facility = priority >> 3, Level = priority & 7 };
     }
 
-    /// <summary>Programs that know nothing of UTF-8 mostly write Latin-1, in which each byte is a character.</summary>
+    /// <summary>Decodes UTF-8, or else Latin-1, which most programs without UTF-8 write and in which every byte is a character.</summary>
     private static string TextOf(ReadOnlySpan<byte> bytes)
     {
         bytes = bytes.StartsWith(Encoding.UTF8.Preamble) ? bytes[Encoding.UTF8.Preamble.Length..] : bytes;
@@ -76,11 +79,11 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
         var next = header.Index + header.Length;
         if (!StructuredData.TryRead(raw, ref next, out var data))
         {
-            // What is wrong there stays in the text.
+            // Keep malformed structured data as part of the text.
             next = header.Index + header.Length;
         }
 
-        // A mark before the text says that it is UTF-8.
+        // Remove the byte order mark that marks the text as UTF-8.
         var text = raw[next..].TrimStart(' ').TrimStart('\uFEFF');
         var cef = CefEvent.TryParse(text);
         return new SyslogMessage(cef is null ? SyslogMessage.Rfc5424 : SyslogMessage.Cef, raw, text)
@@ -113,7 +116,7 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
             (date, at) = (other, iso.Index + iso.Length);
         }
 
-        // Only behind a time is the next word a host. It is none where it is the tag already.
+        // The next word is a host only after a time, and only if it is not the tag.
         if (date is not null && host is null && HostName().Match(raw, at) is { Success: true } name)
         {
             (host, at) = (name.Groups[1].Value, name.Index + name.Length);
@@ -151,7 +154,8 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
             return null;
         }
 
-        // Without a year, it is the last such day: at New Year, a message of December is of the old year. Clocks may be fast.
+        // Without a year, choose the latest such day that is not in the future, allowing for fast clocks. At New Year, a message from
+        // December is from the old year.
         int[] years = given.Length > 0 ? [int.Parse(given, CultureInfo.InvariantCulture)] : [received.Year + 1, received.Year, received.Year - 1];
         foreach (var year in years.Where(year => day >= 1 && day <= DateTime.DaysInMonth(year, month)))
         {
@@ -175,19 +179,30 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
             : In(time.DateTime, "");
     }
 
-    /// <param name="named">Names such as CET mean several zones: they are taken as the one of the settings.</param>
+    /// <param name="named">The zone in the message. Names such as CET are ambiguous, so the configured zone is used for them.</param>
     private DateTimeOffset In(DateTime time, string named) => named is "UTC" or "GMT" or "Z" ? new DateTimeOffset(time, TimeSpan.Zero)
-        : named.Length > 0 && named[0] is '+' or '-' && DateTimeOffset.TryParse($"{time:yyyy-MM-dd'T'HH:mm:ss.fffffff}{named}", CultureInfo.InvariantCulture, out var exact) ? exact
+        : named.Length > 0 && named[0] is '+' or '-'
+            && DateTimeOffset.TryParse($"{time:yyyy-MM-dd'T'HH:mm:ss.fffffff}{named}", CultureInfo.InvariantCulture, out var exact)
+            ? exact
         : new DateTimeOffset(time, zone.GetUtcOffset(time));
 
     [GeneratedRegex(@"\A<(\d{1,3})>")]
     private static partial Regex Priority();
 
-    [GeneratedRegex(@"\G(?<version>[1-9]\d{0,2}) (?<time>-|\d{4}-\d\d-\d\dT\S{8,40}) (?<host>\S{1,255}) (?<app>\S{1,255}) (?<process>\S{1,255}) (?<id>\S{1,255}) ")]
+    [
+        GeneratedRegex(
+            @"\G(?<version>[1-9]\d{0,2}) (?<time>-|\d{4}-\d\d-\d\dT\S{8,40}) (?<host>\S{1,255}) (?<app>\S{1,255}) (?<process>\S{1,255}) (?<id>\S{1,255}) ")
+    ]
     private static partial Regex Header5424();
 
-    /// <summary>Cisco's devices put a number and their name before the time, a star where the clock is not set, and a colon behind it. Others add the year or the zone.</summary>
-    [GeneratedRegex(@"\G *(?:\d{1,10}: ?)?(?:(?<origin>[\w.-]{1,255}): )?[*.]?(?<month>Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec) {1,2}(?<day>\d{1,2}) (?:(?<year>\d{4}) )?(?<clock>\d{1,2}:\d\d:\d\d(?:\.\d{1,7})?)(?: (?<year>(?:19|20)\d\d)(?= ))?(?: (?<zone>UTC|GMT|Z|[+-]\d\d:?\d\d)(?=[ :])| [A-Z]{3,5}(?=:))?(?:: ?| |$)")]
+    /// <summary>
+    /// Matches a BSD time. Cisco devices put a number and their name before it, a star if the clock is not set, and a colon after it. Other devices
+    /// add the year or the zone.
+    /// </summary>
+    [
+        GeneratedRegex(
+            @"\G *(?:\d{1,10}: ?)?(?:(?<origin>[\w.-]{1,255}): )?[*.]?(?<month>Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec) {1,2}(?<day>\d{1,2}) (?:(?<year>\d{4}) )?(?<clock>\d{1,2}:\d\d:\d\d(?:\.\d{1,7})?)(?: (?<year>(?:19|20)\d\d)(?= ))?(?: (?<zone>UTC|GMT|Z|[+-]\d\d:?\d\d)(?=[ :])| [A-Z]{3,5}(?=:))?(?:: ?| |$)")
+    ]
     private static partial Regex BsdTime();
 
     [GeneratedRegex(@"\G *(?<time>\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d{1,9})?(?:Z|[+-]\d\d:?\d\d)?)(?:: ?| |$)")]
