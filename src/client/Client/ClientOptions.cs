@@ -13,19 +13,21 @@ public sealed record ClientOptions
     /// <summary>How long a broker may take over one request (<c>request.timeout.ms</c>).</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long a call may take, with all that is tried again (<c>default.api.timeout.ms</c>).</summary>
+    /// <summary>How long a call may take, including all retries (<c>default.api.timeout.ms</c>).</summary>
     public TimeSpan CallTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>How old the client's knowledge of leaders may get (<c>metadata.max.age.ms</c>).</summary>
     public TimeSpan MetadataMaxAge { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>The wait before the first repetition, which doubles with each (<c>retry.backoff.ms</c>).</summary>
+    /// <summary>The wait before the first retry; it doubles with each further retry (<c>retry.backoff.ms</c>).</summary>
     public TimeSpan RetryBackoff { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The longest of these waits (<c>retry.backoff.max.ms</c>).</summary>
     public TimeSpan RetryBackoffMax { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Whether brokers may create a topic when a producer or consumer first asks for it, if their settings say so (<c>allow.auto.create.topics</c>).</summary>
+    /// <summary>
+    /// Whether brokers may create a topic when a producer or consumer first asks for it, if their settings say so (<c>allow.auto.create.topics</c>).
+    /// </summary>
     public bool AllowTopicCreation { get; init; } = true;
 
     /// <summary>TLS and the login on connections over TCP (<c>security.protocol</c>); null for plain connections without a login.</summary>

@@ -2,8 +2,14 @@ using System.Buffers;
 
 namespace Milena.Client;
 
-/// <summary>A serde that needs more than a value or its bytes: the topic or the headers of the record, or something that has to be fetched first, such as a schema.</summary>
-/// <remarks>Producers and consumers await a preparation before they call the method that it is for. Preparing is to cost nothing when all is there: it then returns a completed task.</remarks>
+/// <summary>
+/// A serde that needs more than a value or its bytes: the topic or the headers of the record, or something that has to be fetched
+/// first, such as a schema.
+/// </summary>
+/// <remarks>
+/// Producers and consumers await the preparation before they write or read. If nothing needs to be fetched, it should return a
+/// completed task at no cost.
+/// </remarks>
 public interface IRecordSerde<T> : ISerde<T>
 {
     /// <summary>Fetches what writing this value needs.</summary>
@@ -13,18 +19,22 @@ public interface IRecordSerde<T> : ISerde<T>
     /// <summary>Appends the value's bytes. May change the record's headers.</summary>
     void Write(T value, IBufferWriter<byte> destination, ref RecordPart part);
 
-    /// <summary>Fetches what reading these bytes needs. Bytes that cannot be read at all are left to <see cref="Read(ReadOnlySpan{byte}, RecordPart)"/>, which refuses them.</summary>
+    /// <summary>
+    /// Fetches what reading these bytes needs. Bytes that cannot be read at all are left to
+    /// <see cref="Read(ReadOnlySpan{byte}, RecordPart)"/>, which refuses them.
+    /// </summary>
     /// <exception cref="Exception">The consumer's caller gets it, and the next call begins with the same record again.</exception>
     ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default);
 
-    /// <exception cref="FormatException">The bytes are no value of that type. Other exceptions do as well.</exception>
+    /// <exception cref="FormatException">The bytes are not a value of this type. Other exception types are allowed too.</exception>
     T Read(ReadOnlySpan<byte> bytes, RecordPart part);
 
     void ISerde<T>.Write(T value, IBufferWriter<byte> destination) => throw NoRecord();
 
     T ISerde<T>.Read(ReadOnlySpan<byte> bytes) => throw NoRecord();
 
-    private NotSupportedException NoRecord() => new($"{GetType().Name} has to know the record that a key or value belongs to: call the methods that are given a {nameof(RecordPart)}.");
+    private NotSupportedException NoRecord() =>
+        new($"{GetType().Name} has to know the record that a key or value belongs to: call the methods that are given a {nameof(RecordPart)}.");
 }
 
 /// <summary>The record whose key or value is written or read.</summary>
@@ -37,7 +47,7 @@ public struct RecordPart(string topic, bool isKey, IReadOnlyList<KeyValuePair<st
 
     public IReadOnlyList<KeyValuePair<string, byte[]?>> Headers { get; private set; } = headers ?? [];
 
-    /// <summary>The last header of a name, as other clients choose; null where there is none.</summary>
+    /// <summary>The value of the last header with this name, as in other clients; null if there is none.</summary>
     public readonly byte[]? FindHeader(string name)
     {
         for (var i = Headers.Count - 1; i >= 0; i--)
@@ -72,7 +82,7 @@ public struct RecordPart(string topic, bool isKey, IReadOnlyList<KeyValuePair<st
     }
 }
 
-/// <summary>Begins preparations, and tells whether they have to be waited for.</summary>
+/// <summary>Starts the preparations of serdes, and reports whether they must be awaited.</summary>
 internal static class Preparation
 {
     /// <returns>Null when writing can begin.</returns>
@@ -98,7 +108,7 @@ internal static class Preparation
     {
         try
         {
-            // A caller that stops waiting finds with its next call what was fetched meanwhile.
+            // Do not cancel the preparation: if the caller cancels its wait, its next call can use what was fetched meanwhile.
             return Pending(serde.PrepareToReadAsync(bytes, part, CancellationToken.None));
         }
         catch (Exception e)

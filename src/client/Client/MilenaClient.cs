@@ -5,7 +5,9 @@ using Milena.Wire;
 
 namespace Milena.Client;
 
-/// <summary>A client of a Milena cluster, or of any other that speaks Kafka's protocol. Safe for any number of threads; make one for an application.</summary>
+/// <summary>
+/// A client of a Milena cluster, or of any other that speaks Kafka's protocol. Safe for any number of threads; make one for an application.
+/// </summary>
 public sealed class MilenaClient : IAsyncDisposable
 {
     private const int DefaultPort = 9092;
@@ -28,8 +30,8 @@ public sealed class MilenaClient : IAsyncDisposable
 
     /// <summary>Makes a client. Nothing is connected before the first call.</summary>
     /// <param name="addresses">
-    /// One or more brokers of the cluster, with commas in between: <c>host:port</c> for any Kafka-compatible cluster, whose port is 9092 where it is left out, or
-    /// <c>akka.tcp://milena@host:4053</c> for nodes of Milena over Akka remoting.
+    /// One or more brokers of the cluster, separated by commas: <c>host:port</c> for any Kafka-compatible cluster, whose port is 9092 where it is
+    /// left out, or <c>akka.tcp://milena@host:4053</c> for nodes of Milena over Akka remoting.
     /// </param>
     /// <exception cref="FormatException">An address cannot be read, or they are of both kinds.</exception>
     public static MilenaClient Connect(string addresses, ClientOptions? options = null)
@@ -43,17 +45,20 @@ public sealed class MilenaClient : IAsyncDisposable
 
         if (overAkka.Count < all.Length)
         {
-            throw new FormatException($"'{addresses}' mixes addresses for Akka remoting (akka.tcp://…) with addresses of Kafka listeners (host:port). Give those of one kind.");
+            throw new FormatException(
+                $"'{addresses}' mixes addresses for Akka remoting (akka.tcp://…) with addresses of Kafka listeners (host:port). "
+                    + "Give those of one kind.");
         }
 
         return overAkka.TrueForAll(address => address.System == overAkka[0].System)
-            ? new MilenaClient(new ClusterLink(new RemotingCarrier(overAkka[0].System), [.. overAkka.Select((address, index) => new BrokerView(-1 - index, address.Host, address.Port))], options ?? new ClientOptions()))
+            ? new MilenaClient(new ClusterLink(new RemotingCarrier(overAkka[0].System),
+                [.. overAkka.Select((address, index) => new BrokerView(-1 - index, address.Host, address.Port))], options ?? new ClientOptions()))
             : throw new FormatException($"'{addresses}' names actor systems of different names. The nodes of one cluster have the same.");
     }
 
-    /// <summary>Makes a client that reaches its cluster in a way of the caller's choice, which ends with the client.</summary>
-    /// <remarks>An application that is trimmed and uses this alone, with a <see cref="TcpCarrier"/>, does not carry Akka with it.</remarks>
-    /// <param name="addresses">One or more brokers of the cluster, <c>host:port</c> with commas in between.</param>
+    /// <summary>Creates a client with a transport of the caller's choice. The client disposes the transport.</summary>
+    /// <remarks>A trimmed application that uses only this overload, with a <see cref="TcpCarrier"/>, does not include Akka.</remarks>
+    /// <param name="addresses">One or more brokers of the cluster, <c>host:port</c> separated by commas.</param>
     /// <exception cref="FormatException">An address cannot be read.</exception>
     public static MilenaClient Connect(ICarrier carrier, string addresses, ClientOptions? options = null)
     {
@@ -80,7 +85,10 @@ public sealed class MilenaClient : IAsyncDisposable
     public ValueTask<RecordPosition> SendAsync<TKey, TValue>(string topic, TKey? key, TValue? value, CancellationToken cancellation) =>
         SendAsync(topic, key, value, null, null, null, cancellation);
 
-    /// <summary>Sends one record without waiting until it is acknowledged; <see cref="Producer.FlushAsync"/> tells whether all were. For many records in a row.</summary>
+    /// <summary>
+    /// Sends one record without waiting until it is acknowledged; <see cref="Producer.FlushAsync"/> reports whether all were. For
+    /// many records in a row.
+    /// </summary>
     /// <returns>Completes when there is room for the record.</returns>
     public ValueTask PostAsync<TKey, TValue>(
         string topic,
@@ -134,16 +142,18 @@ public sealed class MilenaClient : IAsyncDisposable
     /// <summary>Another producer, with a buffer and options of its own. To be disposed before this client.</summary>
     public Producer CreateProducer(ProducerOptions options) => new(_cluster, options);
 
-    /// <summary>Reads a topic as a member of a group, which shares its partitions out and remembers how far it has read.</summary>
-    public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(string topic, string group, CancellationToken cancellation = default) =>
+    /// <summary>Reads a topic as a member of a group. The group divides the partitions among its members, and stores the committed offsets.</summary>
+    public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
+        string topic, string group, CancellationToken cancellation = default) =>
         ConsumeAsync(topic, group, Serdes.For<TValue>(), Serdes.For<TKey>(), cancellation);
 
-    /// <summary>As above, the values in a format of the caller's choice.</summary>
+    /// <summary>Reads a topic as a member of a group, with the values in a format of the caller's choice.</summary>
     /// <param name="values">Reads the values.</param>
     /// <param name="keys">Reads the keys. Null for the format of <see cref="Serdes"/>.</param>
     [OverloadResolutionPriority(-1)]
     public async IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
-        string topic, string group, ISerde<TValue> values, ISerde<TKey>? keys = null, [EnumeratorCancellation] CancellationToken cancellation = default)
+        string topic, string group, ISerde<TValue> values, ISerde<TKey>? keys = null,
+        [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         await using var consumer = CreateConsumer([topic], group, keys: keys, values: values);
         await foreach (var record in consumer.WithCancellation(cancellation).ConfigureAwait(false))
@@ -152,7 +162,7 @@ public sealed class MilenaClient : IAsyncDisposable
         }
     }
 
-    /// <summary>A consumer of some topics, with all that it can do: positions, commits by hand, pauses.</summary>
+    /// <summary>Creates a consumer that subscribes to some topics, with the full API: seeking, manual commits, pausing.</summary>
     /// <param name="group">Null reads all partitions of the topics, and nothing is committed.</param>
     /// <param name="keys">Null for the format of <see cref="Serdes"/>.</param>
     /// <param name="values">As <paramref name="keys"/>.</param>
@@ -164,22 +174,30 @@ public sealed class MilenaClient : IAsyncDisposable
         return consumer;
     }
 
-    /// <summary>A consumer that reads nothing yet: it is to subscribe, with a pattern or callbacks, or to be assigned partitions.</summary>
-    public Consumer<TKey, TValue> CreateConsumer<TKey, TValue>(string? group = null, ConsumerOptions? options = null, ISerde<TKey>? keys = null, ISerde<TValue>? values = null) =>
+    /// <summary>
+    /// Creates a consumer that reads nothing yet. Subscribe it, for example with a pattern or callbacks, or assign partitions to it.
+    /// </summary>
+    public Consumer<TKey, TValue> CreateConsumer<TKey, TValue>(
+        string? group = null, ConsumerOptions? options = null, ISerde<TKey>? keys = null, ISerde<TValue>? values = null) =>
         new(_cluster, group, options ?? new ConsumerOptions(), keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>());
 
-    /// <summary>A consumer in a share group (KIP-932), whose members share the records of all partitions, one by one. It needs Milena, or Apache Kafka from 4.2 on.</summary>
+    /// <summary>
+    /// A consumer in a share group (KIP-932), whose members share the records of all partitions, one by one. It needs Milena, or
+    /// Apache Kafka from 4.2 on.
+    /// </summary>
     /// <param name="keys">Null for the format of <see cref="Serdes"/>.</param>
     /// <param name="values">As <paramref name="keys"/>.</param>
     public ShareConsumer<TKey, TValue> CreateShareConsumer<TKey, TValue>(
-        IReadOnlyCollection<string> topics, string group, ShareConsumerOptions? options = null, ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
+        IReadOnlyCollection<string> topics, string group, ShareConsumerOptions? options = null, ISerde<TKey>? keys = null,
+        ISerde<TValue>? values = null)
     {
-        var consumer = new ShareConsumer<TKey, TValue>(_cluster, group, options ?? new ShareConsumerOptions(), keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>());
+        var consumer = new ShareConsumer<TKey, TValue>(
+            _cluster, group, options ?? new ShareConsumerOptions(), keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>());
         consumer.Subscribe(topics);
         return consumer;
     }
 
-    /// <summary>Sends what still waits, and closes all connections. Consumers are disposed before.</summary>
+    /// <summary>Sends the buffered records, and closes all connections. Dispose consumers first.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_producer.IsValueCreated)
@@ -194,17 +212,21 @@ public sealed class MilenaClient : IAsyncDisposable
 
     private static BrokerView AddressOf(string address, int index)
     {
-        // In brackets stands an IPv6 address, whose colons begin no port.
+        // Colons inside brackets belong to an IPv6 address, and do not start a port.
         var colon = address.LastIndexOf(':');
         var hasPort = colon > address.LastIndexOf(']') && address.IndexOf(':') == colon || (address.StartsWith('[') && colon > address.IndexOf(']'));
         var host = (hasPort ? address[..colon] : address).Trim('[', ']');
         var port = DefaultPort;
-        return host.Length > 0 && host.All(IsOfHost) && (!hasPort || (int.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out port) && port is > 0 and <= ushort.MaxValue))
-            // Brokers have ids from 0 on.
+        return host.Length > 0 && host.All(IsOfHost) && (!hasPort || (int.TryParse(address.AsSpan(colon + 1), NumberStyles.None,
+            CultureInfo.InvariantCulture, out port) && port is > 0 and <= ushort.MaxValue))
+            // Bootstrap addresses get negative ids, because real broker ids start at 0.
             ? new BrokerView(-1 - index, host, port)
             : throw new FormatException($"'{address}' is no address of a broker, such as localhost:9092. Several have commas in between.");
     }
 
-    /// <summary>Whether a character can stand in a name or an IP address. A URL or another separator would be looked up as a name for as long as calls may take.</summary>
+    /// <summary>
+    /// Whether a character is valid in a host name or IP address. Without this check, a URL or a wrong separator would be retried as a host name
+    /// until the call timeout.
+    /// </summary>
     private static bool IsOfHost(char character) => char.IsLetterOrDigit(character) || character is '.' or '-' or '_' or ':' or '%';
 }

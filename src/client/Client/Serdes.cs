@@ -4,13 +4,13 @@ using System.Text;
 
 namespace Milena.Client;
 
-/// <summary>Turns keys and values of one type into bytes and back. Null stays null and is not given to it. Safe for several threads.</summary>
+/// <summary>Serializes and deserializes keys or values of one type. It is never called for null. Must be thread-safe.</summary>
 public interface ISerde<T>
 {
     /// <summary>Appends the value's bytes.</summary>
     void Write(T value, IBufferWriter<byte> destination);
 
-    /// <exception cref="FormatException">The bytes are no value of that type. Other exceptions do as well.</exception>
+    /// <exception cref="FormatException">The bytes are not a value of this type. Other exception types are allowed too.</exception>
     T Read(ReadOnlySpan<byte> bytes);
 }
 
@@ -22,13 +22,21 @@ public static class Serdes
         [typeof(string)] = new Serde<string>(static (value, to) => Encoding.UTF8.GetBytes(value, to), Encoding.UTF8.GetString),
         [typeof(byte[])] = new Serde<byte[]>(static (value, to) => to.Write(value), static bytes => bytes.ToArray()),
         [typeof(ReadOnlyMemory<byte>)] = new Serde<ReadOnlyMemory<byte>>(static (value, to) => to.Write(value.Span), static bytes => bytes.ToArray()),
-        [typeof(bool)] = new Serde<bool>(static (value, to) => Put(to, 1, bytes => bytes[0] = value ? (byte)1 : (byte)0), static bytes => Sized(bytes, 1)[0] != 0),
-        [typeof(short)] = new Serde<short>(static (value, to) => Put(to, sizeof(short), bytes => BinaryPrimitives.WriteInt16BigEndian(bytes, value)), static bytes => BinaryPrimitives.ReadInt16BigEndian(Sized(bytes, sizeof(short)))),
-        [typeof(int)] = new Serde<int>(static (value, to) => Put(to, sizeof(int), bytes => BinaryPrimitives.WriteInt32BigEndian(bytes, value)), static bytes => BinaryPrimitives.ReadInt32BigEndian(Sized(bytes, sizeof(int)))),
-        [typeof(long)] = new Serde<long>(static (value, to) => Put(to, sizeof(long), bytes => BinaryPrimitives.WriteInt64BigEndian(bytes, value)), static bytes => BinaryPrimitives.ReadInt64BigEndian(Sized(bytes, sizeof(long)))),
-        [typeof(float)] = new Serde<float>(static (value, to) => Put(to, sizeof(float), bytes => BinaryPrimitives.WriteSingleBigEndian(bytes, value)), static bytes => BinaryPrimitives.ReadSingleBigEndian(Sized(bytes, sizeof(float)))),
-        [typeof(double)] = new Serde<double>(static (value, to) => Put(to, sizeof(double), bytes => BinaryPrimitives.WriteDoubleBigEndian(bytes, value)), static bytes => BinaryPrimitives.ReadDoubleBigEndian(Sized(bytes, sizeof(double)))),
-        [typeof(Guid)] = new Serde<Guid>(static (value, to) => Encoding.ASCII.GetBytes(value.ToString(), to), static bytes => Guid.Parse(Encoding.ASCII.GetString(bytes))),
+        [typeof(bool)] = new Serde<bool>(
+            static (value, to) => Put(to, 1, bytes => bytes[0] = value ? (byte)1 : (byte)0), static bytes => Sized(bytes, 1)[0] != 0),
+        [typeof(short)] = new Serde<short>(static (value, to) => Put(to, sizeof(short), bytes => BinaryPrimitives.WriteInt16BigEndian(bytes, value)),
+            static bytes => BinaryPrimitives.ReadInt16BigEndian(Sized(bytes, sizeof(short)))),
+        [typeof(int)] = new Serde<int>(static (value, to) => Put(to, sizeof(int), bytes => BinaryPrimitives.WriteInt32BigEndian(bytes, value)),
+            static bytes => BinaryPrimitives.ReadInt32BigEndian(Sized(bytes, sizeof(int)))),
+        [typeof(long)] = new Serde<long>(static (value, to) => Put(to, sizeof(long), bytes => BinaryPrimitives.WriteInt64BigEndian(bytes, value)),
+            static bytes => BinaryPrimitives.ReadInt64BigEndian(Sized(bytes, sizeof(long)))),
+        [typeof(float)] = new Serde<float>(static (value, to) => Put(to, sizeof(float), bytes => BinaryPrimitives.WriteSingleBigEndian(bytes, value)),
+            static bytes => BinaryPrimitives.ReadSingleBigEndian(Sized(bytes, sizeof(float)))),
+        [typeof(double)] = new Serde<double>(
+            static (value, to) => Put(to, sizeof(double), bytes => BinaryPrimitives.WriteDoubleBigEndian(bytes, value)),
+            static bytes => BinaryPrimitives.ReadDoubleBigEndian(Sized(bytes, sizeof(double)))),
+        [typeof(Guid)] = new Serde<Guid>(
+            static (value, to) => Encoding.ASCII.GetBytes(value.ToString(), to), static bytes => Guid.Parse(Encoding.ASCII.GetString(bytes))),
     };
 
     private delegate void Filling(Span<byte> bytes);
@@ -37,11 +45,13 @@ public static class Serdes
 
     /// <exception cref="NotSupportedException">There is none for that type: give one to the call.</exception>
     public static ISerde<T> For<T>() => Kept<T>.Serde
-        ?? throw new NotSupportedException($"Keys and values of the type {typeof(T)} need an ISerde. Built in are {string.Join(", ", Known.Keys.Select(type => type.Name))}.");
+        ?? throw new NotSupportedException(
+            $"Keys and values of the type {typeof(T)} need an ISerde. Built in are {string.Join(", ", Known.Keys.Select(type => type.Name))}.");
 
     /// <summary>Reads a key or value as consumers do, with whatever has to be fetched before. For code that got its bytes in another way.</summary>
-    /// <exception cref="FormatException">The bytes are no value of that type. Other exceptions do as well.</exception>
-    public static ValueTask<T> ReadAsync<T>(this ISerde<T> serde, ReadOnlyMemory<byte> bytes, RecordPart part, CancellationToken cancellation = default)
+    /// <exception cref="FormatException">The bytes are not a value of this type. The serde may also throw other exception types.</exception>
+    public static ValueTask<T> ReadAsync<T>(
+        this ISerde<T> serde, ReadOnlyMemory<byte> bytes, RecordPart part, CancellationToken cancellation = default)
     {
         return serde is IRecordSerde<T> ofRecord ? ReadPreparedAsync(ofRecord) : new ValueTask<T>(serde.Read(bytes.Span));
 
@@ -61,7 +71,7 @@ public static class Serdes
     private static ReadOnlySpan<byte> Sized(ReadOnlySpan<byte> bytes, int length) =>
         bytes.Length == length ? bytes : throw new FormatException($"The value has {bytes.Length} bytes, and its type has {length}.");
 
-    /// <summary>Found once for each type, without a look into the dictionary for each record.</summary>
+    /// <summary>Caches the serde of a type, to avoid a dictionary lookup for each record.</summary>
     private static class Kept<T>
     {
         public static ISerde<T>? Serde { get; } = Known.GetValueOrDefault(typeof(T)) as ISerde<T>;

@@ -1,6 +1,6 @@
 namespace Milena.Client;
 
-/// <summary>What a client may be allowed to do with a resource, as Kafka numbers it.</summary>
+/// <summary>What a client may be allowed to do with a resource, with Kafka's numeric values.</summary>
 public enum AclOperation : sbyte
 {
     Unknown = 0,
@@ -23,13 +23,13 @@ public enum AclOperation : sbyte
     TwoPhaseCommit = 15,
 }
 
-/// <summary>Reads the set of operations that a broker sends when it is asked what this client may do (KIP-430).</summary>
+/// <summary>Decodes the authorized operations that a broker reports for this client (KIP-430).</summary>
 internal static class AuthorizedOperations
 {
     private const int NotAsked = int.MinValue;
 
     /// <param name="bits">Bit n stands for the operation n.</param>
-    /// <returns>Null where the broker does not say.</returns>
+    /// <returns>Null if the broker does not say.</returns>
     public static IReadOnlySet<AclOperation>? Of(int bits) =>
         bits == NotAsked ? null : Enum.GetValues<AclOperation>().Where(operation => (bits & (1 << (int)operation)) != 0).ToHashSet();
 }

@@ -3,7 +3,9 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Carries an administrator's calls out: shares the entities out among the brokers that answer for them, and asks again where the answer is not final.</summary>
+/// <summary>
+/// Executes admin calls: groups the entities by the broker that is responsible for them, and retries those whose error is temporary.
+/// </summary>
 internal sealed class AdminCalls(ClusterLink cluster)
 {
     /// <summary>How long a topic may remain unknown to some brokers after another has created it.</summary>
@@ -14,11 +16,14 @@ internal sealed class AdminCalls(ClusterLink cluster)
     public AdminRoutes Routes { get; } = new(cluster);
 
     /// <param name="action">What is done to each entity, for the messages: "create the topic".</param>
-    /// <param name="route">Finds the brokers to ask, anew for each try.</param>
-    /// <param name="ask">Makes a request to one broker, and takes the answer for each of its entities.</param>
-    /// <param name="changes">Whether a repetition may meet the effect of an earlier try, and the message of an error is to say so.</param>
+    /// <param name="route">Finds the brokers to ask. Called again for each attempt.</param>
+    /// <param name="ask">Sends a request to one broker, and records the result for each of its entities.</param>
+    /// <param name="changes">
+    /// Whether the call changes state. A retry may then fail because an earlier attempt succeeded, and the error message says so.
+    /// </param>
     public async Task<Results<TKey, TValue>> ForEachAsync<TKey, TValue>(
-        string action, IEnumerable<TKey> keys, AdminRoute<TKey> route, Func<AdminRequest<TKey, TValue>, Task> ask, CancellationToken cancellation, bool changes = false)
+        string action, IEnumerable<TKey> keys, AdminRoute<TKey> route, Func<AdminRequest<TKey, TValue>, Task> ask,
+        CancellationToken cancellation, bool changes = false)
         where TKey : notnull
     {
         var start = cluster.Options.Time.GetTimestamp();
@@ -44,9 +49,10 @@ internal sealed class AdminCalls(ClusterLink cluster)
         return open.Results;
     }
 
-    /// <summary>A call that is about the cluster as a whole, or whose entities only the answer names.</summary>
+    /// <summary>Executes a call about the whole cluster, or about entities that are known only from the response.</summary>
     /// <exception cref="ClientException">The cluster refuses, or does not answer in time.</exception>
-    public async Task<T> OnceAsync<T>(string action, AdminRoute<string> route, Func<AdminRequest<string, T>, Task> ask, CancellationToken cancellation, bool changes = false) =>
+    public async Task<T> OnceAsync<T>(
+        string action, AdminRoute<string> route, Func<AdminRequest<string, T>, Task> ask, CancellationToken cancellation, bool changes = false) =>
         (await ForEachAsync(action, [""], route, ask, cancellation, changes).ConfigureAwait(false))[""];
 
     /// <summary>The brokers that are alive now.</summary>
@@ -60,15 +66,15 @@ internal sealed class AdminCalls(ClusterLink cluster)
         },
         cancellation);
 
-    /// <summary>Gathers what each broker knows alone, such as its groups.</summary>
-    /// <exception cref="ClientException">A broker does not answer: a list with holes would be taken for the whole truth.</exception>
+    /// <summary>Asks every broker for data that only it has, such as the groups that it coordinates, and combines the results.</summary>
+    /// <exception cref="ClientException">A broker does not answer. An incomplete list is not returned, because it would look complete.</exception>
     public async Task<List<T>> GatherAsync<T>(string action, Func<AdminRequest<int, List<T>>, Task> ask, CancellationToken cancellation)
     {
         while (true)
         {
             var brokers = await BrokersAsync(cancellation).ConfigureAwait(false);
             var results = await ForEachAsync(action, brokers, Routes.Broker<int>(broker => broker), ask, cancellation).ConfigureAwait(false);
-            // When a broker leaves, others take over what it looked after, and may have answered before that.
+            // If a broker has left, start over: other brokers take over its groups and transactions, and may have answered before they did.
             if (!results.Errors.Values.Any(error => error.Code == ErrorCode.BrokerNotAvailable))
             {
                 results.ThrowIfFailed();
@@ -84,11 +90,12 @@ internal sealed class AdminCalls(ClusterLink cluster)
         async request =>
         {
             var topics = await Routes.FindTopicsAsync(null, cancellation).ConfigureAwait(false);
-            request.Settle("", ErrorCode.None, null, [.. topics.Values.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name!, partition.PartitionIndex)))]);
+            request.Settle("", ErrorCode.None, null, [.. topics.Values.SelectMany(
+                topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name!, partition.PartitionIndex)))]);
         },
         cancellation);
 
-    /// <summary>Has calls that follow take "unknown topic" for "not known yet" for a while.</summary>
+    /// <summary>Makes later calls retry "unknown topic" errors for this topic for a while, because not all brokers know it yet.</summary>
     public void TopicChanged(string topic)
     {
         foreach (var (known, at) in _newTopics)
@@ -106,13 +113,14 @@ internal sealed class AdminCalls(ClusterLink cluster)
     public void TopicGoes(string topic) => _newTopics.TryRemove(topic, out _);
 
     private async Task TryAsync<TKey, TValue>(
-        OpenKeys<TKey, TValue> open, AdminRoute<TKey> route, Func<AdminRequest<TKey, TValue>, Task> ask, bool isFirst, TimeSpan timeout, CancellationToken cancellation)
+        OpenKeys<TKey, TValue> open, AdminRoute<TKey> route, Func<AdminRequest<TKey, TValue>, Task> ask, bool isFirst, TimeSpan timeout,
+        CancellationToken cancellation)
         where TKey : notnull
     {
         IEnumerable<AdminShare<TKey>> shares;
         try
         {
-            // What made the last try fail may be a leader, coordinator or broker that is no more.
+            // Refresh the metadata before a retry: the last attempt may have failed because a leader, coordinator or broker has changed.
             if (!isFirst || cluster.View.Brokers.Count == 0 || cluster.IsStale)
             {
                 await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
@@ -130,7 +138,8 @@ internal sealed class AdminCalls(ClusterLink cluster)
     }
 
     private async Task AskAsync<TKey, TValue>(
-        OpenKeys<TKey, TValue> open, AdminShare<TKey> share, Func<AdminRequest<TKey, TValue>, Task> ask, TimeSpan timeout, CancellationToken cancellation)
+        OpenKeys<TKey, TValue> open, AdminShare<TKey> share, Func<AdminRequest<TKey, TValue>, Task> ask, TimeSpan timeout,
+        CancellationToken cancellation)
         where TKey : notnull
     {
         AdminRequest<TKey, TValue>? request = null;
@@ -149,7 +158,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
         }
         catch (Exception e) when (e is NotSupportedException or InvalidOperationException and not ObjectDisposedException)
         {
-            // The second is a field of the request that the common version cannot carry.
+            // InvalidOperationException means that the request has a field that the negotiated version cannot carry.
             open.GiveUp(asked, ErrorCode.UnsupportedVersion, $"Broker {share.Broker} cannot do that: {e.Message}");
         }
     }

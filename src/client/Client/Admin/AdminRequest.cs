@@ -4,7 +4,7 @@ using Milena.Wire;
 
 namespace Milena.Client;
 
-/// <summary>One try: some of a call's entities, and the broker that is asked about them.</summary>
+/// <summary>One attempt of a call: a broker, and the entities that are requested from it.</summary>
 internal sealed class AdminRequest<TKey, TValue>(
     OpenKeys<TKey, TValue> open, IReadOnlyList<TKey> keys, int broker, IBrokerConnection connection, TimeSpan timeout, CancellationToken cancellation)
     where TKey : notnull
@@ -13,10 +13,10 @@ internal sealed class AdminRequest<TKey, TValue>(
 
     public int Broker { get; } = broker;
 
-    /// <summary>How long the broker may take: a little less than this client waits, so that it can say so itself.</summary>
+    /// <summary>The timeout sent to the broker. It is slightly shorter than the client's own, so that the broker can report the timeout.</summary>
     public int TimeoutMs { get; } = (int)(timeout.TotalMilliseconds * 0.9);
 
-    /// <summary>Whether a request has gone out, which may have its effect whatever follows.</summary>
+    /// <summary>Whether a request was sent. It may then take effect even if no response arrives.</summary>
     public bool WasSent { get; private set; }
 
     /// <summary>The version in which requests to this broker are written, -1 where it does not serve the API.</summary>
@@ -35,15 +35,15 @@ internal sealed class AdminRequest<TKey, TValue>(
     public async Task<T> AskAsync<T>(ApiKey key, IRequestMessage request)
         where T : IResponseMessage
     {
-        // Throws before anything is sent where the broker does not serve it.
+        // Throws before anything is sent if the broker does not support the API.
         connection.VersionOf(key);
         WasSent = true;
         // The answer is not disposed: byte fields of it may be part of a result.
         return (await connection.AskAsync<T>(key, request, timeout, cancellation).ConfigureAwait(false)).Message;
     }
 
-    /// <summary>Takes the answer for one entity.</summary>
-    /// <param name="value">Of no account with an error.</param>
+    /// <summary>Records the result for one entity.</summary>
+    /// <param name="value">Ignored if there is an error.</param>
     public void Settle(TKey key, ErrorCode code, string? message, TValue value)
     {
         if (code == ErrorCode.None)
@@ -56,8 +56,8 @@ internal sealed class AdminRequest<TKey, TValue>(
         }
     }
 
-    /// <summary>Takes an error that is about all that was asked for.</summary>
-    /// <returns>Whether there is none.</returns>
+    /// <summary>Applies a top-level error of the response to all requested entities.</summary>
+    /// <returns>True if there is no error.</returns>
     public bool Accepts(ErrorCode code, string? message = null)
     {
         if (code != ErrorCode.None)

@@ -3,35 +3,37 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Finds the brokers that answer for the entities that are still open. It may refuse some of them itself.</summary>
-/// <exception cref="IOException">The broker that knows cannot be asked now.</exception>
+/// <summary>Finds the brokers that are responsible for the entities without a result. It may fail some entities itself.</summary>
+/// <exception cref="IOException">The broker that would provide this information cannot be reached now.</exception>
 internal delegate Task<IEnumerable<AdminShare<TKey>>> AdminRoute<TKey>(OpenKeys<TKey> open, CancellationToken cancellation)
     where TKey : notnull;
 
-/// <summary>What one broker is asked about.</summary>
+/// <summary>A broker and the entities that are requested from it.</summary>
 internal readonly record struct AdminShare<TKey>(int Broker, IReadOnlyList<TKey> Keys);
 
-/// <summary>What a coordinator looks after, as FindCoordinator numbers it.</summary>
+/// <summary>The key type of a FindCoordinator request.</summary>
 internal enum CoordinatorKind : sbyte
 {
     Group = 0,
     Transaction = 1,
 }
 
-/// <summary>Which broker answers for what.</summary>
+/// <summary>Finds the broker to which an admin request must be sent.</summary>
 internal sealed class AdminRoutes(ClusterLink cluster)
 {
     private const short FirstWithSeveralCoordinators = 4;
 
-    /// <summary>Any broker, but the same for all.</summary>
+    /// <summary>Any one broker, for all entities.</summary>
     public Task<IEnumerable<AdminShare<TKey>>> Any<TKey>(OpenKeys<TKey> open, CancellationToken cancellation)
         where TKey : notnull => To(AnyBroker(), open);
 
-    /// <summary>The broker that takes what the controller decides.</summary>
+    /// <summary>The broker that accepts requests for the controller.</summary>
     public Task<IEnumerable<AdminShare<TKey>>> Controller<TKey>(OpenKeys<TKey> open, CancellationToken cancellation)
-        where TKey : notnull => To(cluster.View.Brokers.ContainsKey(cluster.View.ControllerId) ? cluster.View.ControllerId : throw new IOException("The cluster has no controller now."), open);
+        where TKey : notnull => To(cluster.View.Brokers.ContainsKey(cluster.View.ControllerId)
+            ? cluster.View.ControllerId
+            : throw new IOException("The cluster has no controller now."), open);
 
-    /// <summary>A broker that the entity itself names, null for any.</summary>
+    /// <summary>The broker that the entity itself names; any broker if that is null.</summary>
     public AdminRoute<TKey> Broker<TKey>(Func<TKey, int?> brokerOf)
         where TKey : notnull => async (open, cancellation) =>
     {
@@ -96,24 +98,27 @@ internal sealed class AdminRoutes(ClusterLink cluster)
             else
             {
                 var code = topic is { ErrorCode: not ErrorCode.None } ? topic.ErrorCode : ErrorCode.UnknownTopicOrPartition;
-                open.Refuse(key, code, topic is { ErrorCode: ErrorCode.None } ? $"The topic has no partition above {topic.Partitions.Count - 1}." : null);
+                open.Refuse(
+                    key, code, topic is { ErrorCode: ErrorCode.None } ? $"The topic has no partition above {topic.Partitions.Count - 1}." : null);
             }
         }
 
         return Shares(found.Keys, key => found[key]);
     };
 
-    /// <summary>Topics as a broker sees them now; none is created by asking.</summary>
+    /// <summary>Fetches the current metadata of topics. Never creates a topic.</summary>
     /// <param name="names">Null for all.</param>
     /// <exception cref="IOException">No answer came.</exception>
-    public async Task<Dictionary<string, MetadataResponse.MetadataResponseTopic>> FindTopicsAsync(IReadOnlyCollection<string>? names, CancellationToken cancellation)
+    public async Task<Dictionary<string, MetadataResponse.MetadataResponseTopic>> FindTopicsAsync(
+        IReadOnlyCollection<string>? names, CancellationToken cancellation)
     {
         var request = new MetadataRequest
         {
             AllowAutoTopicCreation = false,
             Topics = names is null ? null : [.. names.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name })],
         };
-        using var answer = await cluster.AskAsync<MetadataResponse>(AnyBroker(), ConnectionUse.Administration, ApiKey.Metadata, request, cancellation).ConfigureAwait(false);
+        using var answer = await cluster.AskAsync<MetadataResponse>(
+            AnyBroker(), ConnectionUse.Administration, ApiKey.Metadata, request, cancellation).ConfigureAwait(false);
         return answer.Message.Topics.Where(topic => topic.Name is not null).ToDictionary(topic => topic.Name!);
     }
 
@@ -129,14 +134,16 @@ internal sealed class AdminRoutes(ClusterLink cluster)
         return brokers.Length > 0 ? brokers[Random.Shared.Next(brokers.Length)] : throw new IOException("No broker is known.");
     }
 
-    private async Task<List<FindCoordinatorResponse.Coordinator>> FindCoordinatorsAsync(CoordinatorKind kind, List<string> ids, CancellationToken cancellation)
+    private async Task<List<FindCoordinatorResponse.Coordinator>> FindCoordinatorsAsync(
+        CoordinatorKind kind, List<string> ids, CancellationToken cancellation)
     {
         var broker = AnyBroker();
         var connection = await cluster.ConnectAsync(broker, ConnectionUse.Administration, cancellation).ConfigureAwait(false);
         if (connection.VersionOf(ApiKey.FindCoordinator) >= FirstWithSeveralCoordinators)
         {
             var request = new FindCoordinatorRequest { KeyType = (sbyte)kind, CoordinatorKeys = ids };
-            using var answer = await connection.AskAsync<FindCoordinatorResponse>(ApiKey.FindCoordinator, request, cluster.Options.RequestTimeout, cancellation).ConfigureAwait(false);
+            using var answer = await connection.AskAsync<FindCoordinatorResponse>(
+                ApiKey.FindCoordinator, request, cluster.Options.RequestTimeout, cancellation).ConfigureAwait(false);
             return answer.Message.Coordinators;
         }
 
@@ -144,8 +151,10 @@ internal sealed class AdminRoutes(ClusterLink cluster)
         foreach (var id in ids)
         {
             var request = new FindCoordinatorRequest { KeyType = (sbyte)kind, Key = id };
-            using var answer = await connection.AskAsync<FindCoordinatorResponse>(ApiKey.FindCoordinator, request, cluster.Options.RequestTimeout, cancellation).ConfigureAwait(false);
-            found.Add(new() { Key = id, NodeId = answer.Message.NodeId, ErrorCode = answer.Message.ErrorCode, ErrorMessage = answer.Message.ErrorMessage });
+            using var answer = await connection.AskAsync<FindCoordinatorResponse>(
+                ApiKey.FindCoordinator, request, cluster.Options.RequestTimeout, cancellation).ConfigureAwait(false);
+            found.Add(
+                new() { Key = id, NodeId = answer.Message.NodeId, ErrorCode = answer.Message.ErrorCode, ErrorMessage = answer.Message.ErrorMessage });
         }
 
         return found;

@@ -9,9 +9,10 @@ public static class ClusterAdministration
     extension(AdminClient admin)
     {
         /// <summary>The brokers of the cluster.</summary>
-        /// <param name="includeFenced">Whether brokers that do not answer the controller are wanted too (Kafka 4.0).</param>
+        /// <param name="includeFenced">Whether to include fenced brokers, which do not answer the controller (Kafka 4.0).</param>
         /// <param name="includeAuthorizedOperations">Whether to ask what this client may do with the cluster.</param>
-        public Task<ClusterDescription> DescribeClusterAsync(bool includeFenced = false, bool includeAuthorizedOperations = false, CancellationToken cancellation = default) =>
+        public Task<ClusterDescription> DescribeClusterAsync(
+            bool includeFenced = false, bool includeAuthorizedOperations = false, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<ClusterDescription>(
                 "describe the cluster",
                 admin.Calls.Routes.Any,
@@ -25,30 +26,36 @@ public static class ClusterAdministration
 
                     var answer = await request.AskAsync<DescribeClusterResponse>(
                         ApiKey.DescribeCluster,
-                        new DescribeClusterRequest { IncludeFencedBrokers = includeFenced, IncludeClusterAuthorizedOperations = includeAuthorizedOperations }).ConfigureAwait(false);
+                        new DescribeClusterRequest
+                        {
+                            IncludeFencedBrokers = includeFenced,
+                            IncludeClusterAuthorizedOperations = includeAuthorizedOperations
+                        }).ConfigureAwait(false);
                     request.Settle("", answer.ErrorCode, answer.ErrorMessage, new ClusterDescription(
                         answer.ClusterId,
                         answer.ControllerId < 0 ? null : answer.ControllerId,
-                        [.. answer.Brokers.OrderBy(broker => broker.BrokerId).Select(broker => new BrokerDescription(broker.BrokerId, broker.Host, broker.Port, broker.Rack, broker.IsFenced))],
+                        [.. answer.Brokers.OrderBy(broker => broker.BrokerId)
+                            .Select(broker => new BrokerDescription(broker.BrokerId, broker.Host, broker.Port, broker.Rack, broker.IsFenced))],
                         AuthorizedOperations.Of(answer.ClusterAuthorizedOperations)));
                 },
                 cancellation);
 
-        /// <summary>Forgets a broker that does not come back.</summary>
-        /// <exception cref="ClientException">It runs, or was not registered.</exception>
+        /// <summary>Removes the registration of a broker that will not return.</summary>
+        /// <exception cref="ClientException">The broker is still running, or was not registered.</exception>
         public Task UnregisterBrokerAsync(int broker, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<bool>(
                 $"unregister broker {broker}",
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
-                    var answer = await request.AskAsync<UnregisterBrokerResponse>(ApiKey.UnregisterBroker, new UnregisterBrokerRequest { BrokerId = broker }).ConfigureAwait(false);
+                    var answer = await request.AskAsync<UnregisterBrokerResponse>(
+                        ApiKey.UnregisterBroker, new UnregisterBrokerRequest { BrokerId = broker }).ConfigureAwait(false);
                     request.Settle("", answer.ErrorCode, answer.ErrorMessage, true);
                 },
                 cancellation,
                 changes: true);
 
-        /// <summary>The levels of the features by which a cluster's programs agree on formats, such as <c>metadata.version</c>.</summary>
+        /// <summary>The levels of the features, such as <c>metadata.version</c>, by which the nodes agree on formats.</summary>
         public Task<FeatureDescription> DescribeFeaturesAsync(CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<FeatureDescription>(
                 "describe the features",
@@ -57,20 +64,27 @@ public static class ClusterAdministration
                 {
                     var answer = await request.AskAsync<ApiVersionsResponse>(
                         ApiKey.ApiVersions,
-                        new ApiVersionsRequest { ClientSoftwareName = "milena", ClientSoftwareVersion = typeof(AdminClient).Assembly.GetName().Version!.ToString(3) }).ConfigureAwait(false);
+                        new ApiVersionsRequest
+                        {
+                            ClientSoftwareName = "milena",
+                            ClientSoftwareVersion = typeof(AdminClient).Assembly.GetName().Version!.ToString(3)
+                        }).ConfigureAwait(false);
                     request.Settle("", answer.ErrorCode, null, new FeatureDescription(
-                        answer.SupportedFeatures.ToDictionary(feature => feature.Name, feature => new FeatureLevels(feature.MinVersion, feature.MaxVersion)),
-                        answer.FinalizedFeatures.ToDictionary(feature => feature.Name, feature => new FeatureLevels(feature.MinVersionLevel, feature.MaxVersionLevel)),
+                        answer.SupportedFeatures.ToDictionary(
+                            feature => feature.Name, feature => new FeatureLevels(feature.MinVersion, feature.MaxVersion)),
+                        answer.FinalizedFeatures.ToDictionary(
+                            feature => feature.Name, feature => new FeatureLevels(feature.MinVersionLevel, feature.MaxVersionLevel)),
                         answer.FinalizedFeaturesEpoch < 0 ? null : answer.FinalizedFeaturesEpoch));
                 },
                 cancellation);
 
-        /// <summary>Has the cluster agree on other levels of features: all of them, or none.</summary>
-        /// <param name="levels">The new level of each; 0 takes a feature back.</param>
+        /// <summary>Changes the finalized levels of features. Either all changes are applied, or none.</summary>
+        /// <param name="levels">The new level of each feature; 0 disables it.</param>
         /// <param name="validateOnly">Checks everything and changes nothing.</param>
         /// <exception cref="ClientException">Some broker does not know the level, or the change is not allowed.</exception>
         public Task UpdateFeaturesAsync(
-            IReadOnlyDictionary<string, short> levels, FeatureChange change = FeatureChange.UpgradeOnly, bool validateOnly = false, CancellationToken cancellation = default) =>
+            IReadOnlyDictionary<string, short> levels, FeatureChange change = FeatureChange.UpgradeOnly, bool validateOnly = false,
+            CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<bool>(
                 "update the features",
                 admin.Calls.Routes.Controller,
@@ -80,16 +94,21 @@ public static class ClusterAdministration
                     {
                         TimeoutMs = request.TimeoutMs,
                         ValidateOnly = validateOnly,
-                        FeatureUpdates = [.. levels.Select(level => new UpdateFeaturesRequest.FeatureUpdateKey { Feature = level.Key, MaxVersionLevel = level.Value, UpgradeType = (sbyte)change })],
+                        FeatureUpdates = [.. levels.Select(level => new UpdateFeaturesRequest.FeatureUpdateKey
+                        {
+                            Feature = level.Key,
+                            MaxVersionLevel = level.Value,
+                            UpgradeType = (sbyte)change
+                        })],
                     }).ConfigureAwait(false);
-                    // Older versions answer for each feature, but change all or none as well.
+                    // Older versions report a result for each feature, but they too apply all changes or none.
                     var refused = answer.Results.Find(result => result.ErrorCode != ErrorCode.None);
                     request.Settle("", refused?.ErrorCode ?? answer.ErrorCode, refused?.ErrorMessage ?? answer.ErrorMessage, true);
                 },
                 cancellation,
                 changes: !validateOnly);
 
-        /// <summary>The nodes that keep the cluster's metadata, and how far each has come.</summary>
+        /// <summary>The nodes of the metadata quorum and their replication progress.</summary>
         public Task<QuorumDescription> DescribeQuorumAsync(CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<QuorumDescription>(
                 "describe the metadata quorum",
@@ -107,15 +126,17 @@ public static class ClusterAdministration
 
                     var partition = answer.Topics.Single().Partitions.Single();
                     request.Settle("", partition.ErrorCode, partition.ErrorMessage, new QuorumDescription(
-                        partition.LeaderId, partition.LeaderEpoch, partition.HighWatermark, partition.CurrentVoters.ConvertAll(ToReplica), partition.Observers.ConvertAll(ToReplica)));
+                        partition.LeaderId, partition.LeaderEpoch, partition.HighWatermark, partition.CurrentVoters.ConvertAll(ToReplica),
+                        partition.Observers.ConvertAll(ToReplica)));
                 },
                 cancellation);
 
-        /// <summary>Has a node vote in the metadata quorum.</summary>
+        /// <summary>Adds a node to the voters of the metadata quorum.</summary>
         /// <param name="directoryId">As <see cref="DescribeQuorumAsync"/> lists the node among the observers.</param>
-        /// <param name="endpoints">Where it listens for the other voters.</param>
-        /// <exception cref="ClientException">It votes already, or does not answer.</exception>
-        public Task AddVoterAsync(int node, Guid directoryId, IReadOnlyCollection<VoterEndpoint> endpoints, CancellationToken cancellation = default) =>
+        /// <param name="endpoints">Where the node listens for the other voters.</param>
+        /// <exception cref="ClientException">The node is already a voter, or does not answer.</exception>
+        public Task AddVoterAsync(
+            int node, Guid directoryId, IReadOnlyCollection<VoterEndpoint> endpoints, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<bool>(
                 $"add node {node} to the voters",
                 admin.Calls.Routes.Controller,
@@ -127,14 +148,19 @@ public static class ClusterAdministration
                         TimeoutMs = request.TimeoutMs,
                         VoterId = node,
                         VoterDirectoryId = directoryId,
-                        Listeners = [.. endpoints.Select(endpoint => new AddRaftVoterRequest.Listener { Name = endpoint.Listener, Host = endpoint.Host, Port = checked((ushort)endpoint.Port) })],
+                        Listeners = [.. endpoints.Select(endpoint => new AddRaftVoterRequest.Listener
+                        {
+                            Name = endpoint.Listener,
+                            Host = endpoint.Host,
+                            Port = checked((ushort)endpoint.Port)
+                        })],
                     }).ConfigureAwait(false);
                     request.Settle("", answer.ErrorCode, answer.ErrorMessage, true);
                 },
                 cancellation,
                 changes: true);
 
-        /// <summary>Has a node vote no more in the metadata quorum. It goes on following.</summary>
+        /// <summary>Removes a node from the voters of the metadata quorum. It remains an observer.</summary>
         /// <param name="directoryId">As <see cref="DescribeQuorumAsync"/> lists the voter.</param>
         /// <exception cref="ClientException">There is no such voter.</exception>
         public Task RemoveVoterAsync(int node, Guid directoryId, CancellationToken cancellation = default) =>
@@ -144,7 +170,8 @@ public static class ClusterAdministration
                 async request =>
                 {
                     var answer = await request.AskAsync<RemoveRaftVoterResponse>(
-                        ApiKey.RemoveRaftVoter, new RemoveRaftVoterRequest { ClusterId = null, VoterId = node, VoterDirectoryId = directoryId }).ConfigureAwait(false);
+                        ApiKey.RemoveRaftVoter,
+                        new RemoveRaftVoterRequest { ClusterId = null, VoterId = node, VoterDirectoryId = directoryId }).ConfigureAwait(false);
                     request.Settle("", answer.ErrorCode, answer.ErrorMessage, true);
                 },
                 cancellation,
@@ -155,16 +182,23 @@ public static class ClusterAdministration
     private static async Task DescribeByMetadataAsync(AdminRequest<string, ClusterDescription> request, bool includeAuthorizedOperations)
     {
         var answer = await request.AskAsync<MetadataResponse>(
-            ApiKey.Metadata, new MetadataRequest { Topics = [], AllowAutoTopicCreation = false, IncludeClusterAuthorizedOperations = includeAuthorizedOperations }).ConfigureAwait(false);
+            ApiKey.Metadata, new MetadataRequest
+            {
+                Topics = [],
+                AllowAutoTopicCreation = false,
+                IncludeClusterAuthorizedOperations = includeAuthorizedOperations
+            }).ConfigureAwait(false);
         request.Settle("", answer.ErrorCode, null, new ClusterDescription(
             answer.ClusterId,
             answer.ControllerId < 0 ? null : answer.ControllerId,
-            [.. answer.Brokers.OrderBy(broker => broker.NodeId).Select(broker => new BrokerDescription(broker.NodeId, broker.Host, broker.Port, broker.Rack, IsFenced: false))],
+            [.. answer.Brokers.OrderBy(broker => broker.NodeId)
+                .Select(broker => new BrokerDescription(broker.NodeId, broker.Host, broker.Port, broker.Rack, IsFenced: false))],
             AuthorizedOperations.Of(answer.ClusterAuthorizedOperations)));
     }
 
     private static QuorumReplica ToReplica(DescribeQuorumResponse.ReplicaState replica) => new(
-        replica.ReplicaId, replica.ReplicaDirectoryId, replica.LogEndOffset < 0 ? null : replica.LogEndOffset, TimeOf(replica.LastFetchTimestamp), TimeOf(replica.LastCaughtUpTimestamp));
+        replica.ReplicaId, replica.ReplicaDirectoryId, replica.LogEndOffset < 0 ? null : replica.LogEndOffset, TimeOf(replica.LastFetchTimestamp),
+        TimeOf(replica.LastCaughtUpTimestamp));
 
     private static DateTimeOffset? TimeOf(long milliseconds) => milliseconds < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
 }

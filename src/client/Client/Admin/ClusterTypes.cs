@@ -1,41 +1,44 @@
 namespace Milena.Client;
 
-/// <param name="Controller">A broker that takes what the controller decides; null while there is none.</param>
-/// <param name="AuthorizedOperations">What this client may do with the cluster; null where that was not asked for.</param>
-public sealed record ClusterDescription(string? Id, int? Controller, IReadOnlyList<BrokerDescription> Brokers, IReadOnlySet<AclOperation>? AuthorizedOperations);
+/// <param name="Controller">A broker that accepts requests for the controller; null while there is none.</param>
+/// <param name="AuthorizedOperations">What this client may do with the cluster; null if that was not requested.</param>
+public sealed record ClusterDescription(
+    string? Id, int? Controller, IReadOnlyList<BrokerDescription> Brokers, IReadOnlySet<AclOperation>? AuthorizedOperations);
 
-/// <param name="IsFenced">Whether it is registered but leads nothing, since it does not answer the controller.</param>
+/// <param name="IsFenced">Whether the broker is registered but leads no partition, because it does not answer the controller.</param>
 public sealed record BrokerDescription(int Id, string Host, int Port, string? Rack, bool IsFenced);
 
 /// <summary>A range of levels, both ends included.</summary>
 public readonly record struct FeatureLevels(short Lowest, short Highest);
 
-/// <param name="Supported">What the program of the broker that was asked knows.</param>
-/// <param name="Finalized">What the cluster has agreed on.</param>
-/// <param name="Epoch">Grows with each agreement; null where there is none yet.</param>
-public sealed record FeatureDescription(IReadOnlyDictionary<string, FeatureLevels> Supported, IReadOnlyDictionary<string, FeatureLevels> Finalized, long? Epoch);
+/// <param name="Supported">The levels that the answering broker supports.</param>
+/// <param name="Finalized">The levels that the cluster has agreed on.</param>
+/// <param name="Epoch">Increases with each change of the finalized levels; null if there are none yet.</param>
+public sealed record FeatureDescription(
+    IReadOnlyDictionary<string, FeatureLevels> Supported, IReadOnlyDictionary<string, FeatureLevels> Finalized, long? Epoch);
 
-/// <summary>Whether a feature's level may go down, as Kafka numbers it.</summary>
+/// <summary>Whether a feature's level may go down, with Kafka's numeric values.</summary>
 public enum FeatureChange : sbyte
 {
     UpgradeOnly = 1,
 
-    /// <summary>Down too, where no metadata is lost by it.</summary>
+    /// <summary>Also allows downgrades that lose no metadata.</summary>
     SafeDowngrade = 2,
 
-    /// <summary>Down too, whatever is lost.</summary>
+    /// <summary>Also allows downgrades that lose metadata.</summary>
     UnsafeDowngrade = 3,
 }
 
 /// <summary>The nodes that keep the cluster's metadata.</summary>
 /// <param name="HighWatermark">The end of what a majority of the voters holds.</param>
 /// <param name="Observers">Nodes that follow and do not vote.</param>
-public sealed record QuorumDescription(int Leader, int LeaderEpoch, long HighWatermark, IReadOnlyList<QuorumReplica> Voters, IReadOnlyList<QuorumReplica> Observers);
+public sealed record QuorumDescription(
+    int Leader, int LeaderEpoch, long HighWatermark, IReadOnlyList<QuorumReplica> Voters, IReadOnlyList<QuorumReplica> Observers);
 
-/// <param name="DirectoryId">Names its log directory, which a node without its disk does not have any more; empty before Kafka 3.9.</param>
-/// <param name="LogEndOffset">Null where the leader does not know, as the times.</param>
-/// <param name="LastFetch">When it last asked the leader for more.</param>
-/// <param name="LastCaughtUp">When it last had all that the leader had.</param>
+/// <param name="DirectoryId">The id of the node's log directory, which is lost together with its disk; empty before Kafka 3.9.</param>
+/// <param name="LogEndOffset">Null if the leader does not know it. The same holds for the two times.</param>
+/// <param name="LastFetch">When the node last fetched from the leader.</param>
+/// <param name="LastCaughtUp">When the node was last caught up with the leader.</param>
 public sealed record QuorumReplica(int Id, Guid DirectoryId, long? LogEndOffset, DateTimeOffset? LastFetch, DateTimeOffset? LastCaughtUp);
 
 /// <summary>Where a voter listens for the others.</summary>

@@ -10,7 +10,8 @@ public static class ConfigAdministration
     {
         /// <summary>All settings of one resource, by name.</summary>
         /// <exception cref="ClientException">There is no such resource, or this client may not see it.</exception>
-        public async Task<IReadOnlyDictionary<string, ConfigEntry>> DescribeConfigsAsync(ConfigResource resource, CancellationToken cancellation = default) =>
+        public async Task<IReadOnlyDictionary<string, ConfigEntry>> DescribeConfigsAsync(
+            ConfigResource resource, CancellationToken cancellation = default) =>
             (await admin.DescribeConfigsAsync([resource], cancellation: cancellation).ConfigureAwait(false))[resource];
 
         /// <param name="names">The settings wanted, null for all.</param>
@@ -60,8 +61,9 @@ public static class ConfigAdministration
             admin.AlterConfigsAsync(resource, [ConfigChange.Set(name, value)], cancellation);
 
         /// <summary>Changes some settings of one resource together, and leaves the others as they are.</summary>
-        /// <exception cref="ClientException">As for one. Nothing is changed then.</exception>
-        public async Task AlterConfigsAsync(ConfigResource resource, IReadOnlyCollection<ConfigChange> changes, CancellationToken cancellation = default)
+        /// <exception cref="ClientException">There is no such resource or setting, or a value is not valid. Nothing is changed then.</exception>
+        public async Task AlterConfigsAsync(
+            ConfigResource resource, IReadOnlyCollection<ConfigChange> changes, CancellationToken cancellation = default)
         {
             var one = new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>> { [resource] = changes };
             (await admin.AlterConfigsAsync(one, cancellation: cancellation).ConfigureAwait(false)).ThrowIfFailed();
@@ -69,51 +71,66 @@ public static class ConfigAdministration
 
         /// <param name="validateOnly">Checks everything and changes nothing.</param>
         public async Task<Results<ConfigResource>> AlterConfigsAsync(
-            IReadOnlyDictionary<ConfigResource, IReadOnlyCollection<ConfigChange>> changes, bool validateOnly = false, CancellationToken cancellation = default) =>
-            // Each of the operations gives the same when it is repeated.
+            IReadOnlyDictionary<ConfigResource, IReadOnlyCollection<ConfigChange>> changes, bool validateOnly = false,
+            CancellationToken cancellation = default) =>
+            // All operations are idempotent, so a retry cannot fail because of an earlier attempt.
             await admin.Calls.ForEachAsync<ConfigResource, bool>(
                 "change the settings of",
                 changes.Keys,
                 admin.Calls.Routes.Broker<ConfigResource>(resource => resource.BrokerId),
                 async request =>
                 {
-                    var answer = await request.AskAsync<IncrementalAlterConfigsResponse>(ApiKey.IncrementalAlterConfigs, new IncrementalAlterConfigsRequest
-                    {
-                        ValidateOnly = validateOnly,
-                        Resources =
-                        [
-                            .. request.Keys.Select(resource => new IncrementalAlterConfigsRequest.AlterConfigsResource
-                            {
-                                ResourceType = (sbyte)resource.Type,
-                                ResourceName = resource.Name,
-                                Configs =
-                                [
-                                    .. changes[resource].Select(change =>
-                                        new IncrementalAlterConfigsRequest.AlterableConfig { Name = change.Name, ConfigOperation = change.Operation, Value = change.Value }),
-                                ],
-                            }),
-                        ],
-                    }).ConfigureAwait(false);
+                    var answer = await request.AskAsync<IncrementalAlterConfigsResponse>(
+                        ApiKey.IncrementalAlterConfigs, new IncrementalAlterConfigsRequest
+                        {
+                            ValidateOnly = validateOnly,
+                            Resources =
+                            [
+                                .. request.Keys.Select(resource => new IncrementalAlterConfigsRequest.AlterConfigsResource
+                                {
+                                    ResourceType = (sbyte)resource.Type,
+                                    ResourceName = resource.Name,
+                                    Configs =
+                                    [
+                                        .. changes[resource].Select(change =>
+                                            new IncrementalAlterConfigsRequest.AlterableConfig
+                                            {
+                                                Name = change.Name,
+                                                ConfigOperation = change.Operation,
+                                                Value = change.Value
+                                            }),
+                                    ],
+                                }),
+                            ],
+                        }).ConfigureAwait(false);
                     foreach (var result in answer.Responses)
                     {
-                        request.Settle(new ConfigResource((ConfigResourceType)result.ResourceType, result.ResourceName), result.ErrorCode, result.ErrorMessage, true);
+                        request.Settle(new ConfigResource((ConfigResourceType)result.ResourceType, result.ResourceName), result.ErrorCode,
+                            result.ErrorMessage, true);
                     }
                 },
                 cancellation).ConfigureAwait(false);
 
         /// <summary>The resources that have settings of their own.</summary>
-        /// <param name="types">Those of interest, none for all. Before Kafka 4.1, brokers only know <see cref="ConfigResourceType.ClientMetrics"/>.</param>
-        public Task<IReadOnlyList<ConfigResource>> ListConfigResourcesAsync(IReadOnlyList<ConfigResourceType>? types = null, CancellationToken cancellation = default) =>
+        /// <param name="types">
+        /// The types to list; null or empty for all. Before Kafka 4.1, brokers only know <see cref="ConfigResourceType.ClientMetrics"/>.
+        /// </param>
+        public Task<IReadOnlyList<ConfigResource>> ListConfigResourcesAsync(
+            IReadOnlyList<ConfigResourceType>? types = null, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<IReadOnlyList<ConfigResource>>(
                 "list the resources that have settings",
                 admin.Calls.Routes.Any,
                 async request =>
                 {
-                    // Version 0 has no types, and is about these alone.
+                    // Version 0 has no type filter, and always lists client metrics subscriptions.
                     var isOld = request.VersionOf(ApiKey.ListConfigResources) == 0 && types is [ConfigResourceType.ClientMetrics];
                     var answer = await request.AskAsync<ListConfigResourcesResponse>(
-                        ApiKey.ListConfigResources, new ListConfigResourcesRequest { ResourceTypes = isOld ? [] : [.. (types ?? []).Select(type => (sbyte)type)] }).ConfigureAwait(false);
-                    var resources = answer.ConfigResources.Select(resource => new ConfigResource((ConfigResourceType)resource.ResourceType, resource.ResourceName));
+                        ApiKey.ListConfigResources, new ListConfigResourcesRequest
+                        {
+                            ResourceTypes = isOld ? [] : [.. (types ?? []).Select(type => (sbyte)type)]
+                        }).ConfigureAwait(false);
+                    var resources = answer.ConfigResources.Select(
+                        resource => new ConfigResource((ConfigResourceType)resource.ResourceType, resource.ResourceName));
                     request.Settle("", answer.ErrorCode, null, [.. resources]);
                 },
                 cancellation);

@@ -1,6 +1,6 @@
 namespace Milena.Client;
 
-/// <summary>What settings belong to, as Kafka numbers it.</summary>
+/// <summary>The kind of resource that has settings, with Kafka's numeric values.</summary>
 public enum ConfigResourceType : sbyte
 {
     Topic = 2,
@@ -28,7 +28,7 @@ public readonly record struct ConfigResource(ConfigResourceType Type, string Nam
     /// <summary>A subscription to the metrics of clients (KIP-714).</summary>
     public static ConfigResource ClientMetrics(string subscription) => new(ConfigResourceType.ClientMetrics, subscription);
 
-    /// <summary>The broker that alone can answer, null for any.</summary>
+    /// <summary>The only broker that can answer for this resource; null if any broker can.</summary>
     internal int? BrokerId => Type is ConfigResourceType.Broker or ConfigResourceType.BrokerLogger && int.TryParse(Name, out var id) ? id : null;
 
     public override string ToString() => Type switch
@@ -43,7 +43,7 @@ public readonly record struct ConfigResource(ConfigResourceType Type, string Nam
     };
 }
 
-/// <summary>The layer that a setting's value comes from, as Kafka numbers it.</summary>
+/// <summary>The layer that a setting's value comes from, with Kafka's numeric values.</summary>
 public enum ConfigSource : sbyte
 {
     Unknown = -1,
@@ -57,7 +57,7 @@ public enum ConfigSource : sbyte
     Group = 8,
 }
 
-/// <summary>The type of a setting's value, as Kafka numbers it.</summary>
+/// <summary>The type of a setting's value, with Kafka's numeric values.</summary>
 public enum ConfigType : sbyte
 {
     Unknown = 0,
@@ -72,12 +72,13 @@ public enum ConfigType : sbyte
     Password = 9,
 }
 
-/// <param name="Value">Null where the setting has none, or is a secret.</param>
+/// <param name="Value">Null if the setting has none, or is a secret.</param>
 /// <param name="IsReadOnly">Whether it takes effect only when a broker starts.</param>
-/// <param name="Synonyms">All layers that have a value, the one that counts first; empty where that was not asked for.</param>
-/// <param name="Documentation">Null where it was not asked for.</param>
+/// <param name="Synonyms">All layers that have a value, in order of precedence; empty unless requested.</param>
+/// <param name="Documentation">Null if it was not requested.</param>
 public sealed record ConfigEntry(
-    string Name, string? Value, ConfigSource Source, ConfigType Type, bool IsReadOnly, bool IsSensitive, IReadOnlyList<ConfigSynonym> Synonyms, string? Documentation)
+    string Name, string? Value, ConfigSource Source, ConfigType Type, bool IsReadOnly, bool IsSensitive, IReadOnlyList<ConfigSynonym> Synonyms,
+    string? Documentation)
 {
     /// <summary>Whether the value is the default.</summary>
     public bool IsDefault => Source == ConfigSource.Default;
@@ -98,10 +99,10 @@ public sealed record ConfigChange
 
     public static ConfigChange Set(string name, string value) => new(name, 0, value);
 
-    /// <summary>Takes the value away, so that the next layer's counts.</summary>
+    /// <summary>Removes the value, so that the value of the next layer applies.</summary>
     public static ConfigChange Reset(string name) => new(name, 1, null);
 
-    /// <summary>Adds entries to a list, with commas between them. Those that it has already are not doubled.</summary>
+    /// <summary>Adds comma-separated entries to a list, except those that it already has.</summary>
     public static ConfigChange Append(string name, string values) => new(name, 2, values);
 
     /// <summary>Takes entries out of a list.</summary>

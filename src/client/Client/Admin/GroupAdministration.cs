@@ -11,7 +11,7 @@ public static class GroupAdministration
         /// <summary>All groups that this client may see, in the order of their ids.</summary>
         /// <param name="states">States of interest, such as Stable and Empty; null for all.</param>
         /// <param name="types">Types of interest, such as "classic" and "consumer"; null for all.</param>
-        /// <exception cref="ClientException">A broker does not say which groups it looks after.</exception>
+        /// <exception cref="ClientException">A broker does not say which groups it coordinates.</exception>
         public async Task<IReadOnlyList<GroupListing>> ListGroupsAsync(
             IReadOnlyCollection<string>? states = null, IReadOnlyCollection<string>? types = null, CancellationToken cancellation = default)
         {
@@ -20,19 +20,22 @@ public static class GroupAdministration
                 async request =>
                 {
                     var answer = await request.AskAsync<ListGroupsResponse>(
-                        ApiKey.ListGroups, new ListGroupsRequest { StatesFilter = [.. states ?? []], TypesFilter = [.. types ?? []] }).ConfigureAwait(false);
+                        ApiKey.ListGroups,
+                        new ListGroupsRequest { StatesFilter = [.. states ?? []], TypesFilter = [.. types ?? []] }).ConfigureAwait(false);
                     request.Settle(
-                        request.Broker, answer.ErrorCode, null, answer.Groups.ConvertAll(group => new GroupListing(group.GroupId, group.GroupState, group.GroupType, group.ProtocolType)));
+                        request.Broker, answer.ErrorCode, null,
+                        answer.Groups.ConvertAll(group => new GroupListing(group.GroupId, group.GroupState, group.GroupType, group.ProtocolType)));
                 },
                 cancellation).ConfigureAwait(false);
-            // A group whose coordinator moves may be listed by both.
+            // A group that is moving to another coordinator may be listed by both brokers.
             return [.. groups.DistinctBy(group => group.Id).OrderBy(group => group.Id, StringComparer.Ordinal)];
         }
 
         /// <summary>A group's state, and its members with their partitions.</summary>
         /// <param name="includeAuthorizedOperations">Whether to ask what this client may do with it.</param>
         /// <exception cref="ClientException">There is no such group, or this client may not see it.</exception>
-        public async Task<GroupDescription> DescribeGroupAsync(string group, bool includeAuthorizedOperations = false, CancellationToken cancellation = default) =>
+        public async Task<GroupDescription> DescribeGroupAsync(
+            string group, bool includeAuthorizedOperations = false, CancellationToken cancellation = default) =>
             (await admin.DescribeGroupsAsync([group], includeAuthorizedOperations, cancellation).ConfigureAwait(false))[group];
 
         public Task<Results<string, GroupDescription>> DescribeGroupsAsync(
@@ -56,24 +59,28 @@ public static class GroupAdministration
                 admin.Calls.Routes.Coordinator<string>(CoordinatorKind.Group, group => group),
                 async request =>
                 {
-                    var answer = await request.AskAsync<DeleteGroupsResponse>(ApiKey.DeleteGroups, new DeleteGroupsRequest { GroupsNames = [.. request.Keys] }).ConfigureAwait(false);
+                    var answer = await request.AskAsync<DeleteGroupsResponse>(
+                        ApiKey.DeleteGroups, new DeleteGroupsRequest { GroupsNames = [.. request.Keys] }).ConfigureAwait(false);
                     foreach (var result in answer.Results)
                     {
-                        request.Settle(result.GroupId, result.ErrorCode, result.ErrorCode == ErrorCode.NonEmptyGroup ? "It has members." : null, true);
+                        request.Settle(
+                            result.GroupId, result.ErrorCode, result.ErrorCode == ErrorCode.NonEmptyGroup ? "It has members." : null, true);
                     }
                 },
                 cancellation,
                 changes: true).ConfigureAwait(false);
 
-        /// <summary>Removes members from a group, whose others take their partitions over. A member that still runs joins again.</summary>
+        /// <summary>Removes members from a group; the other members take over their partitions. A member that is still running joins again.</summary>
         /// <param name="instanceIds">The names of static members; null removes all members, static or not.</param>
         /// <returns>An error for each member that could not be removed, by instance id, or by member id where it has none.</returns>
         /// <exception cref="ClientException">There is no such group.</exception>
         public async Task<Results<string>> RemoveMembersAsync(
-            string group, IReadOnlyCollection<string>? instanceIds = null, string reason = "Removed by an administrator.", CancellationToken cancellation = default)
+            string group, IReadOnlyCollection<string>? instanceIds = null, string reason = "Removed by an administrator.",
+            CancellationToken cancellation = default)
         {
             var members = instanceIds is null
-                ? (await admin.DescribeGroupAsync(group, cancellation: cancellation).ConfigureAwait(false)).Members.ToDictionary(member => member.InstanceId ?? member.Id, member => member)
+                ? (await admin.DescribeGroupAsync(group, cancellation: cancellation).ConfigureAwait(false)).Members.ToDictionary(
+                    member => member.InstanceId ?? member.Id, member => member)
                 : instanceIds.Distinct().ToDictionary(name => name, name => new MemberDescription("", name, "", "", []));
             return await admin.Calls.ForEachAsync<string, bool>(
                 $"remove from the group '{group}' the member",
@@ -88,7 +95,7 @@ public static class GroupAdministration
                         [
                             .. request.Keys.Select(key => new LeaveGroupRequest.MemberIdentity
                             {
-                                // Since a static member may have come back with another id, its name alone has to do.
+                                // Identify a static member by its instance id only, because it may have rejoined with another member id.
                                 MemberId = members[key].InstanceId is null ? members[key].Id : "",
                                 GroupInstanceId = members[key].InstanceId,
                                 Reason = reason,

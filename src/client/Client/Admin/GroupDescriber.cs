@@ -3,12 +3,14 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Describes groups of all types. Each type has a request of its own, and only the coordinator knows the types: it is asked in one way after the other.</summary>
+/// <summary>
+/// Describes groups of all types. Each type has its own API, and only the coordinator knows a group's type, so the APIs are tried in turn.
+/// </summary>
 internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> request, bool includeAuthorizedOperations)
 {
     private const string Dead = "Dead";
 
-    /// <summary>The groups that are of none of the types asked for so far.</summary>
+    /// <summary>The groups that none of the APIs tried so far has found.</summary>
     private readonly List<string> _left = [.. request.Keys];
 
     public async Task DescribeAsync()
@@ -32,7 +34,11 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
         }
 
         var answer = await request.AskAsync<ConsumerGroupDescribeResponse>(
-            ApiKey.ConsumerGroupDescribe, new ConsumerGroupDescribeRequest { GroupIds = [.. _left], IncludeAuthorizedOperations = includeAuthorizedOperations }).ConfigureAwait(false);
+            ApiKey.ConsumerGroupDescribe, new ConsumerGroupDescribeRequest
+            {
+                GroupIds = [.. _left],
+                IncludeAuthorizedOperations = includeAuthorizedOperations
+            }).ConfigureAwait(false);
         foreach (var group in answer.Groups)
         {
             var members = group.Members.Select(member => new MemberDescription(
@@ -40,9 +46,11 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
                 member.InstanceId,
                 member.ClientId,
                 member.ClientHost,
-                [.. member.Assignment.TopicPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))]));
+                [.. member.Assignment.TopicPartitions.SelectMany(
+                    topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))]));
             Take(group.ErrorCode, group.ErrorMessage, new GroupDescription(
-                group.GroupId, group.GroupState, "consumer", GroupMessages.ProtocolType, group.AssignorName, request.Broker, [.. members], AuthorizedOperations.Of(group.AuthorizedOperations)));
+                group.GroupId, group.GroupState, "consumer", GroupMessages.ProtocolType, group.AssignorName, request.Broker, [.. members],
+                AuthorizedOperations.Of(group.AuthorizedOperations)));
         }
     }
 
@@ -54,24 +62,29 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
         }
 
         var answer = await request.AskAsync<DescribeGroupsResponse>(
-            ApiKey.DescribeGroups, new DescribeGroupsRequest { Groups = [.. _left], IncludeAuthorizedOperations = includeAuthorizedOperations }).ConfigureAwait(false);
+            ApiKey.DescribeGroups,
+            new DescribeGroupsRequest { Groups = [.. _left], IncludeAuthorizedOperations = includeAuthorizedOperations }).ConfigureAwait(false);
         foreach (var group in answer.Groups)
         {
-            // Before Kafka 4.0, a group that does not exist is a dead one.
+            // Before Kafka 4.0, a group that does not exist is reported as Dead.
             var code = group.ErrorCode == ErrorCode.None && group.GroupState == Dead ? ErrorCode.GroupIdNotFound : group.ErrorCode;
-            // Members of other protocols, such as Connect's workers, share out something else than partitions.
+            // The assignments of other protocols, such as that of Connect's workers, do not consist of partitions.
             var isConsumer = group.ProtocolType == GroupMessages.ProtocolType;
             var members = group.Members.Select(member => new MemberDescription(
-                member.MemberId, member.GroupInstanceId, member.ClientId, member.ClientHost, isConsumer ? GroupMessages.PartitionsOf(member.MemberAssignment) : [])
+                member.MemberId, member.GroupInstanceId, member.ClientId, member.ClientHost,
+                isConsumer ? GroupMessages.PartitionsOf(member.MemberAssignment) : [])
             {
-                UserData = isConsumer && member.MemberMetadata.Length > 0 ? GroupMessages.SubscriptionOf(member.MemberId, member.GroupInstanceId, member.MemberMetadata).UserData?.ToArray() : null,
+                UserData = isConsumer && member.MemberMetadata.Length > 0
+                    ? GroupMessages.SubscriptionOf(member.MemberId, member.GroupInstanceId, member.MemberMetadata).UserData?.ToArray()
+                    : null,
             });
             Take(code, group.ErrorMessage, new GroupDescription(
-                group.GroupId, group.GroupState, "classic", group.ProtocolType, group.ProtocolData, request.Broker, [.. members], AuthorizedOperations.Of(group.AuthorizedOperations)));
+                group.GroupId, group.GroupState, "classic", group.ProtocolType, group.ProtocolData, request.Broker, [.. members],
+                AuthorizedOperations.Of(group.AuthorizedOperations)));
         }
     }
 
-    /// <summary>Groups whose members take single records (KIP-932).</summary>
+    /// <summary>Describes share groups (KIP-932).</summary>
     private async Task DescribeSharesAsync()
     {
         if (!IsNeeded(ApiKey.ShareGroupDescribe))
@@ -80,7 +93,8 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
         }
 
         var answer = await request.AskAsync<ShareGroupDescribeResponse>(
-            ApiKey.ShareGroupDescribe, new ShareGroupDescribeRequest { GroupIds = [.. _left], IncludeAuthorizedOperations = includeAuthorizedOperations }).ConfigureAwait(false);
+            ApiKey.ShareGroupDescribe,
+            new ShareGroupDescribeRequest { GroupIds = [.. _left], IncludeAuthorizedOperations = includeAuthorizedOperations }).ConfigureAwait(false);
         foreach (var group in answer.Groups)
         {
             var members = group.Members.Select(member => new MemberDescription(
@@ -88,9 +102,11 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
                 null,
                 member.ClientId,
                 member.ClientHost,
-                [.. member.Assignment.TopicPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))]));
+                [.. member.Assignment.TopicPartitions.SelectMany(
+                    topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))]));
             Take(group.ErrorCode, group.ErrorMessage, new GroupDescription(
-                group.GroupId, group.GroupState, "share", "share", group.AssignorName, request.Broker, [.. members], AuthorizedOperations.Of(group.AuthorizedOperations)));
+                group.GroupId, group.GroupState, "share", "share", group.AssignorName, request.Broker, [.. members],
+                AuthorizedOperations.Of(group.AuthorizedOperations)));
         }
     }
 
@@ -103,18 +119,24 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
         }
 
         var answer = await request.AskAsync<StreamsGroupDescribeResponse>(
-            ApiKey.StreamsGroupDescribe, new StreamsGroupDescribeRequest { GroupIds = [.. _left], IncludeAuthorizedOperations = includeAuthorizedOperations }).ConfigureAwait(false);
+            ApiKey.StreamsGroupDescribe, new StreamsGroupDescribeRequest
+            {
+                GroupIds = [.. _left],
+                IncludeAuthorizedOperations = includeAuthorizedOperations
+            }).ConfigureAwait(false);
         foreach (var group in answer.Groups)
         {
-            // A task reads the partition of its number of each topic that its part of the topology reads.
+            // Task n reads partition n of each source topic of its subtopology.
             var sources = (group.Topology?.Subtopologies ?? []).ToDictionary(
                 part => part.SubtopologyId, part => part.SourceTopics.Concat(part.RepartitionSourceTopics.Select(topic => topic.Name)).ToList());
             IEnumerable<TopicPartition> PartitionsOf(StreamsGroupDescribeResponse.TaskIds tasks) =>
-                sources.GetValueOrDefault(tasks.SubtopologyId, []).SelectMany(topic => tasks.Partitions.Select(partition => new TopicPartition(topic, partition)));
+                sources.GetValueOrDefault(tasks.SubtopologyId, [])
+                    .SelectMany(topic => tasks.Partitions.Select(partition => new TopicPartition(topic, partition)));
             var members = group.Members.Select(member => new MemberDescription(
                 member.MemberId, member.InstanceId, member.ClientId, member.ClientHost, [.. member.Assignment.ActiveTasks.SelectMany(PartitionsOf)]));
             Take(group.ErrorCode, group.ErrorMessage, new GroupDescription(
-                group.GroupId, group.GroupState, "streams", "streams", "", request.Broker, [.. members], AuthorizedOperations.Of(group.AuthorizedOperations)));
+                group.GroupId, group.GroupState, "streams", "streams", "", request.Broker, [.. members],
+                AuthorizedOperations.Of(group.AuthorizedOperations)));
         }
     }
 
@@ -122,7 +144,7 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
 
     private void Take(ErrorCode code, string? message, GroupDescription group)
     {
-        // Either says that the group is of another type, or does not exist; the second comes from brokers that have this type switched off.
+        // Both codes mean that the group has another type or does not exist. UNSUPPORTED_VERSION comes from brokers that have this type disabled.
         if (code is not (ErrorCode.GroupIdNotFound or ErrorCode.UnsupportedVersion))
         {
             _left.Remove(group.Id);

@@ -13,13 +13,14 @@ public static class GroupOffsetAdministration
 
     extension(AdminClient admin)
     {
-        /// <summary>How far a group has come in each partition that it has committed an offset for.</summary>
-        /// <returns>Empty for a group that does not exist: the protocol does not tell it from one without offsets.</returns>
+        /// <summary>The committed offsets of a group.</summary>
+        /// <returns>Empty for a group that does not exist: the protocol does not distinguish it from a group without offsets.</returns>
         /// <exception cref="ClientException">This client may not see the group.</exception>
-        public async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> ListGroupOffsetsAsync(string group, CancellationToken cancellation = default) =>
+        public async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> ListGroupOffsetsAsync(
+            string group, CancellationToken cancellation = default) =>
             (await admin.ListGroupOffsetsAsync([group], cancellation: cancellation).ConfigureAwait(false))[group];
 
-        /// <param name="requireStable">Whether to wait while an open transaction has offsets in hand (KIP-447).</param>
+        /// <param name="requireStable">Whether to wait while an open transaction has pending offsets (KIP-447).</param>
         public Task<Results<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>> ListGroupOffsetsAsync(
             IEnumerable<string> groups, bool requireStable = false, CancellationToken cancellation = default) =>
             admin.Calls.ForEachAsync<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>(
@@ -44,27 +45,31 @@ public static class GroupOffsetAdministration
                     foreach (var group in answer.Groups)
                     {
                         var offsets = new Dictionary<TopicPartition, CommittedOffset>();
-                        // A topic without a name has been deleted meanwhile, and its offsets with it.
+                        // Skip topic ids without a name: the topic has been deleted meanwhile, and its offsets with it.
                         foreach (var topic in group.Topics.Where(topic => version < FirstWithTopicIds || names.ContainsKey(topic.TopicId)))
                         {
                             var name = version < FirstWithTopicIds ? topic.Name : names[topic.TopicId];
                             foreach (var partition in topic.Partitions.Where(partition => partition.CommittedOffset >= 0))
                             {
-                                offsets[new TopicPartition(name, partition.PartitionIndex)] = new CommittedOffset(partition.CommittedOffset, partition.Metadata ?? "", partition.CommittedLeaderEpoch);
+                                offsets[new TopicPartition(name, partition.PartitionIndex)] = new CommittedOffset(
+                                    partition.CommittedOffset, partition.Metadata ?? "", partition.CommittedLeaderEpoch);
                             }
                         }
 
-                        var unclear = group.Topics.SelectMany(topic => topic.Partitions).FirstOrDefault(partition => partition.ErrorCode != ErrorCode.None);
-                        request.Settle(group.GroupId, group.ErrorCode != ErrorCode.None ? group.ErrorCode : unclear?.ErrorCode ?? ErrorCode.None, null, offsets);
+                        var unclear = group.Topics.SelectMany(topic => topic.Partitions)
+                            .FirstOrDefault(partition => partition.ErrorCode != ErrorCode.None);
+                        request.Settle(
+                            group.GroupId, group.ErrorCode != ErrorCode.None ? group.ErrorCode : unclear?.ErrorCode ?? ErrorCode.None, null, offsets);
                     }
                 },
                 cancellation);
 
-        /// <summary>Has a group go on elsewhere. It must have no members, since they would not notice.</summary>
+        /// <summary>Changes the committed offsets of a group. The group must have no members, because they would not notice the change.</summary>
         /// <param name="offsets">The next offset to read, for each partition to change.</param>
         public async Task<Results<TopicPartition>> AlterGroupOffsetsAsync(
             string group, IReadOnlyDictionary<TopicPartition, long> offsets, CancellationToken cancellation = default) =>
-            await admin.AlterGroupOffsetsAsync(group, offsets.ToDictionary(one => one.Key, one => new CommittedOffset(one.Value)), cancellation).ConfigureAwait(false);
+            await admin.AlterGroupOffsetsAsync(
+                group, offsets.ToDictionary(one => one.Key, one => new CommittedOffset(one.Value)), cancellation).ConfigureAwait(false);
 
         /// <inheritdoc cref="AlterGroupOffsetsAsync(AdminClient, string, IReadOnlyDictionary{TopicPartition, long}, CancellationToken)"/>
         public async Task<Results<TopicPartition>> AlterGroupOffsetsAsync(
@@ -76,8 +81,9 @@ public static class GroupOffsetAdministration
                 request => CommitAsync(admin, request, group, offsets, cancellation),
                 cancellation).ConfigureAwait(false);
 
-        /// <summary>Has a group forget how far it has come in some partitions, which it must not be reading.</summary>
-        public async Task<Results<TopicPartition>> DeleteGroupOffsetsAsync(string group, IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
+        /// <summary>Deletes a group's committed offsets for some partitions. The group must not be reading them.</summary>
+        public async Task<Results<TopicPartition>> DeleteGroupOffsetsAsync(
+            string group, IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<TopicPartition, bool>(
                 $"delete the offset of the group '{group}' in",
                 partitions,
@@ -92,13 +98,17 @@ public static class GroupOffsetAdministration
                             .. request.Keys.GroupBy(one => one.Topic).Select(topic => new OffsetDeleteRequest.OffsetDeleteRequestTopic
                             {
                                 Name = topic.Key,
-                                Partitions = [.. topic.Select(one => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = one.Partition })],
+                                Partitions =
+                                [
+                                    .. topic.Select(one => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = one.Partition })
+                                ],
                             }),
                         ],
                     }).ConfigureAwait(false);
                     if (request.Accepts(answer.ErrorCode))
                     {
-                        foreach (var (topic, partition) in answer.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic, partition))))
+                        foreach (var (topic, partition) in answer.Topics.SelectMany(
+                            topic => topic.Partitions.Select(partition => (topic, partition))))
                         {
                             var reason = partition.ErrorCode == ErrorCode.GroupSubscribedToTopic ? "Members of the group read the topic." : null;
                             request.Settle(new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode, reason, true);
@@ -109,22 +119,27 @@ public static class GroupOffsetAdministration
                 changes: true).ConfigureAwait(false);
     }
 
-    private static async Task ListOneAsync(AdminRequest<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>> request, string group, bool requireStable)
+    private static async Task ListOneAsync(
+        AdminRequest<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>> request, string group, bool requireStable)
     {
         var answer = await request.AskAsync<OffsetFetchResponse>(
             ApiKey.OffsetFetch, new OffsetFetchRequest { GroupId = group, Topics = null, RequireStable = requireStable }).ConfigureAwait(false);
         var partitions = answer.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic.Name, partition))).ToList();
-        var code = answer.ErrorCode != ErrorCode.None ? answer.ErrorCode : partitions.Select(one => one.partition.ErrorCode).FirstOrDefault(error => error != ErrorCode.None);
+        var code = answer.ErrorCode != ErrorCode.None
+            ? answer.ErrorCode
+            : partitions.Select(one => one.partition.ErrorCode).FirstOrDefault(error => error != ErrorCode.None);
         request.Settle(group, code, null, partitions.Where(one => one.partition.CommittedOffset >= 0).ToDictionary(
             one => new TopicPartition(one.Name, one.partition.PartitionIndex),
             one => new CommittedOffset(one.partition.CommittedOffset, one.partition.Metadata ?? "", one.partition.CommittedLeaderEpoch)));
     }
 
     private static async Task<Dictionary<Guid, string>> NamesAsync(AdminClient admin, CancellationToken cancellation) =>
-        (await admin.Calls.Routes.FindTopicsAsync(null, cancellation).ConfigureAwait(false)).Values.ToDictionary(topic => topic.TopicId, topic => topic.Name!);
+        (await admin.Calls.Routes.FindTopicsAsync(null, cancellation).ConfigureAwait(false)).Values.ToDictionary(
+            topic => topic.TopicId, topic => topic.Name!);
 
     private static async Task CommitAsync(
-        AdminClient admin, AdminRequest<TopicPartition, bool> request, string group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
+        AdminClient admin, AdminRequest<TopicPartition, bool> request, string group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        CancellationToken cancellation)
     {
         var topics = request.Keys.GroupBy(one => one.Topic).ToDictionary(topic => topic.Key, topic => topic.ToList());
         var ids = new Dictionary<string, Guid>();
@@ -175,9 +190,10 @@ public static class GroupOffsetAdministration
         {
             foreach (var partition in topic.Partitions)
             {
-                // What the coordinator means: a group with members takes offsets from these alone.
+                // The coordinator returns these codes because a group that has members accepts commits only from them.
                 var reason = partition.ErrorCode is ErrorCode.UnknownMemberId or ErrorCode.RebalanceInProgress ? "The group has members." : null;
-                request.Settle(new TopicPartition(names.GetValueOrDefault(topic.TopicId, topic.Name), partition.PartitionIndex), partition.ErrorCode, reason, true);
+                request.Settle(new TopicPartition(names.GetValueOrDefault(topic.TopicId, topic.Name), partition.PartitionIndex),
+                    partition.ErrorCode, reason, true);
             }
         }
     }

@@ -8,9 +8,9 @@ namespace Milena.Client;
 public sealed record GroupListing(string Id, string State, string Type, string ProtocolType);
 
 /// <param name="Type">"classic", "consumer", "share" or "streams".</param>
-/// <param name="Assignor">What shares the partitions out; empty while there are no members.</param>
-/// <param name="Coordinator">The broker that looks after the group.</param>
-/// <param name="AuthorizedOperations">What this client may do with the group; null where that was not asked for.</param>
+/// <param name="Assignor">The name of the partition assignor; empty while there are no members.</param>
+/// <param name="Coordinator">The broker that coordinates the group.</param>
+/// <param name="AuthorizedOperations">What this client may do with the group; null if that was not requested.</param>
 public sealed record GroupDescription(
     string Id,
     string State,
@@ -23,9 +23,9 @@ public sealed record GroupDescription(
 
 /// <param name="InstanceId">The name of a static member, null for others.</param>
 /// <param name="Host">The address that its requests come from.</param>
-/// <param name="Partitions">What it reads; empty for members that are no consumers.</param>
+/// <param name="Partitions">The member's assignment; empty for members that are not consumers.</param>
 public sealed record MemberDescription(string Id, string? InstanceId, string ClientId, string Host, IReadOnlyList<TopicPartition> Partitions)
 {
-    /// <summary>What its assignor tells the group's leader; null for members of newer protocols.</summary>
+    /// <summary>The data that the member's assignor sends to the group leader; null for members of newer protocols.</summary>
     public ReadOnlyMemory<byte>? UserData { get; init; }
 }

@@ -5,16 +5,17 @@ namespace Milena.Client;
 
 /// <summary>One of the directories that a broker keeps its logs in.</summary>
 /// <param name="Error">Null while it works.</param>
-/// <param name="TotalBytes">The size of its volume, null where the broker does not say.</param>
-/// <param name="UsableBytes">What is free on the volume, null where the broker does not say.</param>
+/// <param name="TotalBytes">The size of its volume, null if the broker does not say.</param>
+/// <param name="UsableBytes">What is free on the volume, null if the broker does not say.</param>
 /// <param name="IsCordoned">Whether it takes no new partitions.</param>
-public sealed record LogDirectory(string Path, ErrorCode? Error, long? TotalBytes, long? UsableBytes, bool IsCordoned, IReadOnlyList<LogDirectoryReplica> Replicas);
+public sealed record LogDirectory(
+    string Path, ErrorCode? Error, long? TotalBytes, long? UsableBytes, bool IsCordoned, IReadOnlyList<LogDirectoryReplica> Replicas);
 
-/// <param name="OffsetLag">How many offsets it is behind: the high watermark, or the present replica where it is still being moved here.</param>
+/// <param name="OffsetLag">How many offsets the replica is behind the high watermark. For a future replica: behind the current replica.</param>
 /// <param name="IsFuture">Whether it is still being moved here.</param>
 public sealed record LogDirectoryReplica(TopicPartition Partition, long SizeBytes, long OffsetLag, bool IsFuture);
 
-/// <summary>Shows what lies in the log directories of brokers, and moves replicas between those of one broker.</summary>
+/// <summary>Describes the log directories of brokers, and moves replicas between the directories of one broker.</summary>
 public static class LogDirectoryAdministration
 {
     extension(AdminClient admin)
@@ -23,7 +24,8 @@ public static class LogDirectoryAdministration
         /// <param name="brokers">Null for all.</param>
         /// <param name="partitions">Those of interest, null for all.</param>
         public async Task<Results<int, IReadOnlyList<LogDirectory>>> DescribeLogDirectoriesAsync(
-            IReadOnlyCollection<int>? brokers = null, IReadOnlyCollection<TopicPartition>? partitions = null, CancellationToken cancellation = default) =>
+            IReadOnlyCollection<int>? brokers = null, IReadOnlyCollection<TopicPartition>? partitions = null,
+            CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<int, IReadOnlyList<LogDirectory>>(
                 "list the log directories of broker",
                 brokers ?? await admin.Calls.BrokersAsync(cancellation).ConfigureAwait(false),
@@ -33,20 +35,28 @@ public static class LogDirectoryAdministration
                     var answer = await request.AskAsync<DescribeLogDirsResponse>(ApiKey.DescribeLogDirs, new DescribeLogDirsRequest
                     {
                         Topics = partitions?.GroupBy(one => one.Topic)
-                            .Select(topic => new DescribeLogDirsRequest.DescribableLogDirTopic { Topic = topic.Key, Partitions = [.. topic.Select(one => one.Partition)] }).ToList(),
+                            .Select(topic => new DescribeLogDirsRequest.DescribableLogDirTopic
+                            {
+                                Topic = topic.Key,
+                                Partitions = [.. topic.Select(one => one.Partition)]
+                            }).ToList(),
                     }).ConfigureAwait(false);
                     request.Settle(request.Broker, answer.ErrorCode, null, [.. answer.Results.Select(ToDirectory)]);
                 },
                 cancellation).ConfigureAwait(false);
 
-        /// <summary>Has a broker move a replica to another of its log directories. It is under way when this returns: see <see cref="DescribeLogDirectoriesAsync"/>.</summary>
+        /// <summary>
+        /// Starts to move a replica to another log directory of its broker. <see cref="DescribeLogDirectoriesAsync"/> shows the progress.
+        /// </summary>
         /// <param name="directory">Its absolute path.</param>
         /// <exception cref="ClientException">The broker has no such directory or replica.</exception>
         public async Task MoveReplicaAsync(Replica replica, string directory, CancellationToken cancellation = default) =>
-            (await admin.MoveReplicasAsync(new Dictionary<Replica, string> { [replica] = directory }, cancellation).ConfigureAwait(false)).ThrowIfFailed();
+            (await admin.MoveReplicasAsync(new Dictionary<Replica, string> { [replica] = directory }, cancellation).ConfigureAwait(false))
+                .ThrowIfFailed();
 
         /// <inheritdoc cref="MoveReplicaAsync"/>
-        public async Task<Results<Replica>> MoveReplicasAsync(IReadOnlyDictionary<Replica, string> directories, CancellationToken cancellation = default) =>
+        public async Task<Results<Replica>> MoveReplicasAsync(
+            IReadOnlyDictionary<Replica, string> directories, CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<Replica, bool>(
                 "move",
                 directories.Keys,
@@ -57,20 +67,26 @@ public static class LogDirectoryAdministration
                     {
                         Dirs =
                         [
-                            .. request.Keys.GroupBy(replica => directories[replica]).Select(directory => new AlterReplicaLogDirsRequest.AlterReplicaLogDir
+                            .. request.Keys.GroupBy(replica => directories[replica])
+                            .Select(directory => new AlterReplicaLogDirsRequest.AlterReplicaLogDir
                             {
                                 Path = directory.Key,
                                 Topics =
                                 [
                                     .. directory.GroupBy(replica => replica.Partition.Topic)
-                                        .Select(topic => new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic { Name = topic.Key, Partitions = [.. topic.Select(replica => replica.Partition.Partition)] }),
+                                        .Select(topic => new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic
+                                        {
+                                            Name = topic.Key,
+                                            Partitions = [.. topic.Select(replica => replica.Partition.Partition)]
+                                        }),
                                 ],
                             }),
                         ],
                     }).ConfigureAwait(false);
                     foreach (var (topic, partition) in answer.Results.SelectMany(topic => topic.Partitions.Select(partition => (topic, partition))))
                     {
-                        request.Settle(new Replica(new TopicPartition(topic.TopicName, partition.PartitionIndex), request.Broker), partition.ErrorCode, null, true);
+                        request.Settle(new Replica(new TopicPartition(topic.TopicName, partition.PartitionIndex), request.Broker),
+                            partition.ErrorCode, null, true);
                     }
                 },
                 cancellation).ConfigureAwait(false);
@@ -84,6 +100,7 @@ public static class LogDirectoryAdministration
         directory.IsCordoned,
         [
             .. directory.Topics.SelectMany(topic => topic.Partitions.Select(partition =>
-                new LogDirectoryReplica(new TopicPartition(topic.Name, partition.PartitionIndex), partition.PartitionSize, partition.OffsetLag, partition.IsFutureKey))),
+                new LogDirectoryReplica(
+                    new TopicPartition(topic.Name, partition.PartitionIndex), partition.PartitionSize, partition.OffsetLag, partition.IsFutureKey))),
         ]);
 }

@@ -2,9 +2,9 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>The entities of one call that have no final answer yet, and the errors of those that were refused. Several brokers may answer at once.</summary>
+/// <summary>Tracks the entities of one call that have no final result yet, and the errors of those that failed. Thread-safe.</summary>
 /// <param name="action">What is done to each, for the messages: "create the topic".</param>
-/// <param name="changes">Whether a repetition may meet the effect of an earlier try whose answer was lost.</param>
+/// <param name="changes">Whether the call changes state, so that a retry may fail because of an earlier attempt whose response was lost.</param>
 internal abstract class OpenKeys<TKey>(string action, IEnumerable<TKey> keys, bool changes, Func<TKey, bool> isNew)
     where TKey : notnull
 {
@@ -40,11 +40,12 @@ internal abstract class OpenKeys<TKey>(string action, IEnumerable<TKey> keys, bo
         }
     }
 
-    /// <summary>The request's answer has been read: what it did not mention has failed.</summary>
+    /// <summary>Call it after the response was read. Fails the entities that the response did not mention.</summary>
     public void End(IEnumerable<TKey> some, int broker) => GiveUp(
-        some.Where(key => _open.TryGetValue(key, out var problem) && problem.Code == ErrorCode.None), ErrorCode.UnknownServerError, $"Broker {broker} does not mention it in its answer.");
+        some.Where(key => _open.TryGetValue(key, out var problem) && problem.Code == ErrorCode.None), ErrorCode.UnknownServerError,
+        $"Broker {broker} does not mention it in its answer.");
 
-    /// <summary>Takes a broker's error for one entity: final, or a reason to ask again.</summary>
+    /// <summary>Records a broker's error for one entity. The entity fails, or stays open for a retry if the error is temporary.</summary>
     public void Refuse(TKey key, ErrorCode code, string? message)
     {
         lock (Access)
@@ -63,13 +64,13 @@ internal abstract class OpenKeys<TKey>(string action, IEnumerable<TKey> keys, bo
             _open[key] = (code, message);
             if (changes && code == ErrorCode.RequestTimedOut)
             {
-                // The broker has begun, and goes on without this client.
+                // The broker has started the operation, and may still complete it after the timeout.
                 _unsure.Add(key);
             }
         }
     }
 
-    /// <summary>Has those of the entities that are still open asked for again.</summary>
+    /// <summary>Marks the given entities for a retry, if they are still open.</summary>
     /// <param name="wasSent">Whether the broker may have done what it was asked for.</param>
     public void Postpone(IEnumerable<TKey> some, string reason, bool wasSent)
     {
@@ -86,8 +87,8 @@ internal abstract class OpenKeys<TKey>(string action, IEnumerable<TKey> keys, bo
         }
     }
 
-    /// <summary>Ends the call for those of the entities that are still open.</summary>
-    /// <param name="code">Null for the last thing that was in the way of each.</param>
+    /// <summary>Fails the given entities, if they are still open.</summary>
+    /// <param name="code">Null to use the last temporary error of each entity.</param>
     public void GiveUp(IEnumerable<TKey> some, ErrorCode? code = null, string? message = null)
     {
         lock (Access)
@@ -100,21 +101,27 @@ internal abstract class OpenKeys<TKey>(string action, IEnumerable<TKey> keys, bo
         }
     }
 
-    /// <returns>False when the entity already has an answer, or was not asked for.</returns>
+    /// <returns>False when the entity already has an answer, or was not requested.</returns>
     protected bool Close(TKey key) => _open.Remove(key);
 
     private void Fail(TKey key, ErrorCode code, string? message)
     {
         _open.Remove(key);
         var name = key is string text ? text.Length > 0 ? $" '{text}'" : "" : $" {key}";
-        Errors[key] = new ClientException(code, $"Cannot {action}{name}: {(string.IsNullOrEmpty(message) ? $"{code}." : message)}{(_unsure.Contains(key) ? Unsure : "")}");
+        Errors[key] = new ClientException(
+            code, $"Cannot {action}{name}: {(string.IsNullOrEmpty(message) ? $"{code}." : message)}{(_unsure.Contains(key) ? Unsure : "")}");
     }
 
-    /// <summary>What a later try may find settled. Fewer than <see cref="Errors.IsRetriable"/>: a topic that is unknown to an administrator will stay so.</summary>
+    /// <summary>
+    /// The errors that admin calls retry. These are fewer than <see cref="Errors.IsRetriable"/>: an unknown topic, for example,
+    /// is a final error here.
+    /// </summary>
     private static bool IsPassing(ErrorCode code) => code is
         ErrorCode.NotController or ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress
-        or ErrorCode.NotLeaderOrFollower or ErrorCode.LeaderNotAvailable or ErrorCode.FencedLeaderEpoch or ErrorCode.UnknownLeaderEpoch or ErrorCode.OffsetNotAvailable
-        or ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.ThrottlingQuotaExceeded or ErrorCode.UnstableOffsetCommit or ErrorCode.ConcurrentTransactions;
+        or ErrorCode.NotLeaderOrFollower or ErrorCode.LeaderNotAvailable or ErrorCode.FencedLeaderEpoch or ErrorCode.UnknownLeaderEpoch
+        or ErrorCode.OffsetNotAvailable
+        or ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.ThrottlingQuotaExceeded or ErrorCode.UnstableOffsetCommit
+        or ErrorCode.ConcurrentTransactions;
 
     private static OrderedDictionary<TKey, (ErrorCode, string?)> Distinct(IEnumerable<TKey> keys)
     {
@@ -129,7 +136,8 @@ internal abstract class OpenKeys<TKey>(string action, IEnumerable<TKey> keys, bo
 }
 
 /// <inheritdoc/>
-internal sealed class OpenKeys<TKey, TValue>(string action, IEnumerable<TKey> keys, bool changes, Func<TKey, bool> isNew) : OpenKeys<TKey>(action, keys, changes, isNew)
+internal sealed class OpenKeys<TKey, TValue>(string action, IEnumerable<TKey> keys, bool changes, Func<TKey, bool> isNew)
+    : OpenKeys<TKey>(action, keys, changes, isNew)
     where TKey : notnull
 {
     private readonly Dictionary<TKey, TValue> _values = [];

@@ -9,14 +9,15 @@ public static class PartitionAdministration
     extension(AdminClient admin)
     {
         /// <summary>One offset of each partition of a topic, such as all ends.</summary>
-        /// <param name="readCommitted">Whether <see cref="OffsetSpec.Latest"/> is to stop in front of open transactions.</param>
+        /// <param name="readCommitted">Whether <see cref="OffsetSpec.Latest"/> means the last stable offset.</param>
         /// <exception cref="ClientException">There is no such topic, or a partition cannot be asked.</exception>
         public async Task<IReadOnlyDictionary<int, FoundOffset>> ListOffsetsAsync(
             string topic, OffsetSpec spec, bool readCommitted = false, CancellationToken cancellation = default)
         {
             var described = await admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false);
             var results = await admin.ListOffsetsAsync(
-                described.Partitions.ToDictionary(partition => new TopicPartition(topic, partition.Partition), _ => spec), readCommitted, cancellation).ConfigureAwait(false);
+                described.Partitions.ToDictionary(partition => new TopicPartition(topic, partition.Partition), _ => spec), readCommitted,
+                cancellation).ConfigureAwait(false);
             results.ThrowIfFailed();
             return results.Values.ToDictionary(one => one.Key.Partition, one => one.Value);
         }
@@ -31,15 +32,17 @@ public static class PartitionAdministration
                 request => ListOffsetsAsync(request, partitions, readCommitted),
                 cancellation);
 
-        /// <summary>Deletes the records of a partition in front of an offset.</summary>
-        /// <param name="before">The first offset to keep; null deletes all that is replicated.</param>
+        /// <summary>Deletes the records of a partition below an offset.</summary>
+        /// <param name="before">The first offset to keep; null deletes up to the high watermark.</param>
         /// <returns>The first offset that is left.</returns>
-        /// <exception cref="ClientException">There is no such partition, or it does not reach as far.</exception>
+        /// <exception cref="ClientException">There is no such partition, or the offset is beyond its end.</exception>
         public async Task<long> DeleteRecordsAsync(TopicPartition partition, long? before, CancellationToken cancellation = default) =>
-            (await admin.DeleteRecordsAsync(new Dictionary<TopicPartition, long?> { [partition] = before }, cancellation).ConfigureAwait(false))[partition];
+            (await admin.DeleteRecordsAsync(new Dictionary<TopicPartition, long?> { [partition] = before }, cancellation)
+                .ConfigureAwait(false))[partition];
 
         /// <inheritdoc cref="DeleteRecordsAsync(AdminClient, TopicPartition, long?, CancellationToken)"/>
-        public Task<Results<TopicPartition, long>> DeleteRecordsAsync(IReadOnlyDictionary<TopicPartition, long?> before, CancellationToken cancellation = default) =>
+        public Task<Results<TopicPartition, long>> DeleteRecordsAsync(
+            IReadOnlyDictionary<TopicPartition, long?> before, CancellationToken cancellation = default) =>
             admin.Calls.ForEachAsync<TopicPartition, long>(
                 "delete records of",
                 before.Keys,
@@ -54,7 +57,8 @@ public static class PartitionAdministration
                             .. request.Keys.GroupBy(one => one.Topic).Select(topic => new DeleteRecordsRequest.DeleteRecordsTopic
                             {
                                 Name = topic.Key,
-                                Partitions = [.. topic.Select(one => new DeleteRecordsRequest.DeleteRecordsPartition { PartitionIndex = one.Partition, Offset = before[one] ?? -1 })],
+                                Partitions = [.. topic.Select(one =>
+                                    new DeleteRecordsRequest.DeleteRecordsPartition { PartitionIndex = one.Partition, Offset = before[one] ?? -1 })],
                             }),
                         ],
                     }).ConfigureAwait(false);
@@ -65,7 +69,7 @@ public static class PartitionAdministration
                 },
                 cancellation);
 
-        /// <summary>Gives partitions the leaders that they ought to have. A partition whose leader is the right one already counts as a success.</summary>
+        /// <summary>Runs leader elections. A partition that needs no election counts as a success.</summary>
         /// <param name="partitions">Null for all.</param>
         public async Task<Results<TopicPartition>> ElectLeadersAsync(
             IEnumerable<TopicPartition>? partitions = null, ElectionType type = ElectionType.Preferred, CancellationToken cancellation = default) =>
@@ -83,12 +87,17 @@ public static class PartitionAdministration
                         TopicPartitions =
                         [
                             .. request.Keys.GroupBy(one => one.Topic).Select(topic =>
-                                new ElectLeadersRequest.TopicPartitionsStruct { Topic = topic.Key, Partitions = [.. topic.Select(one => one.Partition)] }),
+                                new ElectLeadersRequest.TopicPartitionsStruct
+                                {
+                                    Topic = topic.Key,
+                                    Partitions = [.. topic.Select(one => one.Partition)]
+                                }),
                         ],
                     }).ConfigureAwait(false);
                     if (request.Accepts(answer.ErrorCode))
                     {
-                        foreach (var (topic, partition) in answer.ReplicaElectionResults.SelectMany(topic => topic.PartitionResult.Select(partition => (topic, partition))))
+                        foreach (var (topic, partition) in answer.ReplicaElectionResults.SelectMany(
+                            topic => topic.PartitionResult.Select(partition => (topic, partition))))
                         {
                             var code = partition.ErrorCode == ErrorCode.ElectionNotNeeded ? ErrorCode.None : partition.ErrorCode;
                             request.Settle(new TopicPartition(topic.Topic, partition.PartitionId), code, partition.ErrorMessage, true);
@@ -97,14 +106,17 @@ public static class PartitionAdministration
                 },
                 cancellation).ConfigureAwait(false);
 
-        /// <summary>Has a partition move to other brokers. It is under way when this returns: see <see cref="ListReassignmentsAsync"/>.</summary>
+        /// <summary>Starts to move a partition to other brokers. <see cref="ListReassignmentsAsync"/> shows the progress.</summary>
         /// <param name="replicas">The brokers that are to hold it, the preferred leader first.</param>
         /// <exception cref="ClientException">There is no such partition or broker.</exception>
         public async Task ReassignPartitionAsync(TopicPartition partition, IReadOnlyList<int> replicas, CancellationToken cancellation = default) =>
-            (await admin.ReassignPartitionsAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = replicas }, cancellation).ConfigureAwait(false)).ThrowIfFailed();
+            (await admin.ReassignPartitionsAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = replicas }, cancellation)
+                .ConfigureAwait(false)).ThrowIfFailed();
 
         /// <inheritdoc cref="ReassignPartitionAsync"/>
-        /// <param name="replicas">The brokers that are to hold each partition, the preferred leader first; null cancels a move that is under way.</param>
+        /// <param name="replicas">
+        /// The brokers that are to hold each partition, the preferred leader first; null cancels a move that is under way.
+        /// </param>
         public async Task<Results<TopicPartition>> ReassignPartitionsAsync(
             IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>?> replicas, CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<TopicPartition, bool>(
@@ -113,30 +125,33 @@ public static class PartitionAdministration
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
-                    var answer = await request.AskAsync<AlterPartitionReassignmentsResponse>(ApiKey.AlterPartitionReassignments, new AlterPartitionReassignmentsRequest
-                    {
-                        TimeoutMs = request.TimeoutMs,
-                        Topics =
-                        [
-                            .. request.Keys.GroupBy(one => one.Topic).Select(topic => new AlterPartitionReassignmentsRequest.ReassignableTopic
-                            {
-                                Name = topic.Key,
-                                Partitions =
-                                [
-                                    .. topic.Select(one => new AlterPartitionReassignmentsRequest.ReassignablePartition
-                                    {
-                                        PartitionIndex = one.Partition,
-                                        Replicas = replicas[one] is { } brokers ? [.. brokers] : null,
-                                    }),
-                                ],
-                            }),
-                        ],
-                    }).ConfigureAwait(false);
+                    var answer = await request.AskAsync<AlterPartitionReassignmentsResponse>(
+                        ApiKey.AlterPartitionReassignments, new AlterPartitionReassignmentsRequest
+                        {
+                            TimeoutMs = request.TimeoutMs,
+                            Topics =
+                            [
+                                .. request.Keys.GroupBy(one => one.Topic).Select(topic => new AlterPartitionReassignmentsRequest.ReassignableTopic
+                                {
+                                    Name = topic.Key,
+                                    Partitions =
+                                    [
+                                        .. topic.Select(one => new AlterPartitionReassignmentsRequest.ReassignablePartition
+                                        {
+                                            PartitionIndex = one.Partition,
+                                            Replicas = replicas[one] is { } brokers ? [.. brokers] : null,
+                                        }),
+                                    ],
+                                }),
+                            ],
+                        }).ConfigureAwait(false);
                     if (request.Accepts(answer.ErrorCode, answer.ErrorMessage))
                     {
-                        foreach (var (topic, partition) in answer.Responses.SelectMany(topic => topic.Partitions.Select(partition => (topic, partition))))
+                        foreach (var (topic, partition) in answer.Responses.SelectMany(
+                            topic => topic.Partitions.Select(partition => (topic, partition))))
                         {
-                            request.Settle(new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode, partition.ErrorMessage, true);
+                            request.Settle(
+                                new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode, partition.ErrorMessage, true);
                         }
                     }
                 },
@@ -152,15 +167,17 @@ public static class PartitionAdministration
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
-                    var answer = await request.AskAsync<ListPartitionReassignmentsResponse>(ApiKey.ListPartitionReassignments, new ListPartitionReassignmentsRequest
-                    {
-                        TimeoutMs = request.TimeoutMs,
-                        Topics = partitions?.GroupBy(one => one.Topic).Select(topic => new ListPartitionReassignmentsRequest.ListPartitionReassignmentsTopics
+                    var answer = await request.AskAsync<ListPartitionReassignmentsResponse>(
+                        ApiKey.ListPartitionReassignments, new ListPartitionReassignmentsRequest
                         {
-                            Name = topic.Key,
-                            PartitionIndexes = [.. topic.Select(one => one.Partition)],
-                        }).ToList(),
-                    }).ConfigureAwait(false);
+                            TimeoutMs = request.TimeoutMs,
+                            Topics = partitions?.GroupBy(one => one.Topic)
+                                .Select(topic => new ListPartitionReassignmentsRequest.ListPartitionReassignmentsTopics
+                                {
+                                    Name = topic.Key,
+                                    PartitionIndexes = [.. topic.Select(one => one.Partition)],
+                                }).ToList(),
+                        }).ConfigureAwait(false);
                     request.Settle("", answer.ErrorCode, answer.ErrorMessage, answer.Topics
                         .SelectMany(topic => topic.Partitions.Select(partition => (topic.Name, partition)))
                         .ToDictionary(
@@ -170,10 +187,11 @@ public static class PartitionAdministration
                 cancellation);
     }
 
-    private static async Task ListOffsetsAsync(AdminRequest<TopicPartition, FoundOffset> request, IReadOnlyDictionary<TopicPartition, OffsetSpec> partitions, bool readCommitted)
+    private static async Task ListOffsetsAsync(
+        AdminRequest<TopicPartition, FoundOffset> request, IReadOnlyDictionary<TopicPartition, OffsetSpec> partitions, bool readCommitted)
     {
         var version = request.VersionOf(ApiKey.ListOffsets);
-        // An older broker would take the number of a newer question for a time.
+        // An older broker would mistake the negative constant of a newer offset spec for a timestamp.
         var asked = request.Keys.ToLookup(partition => partitions[partition].FirstVersion <= version);
         foreach (var partition in asked[false])
         {
@@ -195,7 +213,8 @@ public static class PartitionAdministration
                 .. asked[true].GroupBy(one => one.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
                 {
                     Name = topic.Key,
-                    Partitions = [.. topic.Select(one => new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = one.Partition, Timestamp = partitions[one].Timestamp })],
+                    Partitions = [.. topic.Select(one =>
+                        new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = one.Partition, Timestamp = partitions[one].Timestamp })],
                 }),
             ],
         }).ConfigureAwait(false);

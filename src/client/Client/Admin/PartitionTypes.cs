@@ -10,7 +10,7 @@ public readonly record struct OffsetSpec
     /// <summary>The first record that is left.</summary>
     public static OffsetSpec Earliest { get; } = new(-2, 1);
 
-    /// <summary>The end: one behind the last record that consumers may read.</summary>
+    /// <summary>The offset after the last record that consumers may read.</summary>
     public static OffsetSpec Latest { get; } = new(-1, 1);
 
     /// <summary>The record with the largest timestamp (Kafka 3.0).</summary>
@@ -22,17 +22,17 @@ public readonly record struct OffsetSpec
     /// <summary>The last record in tiered storage (Kafka 3.9).</summary>
     public static OffsetSpec LatestTiered { get; } = new(-5, 9);
 
-    /// <summary>As the wire has it.</summary>
+    /// <summary>The value of the request's timestamp field.</summary>
     internal long Timestamp { get; }
 
     internal short FirstVersion { get; }
 
-    /// <summary>The first record that is as late as this, or later.</summary>
+    /// <summary>The first record whose timestamp is at or after this time.</summary>
     public static OffsetSpec At(DateTimeOffset time) => new(Math.Max(0, time.ToUnixTimeMilliseconds()), 1);
 }
 
-/// <param name="Offset">Null where no record answers the question.</param>
-/// <param name="Timestamp">That of the record found; null where the question was about an end of the log.</param>
+/// <param name="Offset">Null if no record matches.</param>
+/// <param name="Timestamp">The timestamp of the record found; null if the start or end of the log was requested.</param>
 /// <param name="LeaderEpoch">That of the record found, -1 where the broker does not say.</param>
 public sealed record FoundOffset(long? Offset, DateTimeOffset? Timestamp, int LeaderEpoch);
 
@@ -42,12 +42,12 @@ public enum ElectionType : sbyte
     /// <summary>The first in the list of replicas, if it is in sync.</summary>
     Preferred = 0,
 
-    /// <summary>Any that is alive where none in sync is. Records that only the others have are lost.</summary>
+    /// <summary>Any live replica, if no in-sync replica is alive. Records that this replica lacks are lost.</summary>
     Unclean = 1,
 }
 
 /// <summary>A move of a partition to other brokers that is under way.</summary>
-/// <param name="Replicas">All that hold the partition now, those that come and go among them.</param>
+/// <param name="Replicas">All current replicas, including those that are being added or removed.</param>
 public sealed record Reassignment(IReadOnlyList<int> Replicas, IReadOnlyList<int> Adding, IReadOnlyList<int> Removing);
 
 /// <summary>A partition's copy on one broker.</summary>

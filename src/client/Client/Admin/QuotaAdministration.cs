@@ -2,14 +2,15 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>What a quota is for: a user, a client id, both together, or an address. What is null is no part of it.</summary>
+/// <summary>What a quota applies to: a user, a client id, both together, or an IP address. Null parts are not part of the entity.</summary>
 public sealed record QuotaEntity(string? User = null, string? ClientId = null, string? Ip = null)
 {
     /// <summary>Stands for all names that have no quota of their own.</summary>
     public const string Default = "<default>";
 
     internal IEnumerable<(string Type, string? Name)> Parts =>
-        new[] { ("user", User), ("client-id", ClientId), ("ip", Ip) }.Where(part => part.Item2 is not null).Select(part => (part.Item1, part.Item2 == Default ? null : part.Item2));
+        new[] { ("user", User), ("client-id", ClientId), ("ip", Ip) }.Where(part => part.Item2 is not null)
+            .Select(part => (part.Item1, part.Item2 == Default ? null : part.Item2));
 
     internal static QuotaEntity Of(IEnumerable<(string Type, string? Name)> parts)
     {
@@ -18,14 +19,15 @@ public sealed record QuotaEntity(string? User = null, string? ClientId = null, s
     }
 }
 
-/// <summary>Reads and changes how much of the brokers users and clients may take.</summary>
+/// <summary>Reads and changes the quotas of users and clients.</summary>
 public static class QuotaAdministration
 {
     extension(AdminClient admin)
     {
         /// <summary>The quotas that are set, by name, such as <c>producer_byte_rate</c>.</summary>
         /// <param name="entity">Limits the list to entities that have these parts; null for all.</param>
-        public Task<IReadOnlyDictionary<QuotaEntity, IReadOnlyDictionary<string, double>>> DescribeQuotasAsync(QuotaEntity? entity = null, CancellationToken cancellation = default) =>
+        public Task<IReadOnlyDictionary<QuotaEntity, IReadOnlyDictionary<string, double>>> DescribeQuotasAsync(
+            QuotaEntity? entity = null, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<IReadOnlyDictionary<QuotaEntity, IReadOnlyDictionary<string, double>>>(
                 "list the quotas",
                 admin.Calls.Routes.Any,
@@ -38,7 +40,12 @@ public static class QuotaAdministration
                         Components =
                         [
                             .. (entity?.Parts ?? []).Select(part =>
-                                new DescribeClientQuotasRequest.ComponentData { EntityType = part.Type, MatchType = part.Name is null ? defaultEntity : exactly, Match = part.Name }),
+                                new DescribeClientQuotasRequest.ComponentData
+                                {
+                                    EntityType = part.Type,
+                                    MatchType = part.Name is null ? defaultEntity : exactly,
+                                    Match = part.Name
+                                }),
                         ],
                     }).ConfigureAwait(false);
                     request.Settle("", answer.ErrorCode, answer.ErrorMessage, (answer.Entries ?? []).ToDictionary(
@@ -48,9 +55,10 @@ public static class QuotaAdministration
                 cancellation);
 
         /// <summary>Sets some quotas of one entity, and leaves its others as they are.</summary>
-        /// <param name="quotas">By name, such as <c>producer_byte_rate</c>; null takes one away.</param>
+        /// <param name="quotas">By name, such as <c>producer_byte_rate</c>; a null value removes the quota.</param>
         /// <exception cref="ClientException">The cluster refuses; nothing is changed then.</exception>
-        public Task AlterQuotasAsync(QuotaEntity entity, IReadOnlyDictionary<string, double?> quotas, bool validateOnly = false, CancellationToken cancellation = default) =>
+        public Task AlterQuotasAsync(
+            QuotaEntity entity, IReadOnlyDictionary<string, double?> quotas, bool validateOnly = false, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<bool>(
                 "change the quotas",
                 admin.Calls.Routes.Controller,
@@ -63,8 +71,10 @@ public static class QuotaAdministration
                         [
                             new()
                             {
-                                Entity = [.. entity.Parts.Select(part => new AlterClientQuotasRequest.EntityData { EntityType = part.Type, EntityName = part.Name })],
-                                Ops = [.. quotas.Select(quota => new AlterClientQuotasRequest.OpData { Key = quota.Key, Value = quota.Value ?? 0, Remove = quota.Value is null })],
+                                Entity = [.. entity.Parts.Select(
+                                    part => new AlterClientQuotasRequest.EntityData { EntityType = part.Type, EntityName = part.Name })],
+                                Ops = [.. quotas.Select(quota =>
+                                    new AlterClientQuotasRequest.OpData { Key = quota.Key, Value = quota.Value ?? 0, Remove = quota.Value is null })],
                             },
                         ],
                     }).ConfigureAwait(false);

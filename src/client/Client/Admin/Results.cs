@@ -2,12 +2,13 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Milena.Client;
 
-/// <summary>What became of each of several entities that one call was about. What failed stands beside what succeeded, and does not hide it.</summary>
+/// <summary>The outcome for each entity of a call. Some entities may fail while others succeed.</summary>
 /// <remarks>The call itself throws only when it is cancelled: look at <see cref="Errors"/>, or call <see cref="ThrowIfFailed"/>.</remarks>
 public class Results<TKey>
     where TKey : notnull
 {
-    internal Results(IReadOnlyCollection<TKey> succeeded, IReadOnlyDictionary<TKey, ClientException> errors) => (Succeeded, Errors) = (succeeded, errors);
+    internal Results(IReadOnlyCollection<TKey> succeeded, IReadOnlyDictionary<TKey, ClientException> errors) =>
+        (Succeeded, Errors) = (succeeded, errors);
 
     public IReadOnlyCollection<TKey> Succeeded { get; }
 
@@ -37,5 +38,6 @@ public sealed class Results<TKey, TValue> : Results<TKey>
 
     /// <exception cref="ClientException">This entity failed.</exception>
     /// <exception cref="KeyNotFoundException">The call was not about it.</exception>
-    public TValue this[TKey key] => Errors.TryGetValue(key, out var error) ? throw new ClientException(error.Code, error.Message, error) : Values[key];
+    public TValue this[TKey key] =>
+        Errors.TryGetValue(key, out var error) ? throw new ClientException(error.Code, error.Message, error) : Values[key];
 }

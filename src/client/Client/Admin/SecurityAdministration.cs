@@ -13,7 +13,7 @@ public static class SecurityAdministration
 
     extension(AdminClient admin)
     {
-        /// <summary>The rules that a filter matches, all without one.</summary>
+        /// <summary>The rules that match a filter; all rules if there is no filter.</summary>
         public Task<IReadOnlyList<AclRule>> DescribeAclsAsync(AclFilter? filter = null, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<IReadOnlyList<AclRule>>(
                 "list the ACLs",
@@ -78,7 +78,8 @@ public static class SecurityAdministration
 
         /// <summary>Deletes the rules that each filter matches.</summary>
         /// <returns>The rules that were deleted, by filter.</returns>
-        public Task<Results<AclFilter, IReadOnlyList<AclRule>>> DeleteAclsAsync(IEnumerable<AclFilter> filters, CancellationToken cancellation = default) =>
+        public Task<Results<AclFilter, IReadOnlyList<AclRule>>> DeleteAclsAsync(
+            IEnumerable<AclFilter> filters, CancellationToken cancellation = default) =>
             admin.Calls.ForEachAsync<AclFilter, IReadOnlyList<AclRule>>(
                 "delete the ACLs of",
                 filters,
@@ -130,7 +131,8 @@ public static class SecurityAdministration
                         ApiKey.DescribeUserScramCredentials, new DescribeUserScramCredentialsRequest { Users = null }).ConfigureAwait(false);
                     request.Settle("", answer.ErrorCode, answer.ErrorMessage, answer.Results.ToDictionary(
                         user => user.User,
-                        user => (IReadOnlyList<ScramCredential>)[.. user.CredentialInfos.Select(one => new ScramCredential((ScramMechanism)one.Mechanism, one.Iterations))]));
+                        user => (IReadOnlyList<ScramCredential>)[.. user.CredentialInfos.Select(
+                            one => new ScramCredential((ScramMechanism)one.Mechanism, one.Iterations))]));
                 },
                 cancellation);
 
@@ -138,7 +140,8 @@ public static class SecurityAdministration
         /// <param name="iterations">How often it is hashed, 4096 to 16384.</param>
         /// <exception cref="ClientException">The cluster refuses it.</exception>
         public Task SetScramPasswordAsync(
-            string user, string password, ScramMechanism mechanism = ScramMechanism.Sha512, int iterations = DefaultIterations, CancellationToken cancellation = default)
+            string user, string password, ScramMechanism mechanism = ScramMechanism.Sha512, int iterations = DefaultIterations,
+            CancellationToken cancellation = default)
         {
             // The password itself never leaves this process.
             var salt = RandomNumberGenerator.GetBytes(SaltBytes);
@@ -150,10 +153,12 @@ public static class SecurityAdministration
             }, cancellation);
         }
 
-        /// <summary>Takes a user's password away.</summary>
+        /// <summary>Deletes a user's password.</summary>
         /// <exception cref="ClientException">The user has none for this mechanism.</exception>
-        public Task DeleteScramPasswordAsync(string user, ScramMechanism mechanism = ScramMechanism.Sha512, CancellationToken cancellation = default) =>
-            admin.AlterScramUserAsync(user, new AlterUserScramCredentialsRequest { Deletions = [new() { Name = user, Mechanism = (sbyte)mechanism }] }, cancellation);
+        public Task DeleteScramPasswordAsync(
+            string user, ScramMechanism mechanism = ScramMechanism.Sha512, CancellationToken cancellation = default) =>
+            admin.AlterScramUserAsync(
+                user, new AlterUserScramCredentialsRequest { Deletions = [new() { Name = user, Mechanism = (sbyte)mechanism }] }, cancellation);
 
         private Task AlterScramUserAsync(string user, AlterUserScramCredentialsRequest alteration, CancellationToken cancellation) =>
             admin.Calls.OnceAsync<bool>(
@@ -161,7 +166,8 @@ public static class SecurityAdministration
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
-                    var result = (await request.AskAsync<AlterUserScramCredentialsResponse>(ApiKey.AlterUserScramCredentials, alteration).ConfigureAwait(false)).Results.Single();
+                    var result = (await request.AskAsync<AlterUserScramCredentialsResponse>(ApiKey.AlterUserScramCredentials, alteration)
+                        .ConfigureAwait(false)).Results.Single();
                     request.Settle("", result.ErrorCode, result.ErrorMessage, true);
                 },
                 cancellation,

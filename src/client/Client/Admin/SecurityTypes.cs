@@ -1,6 +1,6 @@
 namespace Milena.Client;
 
-/// <summary>What rules are about, as Kafka numbers it.</summary>
+/// <summary>The type of resource that a rule applies to, with Kafka's numeric values.</summary>
 public enum AclResourceType : sbyte
 {
     /// <summary>Only in filters.</summary>
@@ -13,7 +13,7 @@ public enum AclResourceType : sbyte
     User = 7,
 }
 
-/// <summary>How a rule's name is compared, as Kafka numbers it.</summary>
+/// <summary>How a rule's name is compared, with Kafka's numeric values.</summary>
 public enum AclPattern : sbyte
 {
     /// <summary>Only in filters: rules of either pattern with this very name.</summary>
@@ -25,7 +25,7 @@ public enum AclPattern : sbyte
     Prefixed = 4,
 }
 
-/// <summary>As Kafka numbers it.</summary>
+/// <summary>Has Kafka's numeric values.</summary>
 public enum AclPermission : sbyte
 {
     /// <summary>Only in filters.</summary>
@@ -49,7 +49,7 @@ public sealed record AclRule(
     public override string ToString() => $"{Permission} {Principal} {Operation} on {Pattern} {ResourceType} '{ResourceName}' from {Host}";
 }
 
-/// <summary>Says which rules are meant: those that agree with all that is given.</summary>
+/// <summary>Selects the rules that match all given fields.</summary>
 public sealed record AclFilter(
     AclResourceType ResourceType = AclResourceType.Any,
     string? ResourceName = null,
@@ -59,7 +59,7 @@ public sealed record AclFilter(
     AclPattern Pattern = AclPattern.Any,
     string? Host = null);
 
-/// <summary>As Kafka numbers it.</summary>
+/// <summary>Has Kafka's numeric values.</summary>
 public enum ScramMechanism : sbyte
 {
     Unknown = 0,
@@ -71,7 +71,8 @@ public enum ScramMechanism : sbyte
 public readonly record struct ScramCredential(ScramMechanism Mechanism, int Iterations);
 
 /// <param name="Hmac">The secret.</param>
-/// <param name="Expires">Unless it is renewed.</param>
-/// <param name="ExpiresForGood">It cannot be renewed beyond that.</param>
+/// <param name="Expires">When the token expires unless it is renewed.</param>
+/// <param name="ExpiresForGood">The token cannot be renewed beyond this time.</param>
 public sealed record DelegationToken(
-    string Id, ReadOnlyMemory<byte> Hmac, string Owner, string Requester, DateTimeOffset Issued, DateTimeOffset Expires, DateTimeOffset ExpiresForGood, IReadOnlyList<string> Renewers);
+    string Id, ReadOnlyMemory<byte> Hmac, string Owner, string Requester, DateTimeOffset Issued, DateTimeOffset Expires,
+    DateTimeOffset ExpiresForGood, IReadOnlyList<string> Renewers);

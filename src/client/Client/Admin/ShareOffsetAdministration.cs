@@ -3,23 +3,28 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Reads, changes and deletes how far share groups have come. Their members acknowledge single records: an offset says that everything before it is done with.</summary>
+/// <summary>
+/// Reads, changes and deletes the start offsets of share groups. Members acknowledge single records; all records below the start offset are finished.
+/// </summary>
 public static class ShareOffsetAdministration
 {
     extension(AdminClient admin)
     {
-        /// <summary>The first record that is not done with, in each partition that a group has begun to read.</summary>
-        public Task<Results<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>> ListShareOffsetsAsync(IEnumerable<string> groups, CancellationToken cancellation = default) =>
+        /// <summary>The start offset (the first unfinished record) of each partition that a group has begun to read.</summary>
+        public Task<Results<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>> ListShareOffsetsAsync(
+            IEnumerable<string> groups, CancellationToken cancellation = default) =>
             admin.Calls.ForEachAsync<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>(
                 "list the offsets of the share group",
                 groups,
                 admin.Calls.Routes.Coordinator<string>(CoordinatorKind.Group, group => group),
                 async request =>
                 {
-                    var answer = await request.AskAsync<DescribeShareGroupOffsetsResponse>(ApiKey.DescribeShareGroupOffsets, new DescribeShareGroupOffsetsRequest
-                    {
-                        Groups = [.. request.Keys.Select(group => new DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup { GroupId = group, Topics = null })],
-                    }).ConfigureAwait(false);
+                    var answer = await request.AskAsync<DescribeShareGroupOffsetsResponse>(
+                        ApiKey.DescribeShareGroupOffsets, new DescribeShareGroupOffsetsRequest
+                        {
+                            Groups = [.. request.Keys.Select(group =>
+                                new DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup { GroupId = group, Topics = null })],
+                        }).ConfigureAwait(false);
                     foreach (var group in answer.Groups)
                     {
                         var partitions = group.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic.TopicName, partition)));
@@ -28,55 +33,68 @@ public static class ShareOffsetAdministration
                             group.ErrorCode,
                             group.ErrorMessage,
                             partitions.Where(one => one.partition is { ErrorCode: ErrorCode.None, StartOffset: >= 0 }).ToDictionary(
-                                one => new TopicPartition(one.TopicName, one.partition.PartitionIndex), one => new CommittedOffset(one.partition.StartOffset, "", one.partition.LeaderEpoch)));
+                                one => new TopicPartition(one.TopicName, one.partition.PartitionIndex),
+                                one => new CommittedOffset(one.partition.StartOffset, "", one.partition.LeaderEpoch)));
                     }
                 },
                 cancellation);
 
-        /// <summary>Has a share group go on elsewhere. It must have no members.</summary>
+        /// <summary>Changes the start offsets of a share group. The group must have no members.</summary>
         /// <param name="offsets">The next record to read, for each partition to change.</param>
-        public async Task<Results<TopicPartition>> AlterShareOffsetsAsync(string group, IReadOnlyDictionary<TopicPartition, long> offsets, CancellationToken cancellation = default) =>
+        public async Task<Results<TopicPartition>> AlterShareOffsetsAsync(
+            string group, IReadOnlyDictionary<TopicPartition, long> offsets, CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<TopicPartition, bool>(
                 $"change the offset of the share group '{group}' in",
                 offsets.Keys,
                 admin.Calls.Routes.Coordinator<TopicPartition>(CoordinatorKind.Group, _ => group),
                 async request =>
                 {
-                    var answer = await request.AskAsync<AlterShareGroupOffsetsResponse>(ApiKey.AlterShareGroupOffsets, new AlterShareGroupOffsetsRequest
-                    {
-                        GroupId = group,
-                        Topics =
-                        [
-                            .. request.Keys.GroupBy(one => one.Topic).Select(topic => new AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic
-                            {
-                                TopicName = topic.Key,
-                                Partitions = [.. topic.Select(one => new AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestPartition { PartitionIndex = one.Partition, StartOffset = offsets[one] })],
-                            }),
-                        ],
-                    }).ConfigureAwait(false);
+                    var answer = await request.AskAsync<AlterShareGroupOffsetsResponse>(
+                        ApiKey.AlterShareGroupOffsets, new AlterShareGroupOffsetsRequest
+                        {
+                            GroupId = group,
+                            Topics =
+                            [
+                                .. request.Keys.GroupBy(one => one.Topic)
+                                .Select(topic => new AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic
+                                {
+                                    TopicName = topic.Key,
+                                    Partitions = [.. topic.Select(one => new AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestPartition
+                                    {
+                                        PartitionIndex = one.Partition,
+                                        StartOffset = offsets[one]
+                                    })],
+                                }),
+                            ],
+                        }).ConfigureAwait(false);
                     if (request.Accepts(answer.ErrorCode, answer.ErrorMessage))
                     {
-                        foreach (var (topic, partition) in answer.Responses.SelectMany(topic => topic.Partitions.Select(partition => (topic, partition))))
+                        foreach (var (topic, partition) in answer.Responses.SelectMany(
+                            topic => topic.Partitions.Select(partition => (topic, partition))))
                         {
-                            request.Settle(new TopicPartition(topic.TopicName, partition.PartitionIndex), partition.ErrorCode, partition.ErrorMessage, true);
+                            request.Settle(
+                                new TopicPartition(topic.TopicName, partition.PartitionIndex), partition.ErrorCode, partition.ErrorMessage, true);
                         }
                     }
                 },
                 cancellation).ConfigureAwait(false);
 
-        /// <summary>Has a share group forget how far it has come in some topics. It must have no members.</summary>
-        public async Task<Results<string>> DeleteShareOffsetsAsync(string group, IEnumerable<string> topics, CancellationToken cancellation = default) =>
+        /// <summary>Deletes a share group's offsets for some topics. The group must have no members.</summary>
+        public async Task<Results<string>> DeleteShareOffsetsAsync(
+            string group, IEnumerable<string> topics, CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<string, bool>(
                 $"delete the offsets of the share group '{group}' in",
                 topics,
                 admin.Calls.Routes.Coordinator<string>(CoordinatorKind.Group, _ => group),
                 async request =>
                 {
-                    var answer = await request.AskAsync<DeleteShareGroupOffsetsResponse>(ApiKey.DeleteShareGroupOffsets, new DeleteShareGroupOffsetsRequest
-                    {
-                        GroupId = group,
-                        Topics = [.. request.Keys.Select(topic => new DeleteShareGroupOffsetsRequest.DeleteShareGroupOffsetsRequestTopic { TopicName = topic })],
-                    }).ConfigureAwait(false);
+                    var answer = await request.AskAsync<DeleteShareGroupOffsetsResponse>(
+                        ApiKey.DeleteShareGroupOffsets, new DeleteShareGroupOffsetsRequest
+                        {
+                            GroupId = group,
+                            Topics = [.. request.Keys.Select(
+                                topic => new DeleteShareGroupOffsetsRequest.DeleteShareGroupOffsetsRequestTopic { TopicName = topic })],
+                        }).ConfigureAwait(false);
                     if (request.Accepts(answer.ErrorCode, answer.ErrorMessage))
                     {
                         foreach (var topic in answer.Responses)

@@ -10,11 +10,12 @@ public static class TokenAdministration
 
     extension(AdminClient admin)
     {
-        /// <summary>Makes a token for the user that this client is.</summary>
+        /// <summary>Creates a token for the user that this client is logged in as.</summary>
         /// <param name="renewers">Principals that may renew it besides the owner, such as <c>User:alice</c>.</param>
         /// <param name="maxLifetime">Null for the brokers' setting.</param>
         /// <exception cref="ClientException">The cluster has no tokens, or this connection is not logged in.</exception>
-        public Task<DelegationToken> CreateDelegationTokenAsync(IReadOnlyCollection<string>? renewers = null, TimeSpan? maxLifetime = null, CancellationToken cancellation = default) =>
+        public Task<DelegationToken> CreateDelegationTokenAsync(
+            IReadOnlyCollection<string>? renewers = null, TimeSpan? maxLifetime = null, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<DelegationToken>(
                 "create a delegation token",
                 admin.Calls.Routes.Controller,
@@ -25,7 +26,8 @@ public static class TokenAdministration
                         OwnerPrincipalType = null,
                         OwnerPrincipalName = null,
                         MaxLifetimeMs = (long?)maxLifetime?.TotalMilliseconds ?? -1,
-                        Renewers = [.. (renewers ?? []).Select(NameOf).Select(name => new CreateDelegationTokenRequest.CreatableRenewers { PrincipalType = name.Type, PrincipalName = name.Name })],
+                        Renewers = [.. (renewers ?? []).Select(NameOf).Select(
+                            name => new CreateDelegationTokenRequest.CreatableRenewers { PrincipalType = name.Type, PrincipalName = name.Name })],
                     }).ConfigureAwait(false);
                     request.Settle("", answer.ErrorCode, null, new DelegationToken(
                         answer.TokenId,
@@ -40,25 +42,30 @@ public static class TokenAdministration
                 cancellation,
                 changes: true);
 
-        /// <summary>Has a token live longer.</summary>
+        /// <summary>Extends the lifetime of a token.</summary>
         /// <param name="period">From now on; null for the brokers' setting.</param>
         /// <returns>When it expires now.</returns>
         /// <exception cref="ClientException">There is no such token, or this client may not renew it.</exception>
-        public Task<DateTimeOffset> RenewDelegationTokenAsync(ReadOnlyMemory<byte> hmac, TimeSpan? period = null, CancellationToken cancellation = default) =>
+        public Task<DateTimeOffset> RenewDelegationTokenAsync(
+            ReadOnlyMemory<byte> hmac, TimeSpan? period = null, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<DateTimeOffset>(
                 "renew the delegation token",
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
                     var answer = await request.AskAsync<RenewDelegationTokenResponse>(
-                        ApiKey.RenewDelegationToken, new RenewDelegationTokenRequest { Hmac = hmac, RenewPeriodMs = (long?)period?.TotalMilliseconds ?? -1 }).ConfigureAwait(false);
+                        ApiKey.RenewDelegationToken, new RenewDelegationTokenRequest
+                        {
+                            Hmac = hmac,
+                            RenewPeriodMs = (long?)period?.TotalMilliseconds ?? -1
+                        }).ConfigureAwait(false);
                     request.Settle("", answer.ErrorCode, null, DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, answer.ExpiryTimestampMs)));
                 },
                 cancellation);
 
-        /// <summary>Ends a token.</summary>
+        /// <summary>Makes a token expire.</summary>
         /// <param name="after">Null for at once.</param>
-        /// <exception cref="ClientException">As for renewing.</exception>
+        /// <exception cref="ClientException">There is no such token, or this client may not expire it.</exception>
         public Task ExpireDelegationTokenAsync(ReadOnlyMemory<byte> hmac, TimeSpan? after = null, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<bool>(
                 "end the delegation token",
@@ -66,7 +73,11 @@ public static class TokenAdministration
                 async request =>
                 {
                     var answer = await request.AskAsync<ExpireDelegationTokenResponse>(
-                        ApiKey.ExpireDelegationToken, new ExpireDelegationTokenRequest { Hmac = hmac, ExpiryTimePeriodMs = (long?)after?.TotalMilliseconds ?? -1 }).ConfigureAwait(false);
+                        ApiKey.ExpireDelegationToken, new ExpireDelegationTokenRequest
+                        {
+                            Hmac = hmac,
+                            ExpiryTimePeriodMs = (long?)after?.TotalMilliseconds ?? -1
+                        }).ConfigureAwait(false);
                     request.Settle("", answer.ErrorCode, null, true);
                 },
                 cancellation,
@@ -74,17 +85,23 @@ public static class TokenAdministration
 
         /// <summary>The tokens that this client may see.</summary>
         /// <param name="owners">Such as <c>User:alice</c>; null for all.</param>
-        public Task<IReadOnlyList<DelegationToken>> DescribeDelegationTokensAsync(IReadOnlyCollection<string>? owners = null, CancellationToken cancellation = default) =>
+        public Task<IReadOnlyList<DelegationToken>> DescribeDelegationTokensAsync(
+            IReadOnlyCollection<string>? owners = null, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<IReadOnlyList<DelegationToken>>(
                 "list the delegation tokens",
                 admin.Calls.Routes.Any,
                 async request =>
                 {
-                    var answer = await request.AskAsync<DescribeDelegationTokenResponse>(ApiKey.DescribeDelegationToken, new DescribeDelegationTokenRequest
-                    {
-                        Owners = owners?.Select(NameOf)
-                            .Select(name => new DescribeDelegationTokenRequest.DescribeDelegationTokenOwner { PrincipalType = name.Type, PrincipalName = name.Name }).ToList(),
-                    }).ConfigureAwait(false);
+                    var answer = await request.AskAsync<DescribeDelegationTokenResponse>(
+                        ApiKey.DescribeDelegationToken, new DescribeDelegationTokenRequest
+                        {
+                            Owners = owners?.Select(NameOf)
+                                .Select(name => new DescribeDelegationTokenRequest.DescribeDelegationTokenOwner
+                                {
+                                    PrincipalType = name.Type,
+                                    PrincipalName = name.Name
+                                }).ToList(),
+                        }).ConfigureAwait(false);
                     request.Settle("", answer.ErrorCode, null,
                     [
                         .. answer.Tokens.Select(token => new DelegationToken(

@@ -8,20 +8,23 @@ public static class TopicAdministration
 {
     private const int PartitionsPerAnswer = 2000;
 
-    /// <summary>From this version on, topics that are to be deleted have another shape in requests, and may be named by their ids.</summary>
+    /// <summary>From this version on, DeleteTopics requests have another layout, and may identify topics by id.</summary>
     private const short DeletesByIds = 6;
 
     extension(AdminClient admin)
     {
         /// <summary>Creates a topic.</summary>
-        /// <param name="partitions">Null for the brokers' default, as <paramref name="replicationFactor"/>.</param>
+        /// <param name="partitions">Null for the brokers' default. The same holds for <paramref name="replicationFactor"/>.</param>
         /// <exception cref="ClientException">The topic exists already, or cannot be created.</exception>
         public async Task<CreatedTopic> CreateTopicAsync(
-            string name, int? partitions = null, int? replicationFactor = null, IReadOnlyDictionary<string, string>? configs = null, CancellationToken cancellation = default) =>
-            (await admin.CreateTopicsAsync([new NewTopic(name, partitions, replicationFactor) { Configs = configs }], cancellation: cancellation).ConfigureAwait(false))[name];
+            string name, int? partitions = null, int? replicationFactor = null, IReadOnlyDictionary<string, string>? configs = null,
+            CancellationToken cancellation = default) =>
+            (await admin.CreateTopicsAsync(
+                [new NewTopic(name, partitions, replicationFactor) { Configs = configs }], cancellation: cancellation).ConfigureAwait(false))[name];
 
         /// <param name="validateOnly">Checks everything and creates nothing.</param>
-        public async Task<Results<string, CreatedTopic>> CreateTopicsAsync(IEnumerable<NewTopic> topics, bool validateOnly = false, CancellationToken cancellation = default)
+        public async Task<Results<string, CreatedTopic>> CreateTopicsAsync(
+            IEnumerable<NewTopic> topics, bool validateOnly = false, CancellationToken cancellation = default)
         {
             var wanted = ByName(topics, topic => topic.Name);
             var results = await admin.Calls.ForEachAsync<string, CreatedTopic>(
@@ -39,7 +42,8 @@ public static class TopicAdministration
                     foreach (var topic in answer.Topics)
                     {
                         var configs = topic.Configs?.ToDictionary(config => config.Name, config => config.Value);
-                        request.Settle(topic.Name, topic.ErrorCode, topic.ErrorMessage, new CreatedTopic(topic.Name, topic.TopicId, topic.NumPartitions, topic.ReplicationFactor, configs));
+                        request.Settle(topic.Name, topic.ErrorCode, topic.ErrorMessage,
+                            new CreatedTopic(topic.Name, topic.TopicId, topic.NumPartitions, topic.ReplicationFactor, configs));
                     }
                 },
                 cancellation,
@@ -58,7 +62,10 @@ public static class TopicAdministration
             (await admin.DeleteTopicsAsync([name], cancellation).ConfigureAwait(false)).ThrowIfFailed();
 
         /// <summary>Deletes a topic by its id, so that a later one of the same name stays.</summary>
-        /// <exception cref="ClientException">There is no such topic, or it cannot be deleted. <see cref="ErrorCode.UnsupportedVersion"/>: the cluster is older than Kafka 2.8, which brought such ids.</exception>
+        /// <exception cref="ClientException">
+        /// There is no such topic, or it cannot be deleted. <see cref="ErrorCode.UnsupportedVersion"/>: the cluster is older than Kafka 2.8,
+        /// which brought such ids.
+        /// </exception>
         public async Task DeleteTopicAsync(Guid id, CancellationToken cancellation = default)
         {
             var results = await admin.Calls.ForEachAsync<Guid, bool>(
@@ -120,23 +127,27 @@ public static class TopicAdministration
         }
 
         /// <summary>All topics that this client may see, in the order of their names.</summary>
-        /// <param name="includeInternal">Whether those that only the brokers write to are wanted too.</param>
+        /// <param name="includeInternal">Whether to include internal topics, which only the brokers write to.</param>
         public Task<IReadOnlyList<TopicListing>> ListTopicsAsync(bool includeInternal = false, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<IReadOnlyList<TopicListing>>(
                 "list the topics",
                 admin.Calls.Routes.Any,
                 async request =>
                 {
-                    var answer = await request.AskAsync<MetadataResponse>(ApiKey.Metadata, new MetadataRequest { Topics = null, AllowAutoTopicCreation = false }).ConfigureAwait(false);
-                    var topics = answer.Topics.Where(topic => topic.Name is not null && (includeInternal || !topic.IsInternal)).OrderBy(topic => topic.Name, StringComparer.Ordinal);
-                    request.Settle("", answer.ErrorCode, null, [.. topics.Select(topic => new TopicListing(topic.Name!, topic.TopicId, topic.IsInternal))]);
+                    var answer = await request.AskAsync<MetadataResponse>(
+                        ApiKey.Metadata, new MetadataRequest { Topics = null, AllowAutoTopicCreation = false }).ConfigureAwait(false);
+                    var topics = answer.Topics.Where(topic => topic.Name is not null && (includeInternal || !topic.IsInternal)).OrderBy(
+                        topic => topic.Name, StringComparer.Ordinal);
+                    request.Settle(
+                        "", answer.ErrorCode, null, [.. topics.Select(topic => new TopicListing(topic.Name!, topic.TopicId, topic.IsInternal))]);
                 },
                 cancellation);
 
         /// <summary>A topic's partitions, with their leaders and replicas.</summary>
         /// <param name="includeAuthorizedOperations">Whether to ask what this client may do with it.</param>
         /// <exception cref="ClientException">There is no such topic, or this client may not see it.</exception>
-        public async Task<TopicDescription> DescribeTopicAsync(string name, bool includeAuthorizedOperations = false, CancellationToken cancellation = default) =>
+        public async Task<TopicDescription> DescribeTopicAsync(
+            string name, bool includeAuthorizedOperations = false, CancellationToken cancellation = default) =>
             (await admin.DescribeTopicsAsync([name], includeAuthorizedOperations, cancellation).ConfigureAwait(false))[name];
 
         public Task<Results<string, TopicDescription>> DescribeTopicsAsync(
@@ -151,13 +162,14 @@ public static class TopicAdministration
                 cancellation);
 
         /// <summary>Gives a topic more partitions. Keys may then belong to other partitions than before.</summary>
-        /// <param name="total">How many it is to have in all.</param>
+        /// <param name="total">The total number of partitions afterwards.</param>
         /// <exception cref="ClientException">There is no such topic, or it has as many already.</exception>
         public async Task CreatePartitionsAsync(string topic, int total, CancellationToken cancellation = default) =>
             (await admin.CreatePartitionsAsync([new NewPartitions(topic, total)], cancellation: cancellation).ConfigureAwait(false)).ThrowIfFailed();
 
         /// <param name="validateOnly">Checks everything and creates nothing.</param>
-        public async Task<Results<string>> CreatePartitionsAsync(IEnumerable<NewPartitions> partitions, bool validateOnly = false, CancellationToken cancellation = default)
+        public async Task<Results<string>> CreatePartitionsAsync(
+            IEnumerable<NewPartitions> partitions, bool validateOnly = false, CancellationToken cancellation = default)
         {
             var wanted = ByName(partitions, topic => topic.Topic);
             var results = await admin.Calls.ForEachAsync<string, bool>(
@@ -176,7 +188,8 @@ public static class TopicAdministration
                             {
                                 Name = name,
                                 Count = wanted[name].Total,
-                                Assignments = wanted[name].Replicas?.Select(brokers => new CreatePartitionsRequest.CreatePartitionsAssignment { BrokerIds = [.. brokers] }).ToList(),
+                                Assignments = wanted[name].Replicas?.Select(
+                                    brokers => new CreatePartitionsRequest.CreatePartitionsAssignment { BrokerIds = [.. brokers] }).ToList(),
                             }),
                         ],
                     }).ConfigureAwait(false);
@@ -213,14 +226,16 @@ public static class TopicAdministration
     private static CreateTopicsRequest.CreatableTopic ToRequest(NewTopic topic) => new()
     {
         Name = topic.Name,
-        // With replicas chosen by hand, Kafka wants no numbers.
+        // With a manual replica assignment, Kafka requires both numbers to be -1.
         NumPartitions = topic.Replicas is null ? topic.Partitions ?? -1 : -1,
         ReplicationFactor = topic.Replicas is null ? checked((short)(topic.ReplicationFactor ?? -1)) : (short)-1,
-        Assignments = [.. (topic.Replicas ?? []).Select((brokers, partition) => new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = partition, BrokerIds = [.. brokers] })],
-        Configs = [.. (topic.Configs ?? new Dictionary<string, string>()).Select(config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })],
+        Assignments = [.. (topic.Replicas ?? []).Select(
+            (brokers, partition) => new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = partition, BrokerIds = [.. brokers] })],
+        Configs = [.. (topic.Configs ?? new Dictionary<string, string>()).Select(
+            config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })],
     };
 
-    /// <summary>Brokers since Kafka 3.8 answer in pieces of bounded size, and know which replicas out of sync could lead.</summary>
+    /// <summary>Uses the paginated API of Kafka 3.8 and later, which also reports the eligible leader replicas.</summary>
     private static async Task DescribeInPiecesAsync(AdminRequest<string, TopicDescription> request, bool includeAuthorizedOperations)
     {
         var partitions = new Dictionary<string, List<PartitionDescription>>();
@@ -231,7 +246,10 @@ public static class TopicAdministration
             {
                 ResponsePartitionLimit = PartitionsPerAnswer,
                 Cursor = cursor,
-                Topics = [.. request.Keys.Order(StringComparer.Ordinal).Select(name => new DescribeTopicPartitionsRequest.TopicRequest { Name = name })],
+                Topics =
+                [
+                    .. request.Keys.Order(StringComparer.Ordinal).Select(name => new DescribeTopicPartitionsRequest.TopicRequest { Name = name })
+                ],
             }).ConfigureAwait(false);
             cursor = answer.NextCursor is { } next ? new() { TopicName = next.TopicName, PartitionIndex = next.PartitionIndex } : null;
             foreach (var topic in answer.Topics)
@@ -252,7 +270,8 @@ public static class TopicAdministration
                 if (cursor?.TopicName != topic.Name)
                 {
                     var operations = includeAuthorizedOperations ? AuthorizedOperations.Of(topic.TopicAuthorizedOperations) : null;
-                    request.Settle(topic.Name!, topic.ErrorCode, null, new TopicDescription(topic.Name!, topic.TopicId, topic.IsInternal, known, operations));
+                    request.Settle(
+                        topic.Name!, topic.ErrorCode, null, new TopicDescription(topic.Name!, topic.TopicId, topic.IsInternal, known, operations));
                 }
             }
         }
@@ -270,7 +289,8 @@ public static class TopicAdministration
         foreach (var topic in answer.Topics)
         {
             var partitions = topic.Partitions.OrderBy(partition => partition.PartitionIndex).Select(partition => new PartitionDescription(
-                partition.PartitionIndex, partition.LeaderId < 0 ? null : partition.LeaderId, partition.LeaderEpoch, partition.ReplicaNodes, partition.IsrNodes, partition.OfflineReplicas, null));
+                partition.PartitionIndex, partition.LeaderId < 0 ? null : partition.LeaderId, partition.LeaderEpoch, partition.ReplicaNodes,
+                partition.IsrNodes, partition.OfflineReplicas, null));
             request.Settle(topic.Name!, topic.ErrorCode, null, new TopicDescription(
                 topic.Name!, topic.TopicId, topic.IsInternal, [.. partitions], AuthorizedOperations.Of(topic.TopicAuthorizedOperations)));
         }

@@ -11,26 +11,29 @@ public sealed record NewTopic(string Name, int? Partitions = null, int? Replicat
     public IReadOnlyDictionary<string, string>? Configs { get; init; }
 }
 
-/// <summary>What a topic was created with. Where the client may not read the topic's settings, the numbers are -1 and <paramref name="Configs"/> is null.</summary>
-/// <param name="Id">Empty where the broker is older than Kafka 2.8.</param>
+/// <summary>
+/// What a topic was created with. Where the client may not read the topic's settings, the numbers are -1 and <paramref name="Configs"/> is null.
+/// </summary>
+/// <param name="Id">Empty if the broker is older than Kafka 2.8.</param>
 public sealed record CreatedTopic(string Name, Guid Id, int Partitions, int ReplicationFactor, IReadOnlyDictionary<string, string?>? Configs);
 
 /// <param name="IsInternal">Whether only the brokers write to it.</param>
 public sealed record TopicListing(string Name, Guid Id, bool IsInternal);
 
-/// <param name="AuthorizedOperations">What this client may do with the topic; null where that was not asked for.</param>
+/// <param name="AuthorizedOperations">What this client may do with the topic; null if that was not requested.</param>
 public sealed record TopicDescription(
     string Name, Guid Id, bool IsInternal, IReadOnlyList<PartitionDescription> Partitions, IReadOnlySet<AclOperation>? AuthorizedOperations);
 
 /// <param name="Leader">Null while the partition has none.</param>
 /// <param name="Replicas">The preferred leader first.</param>
-/// <param name="OfflineReplicas">Those on brokers or disks that are away.</param>
-/// <param name="EligibleLeaders">Replicas out of sync that lack nothing committed (KIP-966); null where the broker does not say.</param>
+/// <param name="OfflineReplicas">The replicas whose broker or disk is offline.</param>
+/// <param name="EligibleLeaders">Replicas outside the ISR that have all committed records (KIP-966); null if the broker does not report them.</param>
 public sealed record PartitionDescription(
-    int Partition, int? Leader, int LeaderEpoch, IReadOnlyList<int> Replicas, IReadOnlyList<int> InSyncReplicas, IReadOnlyList<int> OfflineReplicas, IReadOnlyList<int>? EligibleLeaders);
+    int Partition, int? Leader, int LeaderEpoch, IReadOnlyList<int> Replicas, IReadOnlyList<int> InSyncReplicas, IReadOnlyList<int> OfflineReplicas,
+    IReadOnlyList<int>? EligibleLeaders);
 
 /// <summary>Further partitions for a topic.</summary>
-/// <param name="Total">How many it is to have in all.</param>
+/// <param name="Total">The total number of partitions afterwards.</param>
 public sealed record NewPartitions(string Topic, int Total)
 {
     /// <summary>The brokers of each new partition, the preferred leader first; null lets the cluster choose.</summary>

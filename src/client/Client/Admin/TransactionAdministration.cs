@@ -6,15 +6,17 @@ namespace Milena.Client;
 /// <param name="State">As the broker names it: Ongoing, CompleteCommit and so on.</param>
 public sealed record TransactionListing(string TransactionalId, long ProducerId, string State);
 
-/// <param name="Started">Null where no transaction is open.</param>
+/// <param name="Started">Null if no transaction is open.</param>
 /// <param name="Partitions">Those that the open transaction has written to.</param>
 public sealed record TransactionDescription(
-    string TransactionalId, string State, long ProducerId, int ProducerEpoch, TimeSpan Timeout, DateTimeOffset? Started, IReadOnlyList<TopicPartition> Partitions);
+    string TransactionalId, string State, long ProducerId, int ProducerEpoch, TimeSpan Timeout, DateTimeOffset? Started,
+    IReadOnlyList<TopicPartition> Partitions);
 
-/// <param name="LastSequence">Null where it has written nothing that counts, as <paramref name="LastTimestamp"/>.</param>
+/// <param name="LastSequence">Null if the broker reports none for the producer. The same holds for <paramref name="LastTimestamp"/>.</param>
 /// <param name="CoordinatorEpoch">That of its last marker, null for none.</param>
 /// <param name="TransactionStart">The first offset of its open transaction, null for none.</param>
-public sealed record ProducerState(long ProducerId, int ProducerEpoch, int? LastSequence, DateTimeOffset? LastTimestamp, int? CoordinatorEpoch, long? TransactionStart);
+public sealed record ProducerState(
+    long ProducerId, int ProducerEpoch, int? LastSequence, DateTimeOffset? LastTimestamp, int? CoordinatorEpoch, long? TransactionStart);
 
 /// <summary>Finds transactions that hang, and ends them.</summary>
 public static class TransactionAdministration
@@ -24,7 +26,7 @@ public static class TransactionAdministration
         /// <summary>All transactional producers that this client may see.</summary>
         /// <param name="states">States of interest, such as Ongoing; null for all.</param>
         /// <param name="longerThan">Only transactions that have been open for longer (Kafka 3.8).</param>
-        /// <exception cref="ClientException">A broker does not say which transactions it looks after.</exception>
+        /// <exception cref="ClientException">A broker does not say which transactions it coordinates.</exception>
         public async Task<IReadOnlyList<TransactionListing>> ListTransactionsAsync(
             IReadOnlyCollection<string>? states = null, TimeSpan? longerThan = null, CancellationToken cancellation = default)
         {
@@ -38,13 +40,16 @@ public static class TransactionAdministration
                         DurationFilter = (long?)longerThan?.TotalMilliseconds ?? -1,
                     }).ConfigureAwait(false);
                     request.Settle(
-                        request.Broker, answer.ErrorCode, null, answer.TransactionStates.ConvertAll(one => new TransactionListing(one.TransactionalId, one.ProducerId, one.TransactionState)));
+                        request.Broker, answer.ErrorCode, null,
+                        answer.TransactionStates.ConvertAll(
+                            one => new TransactionListing(one.TransactionalId, one.ProducerId, one.TransactionState)));
                 },
                 cancellation).ConfigureAwait(false);
             return [.. transactions.DistinctBy(one => one.TransactionalId).OrderBy(one => one.TransactionalId, StringComparer.Ordinal)];
         }
 
-        public Task<Results<string, TransactionDescription>> DescribeTransactionsAsync(IEnumerable<string> transactionalIds, CancellationToken cancellation = default) =>
+        public Task<Results<string, TransactionDescription>> DescribeTransactionsAsync(
+            IEnumerable<string> transactionalIds, CancellationToken cancellation = default) =>
             admin.Calls.ForEachAsync<string, TransactionDescription>(
                 "describe the transaction",
                 transactionalIds,
@@ -68,7 +73,8 @@ public static class TransactionAdministration
                 cancellation);
 
         /// <summary>The idempotent producers that the leaders of partitions remember.</summary>
-        public Task<Results<TopicPartition, IReadOnlyList<ProducerState>>> DescribeProducersAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
+        public Task<Results<TopicPartition, IReadOnlyList<ProducerState>>> DescribeProducersAsync(
+            IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
             admin.Calls.ForEachAsync<TopicPartition, IReadOnlyList<ProducerState>>(
                 "list the producers of",
                 partitions,
@@ -80,7 +86,11 @@ public static class TransactionAdministration
                         Topics =
                         [
                             .. request.Keys.GroupBy(one => one.Topic)
-                                .Select(topic => new DescribeProducersRequest.TopicRequest { Name = topic.Key, PartitionIndexes = [.. topic.Select(one => one.Partition)] }),
+                                .Select(topic => new DescribeProducersRequest.TopicRequest
+                                {
+                                    Name = topic.Key,
+                                    PartitionIndexes = [.. topic.Select(one => one.Partition)]
+                                }),
                         ],
                     }).ConfigureAwait(false);
                     foreach (var (topic, partition) in answer.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic, partition))))
@@ -92,14 +102,17 @@ public static class TransactionAdministration
                             TimeOf(producer.LastTimestamp),
                             producer.CoordinatorEpoch < 0 ? null : producer.CoordinatorEpoch,
                             producer.CurrentTxnStartOffset < 0 ? null : producer.CurrentTxnStartOffset));
-                        request.Settle(new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode, partition.ErrorMessage, producers);
+                        request.Settle(
+                            new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode, partition.ErrorMessage, producers);
                     }
                 },
                 cancellation);
 
-        /// <summary>Aborts what a producer's transaction has written to a partition whose coordinator has forgotten it: consumers wait for its end in vain.</summary>
+        /// <summary>
+        /// Aborts a hanging transaction in one partition: a transaction that its coordinator has forgotten, and that blocks read-committed consumers.
+        /// </summary>
         /// <param name="producer">As <see cref="DescribeProducersAsync"/> lists it, with an open transaction.</param>
-        /// <exception cref="ClientException">The producer has gone on meanwhile, or this client may not do that.</exception>
+        /// <exception cref="ClientException">The producer's state has changed meanwhile, or this client is not authorized.</exception>
         public async Task AbortTransactionAsync(TopicPartition partition, ProducerState producer, CancellationToken cancellation = default) =>
             (await admin.Calls.ForEachAsync<TopicPartition, bool>(
                 "abort the transaction in",
@@ -115,7 +128,7 @@ public static class TransactionAdministration
                             {
                                 ProducerId = producer.ProducerId,
                                 ProducerEpoch = (short)producer.ProducerEpoch,
-                                // A transaction without an earlier marker has met no coordinator.
+                                // If the producer has no earlier marker in the partition, no coordinator epoch is known.
                                 CoordinatorEpoch = producer.CoordinatorEpoch ?? 0,
                                 TransactionResult = false,
                                 Topics = [new() { Name = partition.Topic, PartitionIndexes = [partition.Partition] }],
@@ -126,7 +139,9 @@ public static class TransactionAdministration
                 },
                 cancellation).ConfigureAwait(false)).ThrowIfFailed();
 
-        /// <summary>Shuts transactional producers out, and aborts their open transactions. One that starts again with the same id works.</summary>
+        /// <summary>
+        /// Fences transactional producers, and aborts their open transactions. A producer that restarts with the same id works again.
+        /// </summary>
         public async Task<Results<string>> FenceProducersAsync(IEnumerable<string> transactionalIds, CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<string, bool>(
                 "fence the producer",
@@ -134,9 +149,10 @@ public static class TransactionAdministration
                 admin.Calls.Routes.Coordinator<string>(CoordinatorKind.Transaction, id => id),
                 request => Task.WhenAll(request.Keys.Select(async id =>
                 {
-                    // Whoever asks for a producer id gets the next epoch, which fences the one before.
+                    // InitProducerId increases the producer epoch, which fences the previous producer.
                     var answer = await request.AskAsync<InitProducerIdResponse>(
-                        ApiKey.InitProducerId, new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = request.TimeoutMs }).ConfigureAwait(false);
+                        ApiKey.InitProducerId,
+                        new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = request.TimeoutMs }).ConfigureAwait(false);
                     request.Settle(id, answer.ErrorCode, null, true);
                 })),
                 cancellation).ConfigureAwait(false);

@@ -1,6 +1,6 @@
 namespace Milena.Client;
 
-/// <summary>The waits between repetitions of a call: each twice as long as the one before, up to a bound, and up to a fifth more or less by chance (KIP-580).</summary>
+/// <summary>Exponential backoff between retries, with an upper bound and 20 % jitter (KIP-580).</summary>
 internal sealed class Backoff(ClientOptions options)
 {
     private const double Jitter = 0.2;

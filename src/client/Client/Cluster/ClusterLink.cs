@@ -6,7 +6,9 @@ using Milena.Wire;
 
 namespace Milena.Client;
 
-/// <summary>What a connection is for, where brokers answer in order: a fetch that waits for records must hold up nothing else.</summary>
+/// <summary>
+/// The purpose of a connection. Brokers answer in order, so each purpose has its own connection: a waiting fetch must not block other requests.
+/// </summary>
 internal enum ConnectionUse
 {
     Calls,
@@ -14,24 +16,31 @@ internal enum ConnectionUse
     Fetching,
     Group,
 
-    /// <summary>Joining a group, which waits for all its other members.</summary>
+    /// <summary>Joining a group: the response waits for all other members.</summary>
     Joining,
     Administration,
 }
 
-/// <summary>A client's ways to the brokers, and what it knows of their topics. One for all producers and consumers of a client.</summary>
+/// <summary>A client's connections to the brokers, and its cached metadata. Shared by all producers and consumers of the client.</summary>
 internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<BrokerView> bootstrap, ClientOptions options) : IAsyncDisposable
 {
     private static readonly TimeSpan ComplainEvery = TimeSpan.FromSeconds(10);
 
-    /// <summary>A broker that started or was cut off may not know of a topic for a moment. One that was known and is missing for longer was deleted.</summary>
+    /// <summary>
+    /// A known topic counts as deleted after it has been missing this long. A broker that has just started or was cut off may briefly not know it.
+    /// </summary>
     private static readonly TimeSpan DeletedAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>Topics in use, and whether the brokers may create them: a topic that was there and is gone was deleted, and only a new use brings it back.</summary>
+    /// <summary>
+    /// The topics in use, and whether brokers may auto-create each. Once a topic was found, only a new use may create it again after its deletion.
+    /// </summary>
     private readonly ConcurrentDictionary<string, bool> _topics = new();
     private readonly Dictionary<(int Broker, ConnectionUse Use, int Lane), Task<IBrokerConnection>> _connections = [];
 
-    /// <summary>Brokers whose last request failed. Others are asked first: one that is cut off keeps a call for as long as <see cref="ClientOptions.RequestTimeout"/>.</summary>
+    /// <summary>
+    /// Brokers whose last request failed. They are asked last, because an unreachable broker blocks a call for
+    /// <see cref="ClientOptions.RequestTimeout"/>.
+    /// </summary>
     private readonly ConcurrentDictionary<int, bool> _silent = new();
     private readonly CancellationTokenSource _closing = new();
     private readonly ILogger _logger = options.Logs.CreateLogger("Milena.Client");
@@ -50,7 +59,7 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
 
     public ClusterView View => Volatile.Read(ref _view);
 
-    /// <summary>Changes with each answer about the cluster.</summary>
+    /// <summary>The number of metadata refreshes so far.</summary>
     public long Refreshes => Volatile.Read(ref _refreshes);
 
     /// <summary>Cancelled when the client is disposed.</summary>
@@ -58,18 +67,26 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
 
     public bool IsStale => Options.Time.GetElapsedTime(Volatile.Read(ref _refreshedAt)) > Options.MetadataMaxAge;
 
-    /// <summary>A topic with its partitions; it is created at its first use where the brokers do that.</summary>
+    /// <summary>A topic with its partitions. The first use creates it, if the brokers auto-create topics.</summary>
     /// <exception cref="ClientException">There is no such topic, or no broker, within <see cref="ClientOptions.CallTimeout"/>.</exception>
-    /// <param name="calledAt">The timestamp of a call that had to wait for others first, for which the time-out counts; null for now.</param>
+    /// <param name="calledAt">When the call began, if it first had to wait for other calls. The timeout counts from then; null for now.</param>
     public ValueTask<TopicView> TopicAsync(string topic, CancellationToken cancellation, long? calledAt = null) =>
-        View.Topics.TryGetValue(topic, out var known) ? new ValueTask<TopicView>(known) : new ValueTask<TopicView>(FindTopicAsync(topic, isNewUse: true, calledAt, cancellation)!);
+        View.Topics.TryGetValue(topic, out var known)
+            ? new ValueTask<TopicView>(known)
+            : new ValueTask<TopicView>(FindTopicAsync(topic, isNewUse: true, calledAt, cancellation)!);
 
-    /// <summary>A topic with its partitions, or null where it is deleted. What reads on, or commits how far it has read, must not bring it back.</summary>
-    /// <exception cref="ClientException">There never was such a topic, or there is no broker, within <see cref="ClientOptions.CallTimeout"/>.</exception>
+    /// <summary>
+    /// A topic with its partitions, or null if it was deleted. Never creates it again: fetching or committing must not restore a deleted topic.
+    /// </summary>
+    /// <exception cref="ClientException">
+    /// There never was such a topic, or there is no broker, within <see cref="ClientOptions.CallTimeout"/>.
+    /// </exception>
     public ValueTask<TopicView?> TopicUnlessDeletedAsync(string topic, CancellationToken cancellation) =>
-        View.Topics.TryGetValue(topic, out var known) ? new ValueTask<TopicView?>(known) : new ValueTask<TopicView?>(FindTopicAsync(topic, isNewUse: false, calledAt: null, cancellation));
+        View.Topics.TryGetValue(topic, out var known)
+            ? new ValueTask<TopicView?>(known)
+            : new ValueTask<TopicView?>(FindTopicAsync(topic, isNewUse: false, calledAt: null, cancellation));
 
-    /// <summary>Keeps topics in <see cref="View"/> from the next answer on, those too that are yet to come.</summary>
+    /// <summary>Includes topics in <see cref="View"/> from the next refresh on, also topics that are created later.</summary>
     public void Use(IEnumerable<string> topics)
     {
         foreach (var topic in topics)
@@ -78,15 +95,20 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
         }
     }
 
-    /// <summary>The names of all topics that this client may see, without the brokers' own.</summary>
+    /// <summary>The names of all topics that this client may see, except internal topics.</summary>
     /// <exception cref="ClientException">No broker answers.</exception>
     public async Task<IReadOnlyList<string>> ListTopicsAsync(CancellationToken cancellation)
     {
-        using var answer = await AskAnyAsync<MetadataResponse>(ApiKey.Metadata, new MetadataRequest { Topics = null }, cancellation).ConfigureAwait(false);
-        return [.. answer.Message.Topics.Where(topic => topic is { IsInternal: false, Name: not null, ErrorCode: ErrorCode.None }).Select(topic => topic.Name!)];
+        using var answer = await AskAnyAsync<MetadataResponse>(
+            ApiKey.Metadata, new MetadataRequest { Topics = null }, cancellation).ConfigureAwait(false);
+        return [.. answer.Message.Topics.Where(topic => topic is { IsInternal: false, Name: not null, ErrorCode: ErrorCode.None })
+            .Select(topic => topic.Name!)];
     }
 
-    /// <summary>A number for connections of one's own, so that the waits of one consumer hold up no other. Given back to <see cref="CloseLaneAsync"/>.</summary>
+    /// <summary>
+    /// Allocates a lane: a separate set of connections, so that one consumer's waiting requests do not block another's. End it with
+    /// <see cref="CloseLaneAsync"/>.
+    /// </summary>
     public int OpenLane() => Interlocked.Increment(ref _lanes);
 
     /// <summary>Closes the connections that were opened for a lane; what still waits on them fails.</summary>
@@ -102,20 +124,21 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
             }
         }
 
-        // To a machine that is gone, one may be under way for as long as RequestTimeout.
+        // Do not wait for connections that are still opening: to an unreachable machine, that takes until RequestTimeout.
         var isThere = connections.ToLookup(connection => connection.IsCompleted);
         _ = CloseAsync(isThere[false]);
         await CloseAsync(isThere[true]).ConfigureAwait(false);
     }
 
-    /// <summary>Asks a broker for the topics in use. Calls that come together cost one request.</summary>
+    /// <summary>Refreshes the metadata of the topics in use. Concurrent calls share one request.</summary>
     /// <exception cref="ClientException">No broker answers.</exception>
     public Task RefreshAsync(CancellationToken cancellation) => RefreshAsync(isWhole: true, cancellation);
 
     /// <summary>Asks one broker, once.</summary>
     /// <exception cref="IOException">It cannot be reached, or the connection is lost.</exception>
     /// <exception cref="TimeoutException">It did not answer in time.</exception>
-    public async Task<Answer<T>> AskAsync<T>(int broker, ConnectionUse use, ApiKey key, IRequestMessage request, CancellationToken cancellation, TimeSpan? timeout = null, int lane = 0)
+    public async Task<Answer<T>> AskAsync<T>(
+        int broker, ConnectionUse use, ApiKey key, IRequestMessage request, CancellationToken cancellation, TimeSpan? timeout = null, int lane = 0)
         where T : IResponseMessage
     {
         try
@@ -132,7 +155,7 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
         }
     }
 
-    /// <summary>A broker did not answer. Where any will do, others are asked before it.</summary>
+    /// <summary>Notes that a broker did not answer. Requests that any broker can serve then try it last.</summary>
     public void Doubt(int broker) => _silent[broker] = true;
 
     /// <summary>Asks any broker that answers.</summary>
@@ -159,16 +182,17 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
 
         if (isRefused && last is LoginRefusedException refused)
         {
-            // Trying again changes nothing, and may lock the user out.
+            // Report an error that is not retried: a retry would fail too, and may lock the user out.
             throw new ClientException(ErrorCode.SaslAuthenticationFailed, refused.Message, refused);
         }
 
-        var problem = new ClientException(ErrorCode.NetworkException, $"No broker answers at {string.Join(", ", bootstrap.Select(broker => $"{broker.Host}:{broker.Port}"))}: {last?.Message}", last);
+        var problem = new ClientException(ErrorCode.NetworkException,
+            $"No broker answers at {string.Join(", ", bootstrap.Select(broker => $"{broker.Host}:{broker.Port}"))}: {last?.Message}", last);
         Complain(problem);
         throw problem;
     }
 
-    /// <summary>The connection to a broker for one use, opened where there is none that works.</summary>
+    /// <summary>The connection to a broker for one use. Opens a new one if there is no working connection.</summary>
     public Task<IBrokerConnection> ConnectAsync(int broker, ConnectionUse use, CancellationToken cancellation, int lane = 0)
     {
         Task<IBrokerConnection> connection;
@@ -176,7 +200,8 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_closing.IsCancellationRequested, typeof(MilenaClient));
-            var isGood = _connections.TryGetValue((broker, use, lane), out var known) && !(known.IsCompleted && (!known.IsCompletedSuccessfully || known.Result.IsClosed));
+            var isGood = _connections.TryGetValue((broker, use, lane), out var known)
+                && !(known.IsCompleted && (!known.IsCompletedSuccessfully || known.Result.IsClosed));
             connection = isGood ? known! : _connections[(broker, use, lane)] = OpenAsync(broker);
         }
 
@@ -211,12 +236,14 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
             }
             catch (Exception e) when (Errors.IsLostConnection(e) || e is OperationCanceledException)
             {
-                // It never was one.
+                // The connection was never established, so there is nothing to close.
             }
         }
     }
 
-    /// <summary>Calls try again for a minute and more before they fail, and consumers for good: the log tells meanwhile why nothing happens.</summary>
+    /// <summary>
+    /// Logs at intervals that no broker answers. Calls retry for a minute or more, and consumers forever, so only the log shows the cause meanwhile.
+    /// </summary>
     private void Complain(ClientException problem)
     {
         lock (_lock)
@@ -245,8 +272,9 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
         var start = calledAt ?? Options.Time.GetTimestamp();
         if (calledAt is not null && Options.Time.GetElapsedTime(start) >= Options.CallTimeout)
         {
-            // Those before it have looked all the while.
-            throw new ClientException(View.Problems.GetValueOrDefault(topic, ErrorCode.NetworkException), $"The topic '{topic}' was not found within {Options.CallTimeout}.");
+            // The calls that this one waited for have already used up the timeout looking for the topic.
+            throw new ClientException(View.Problems.GetValueOrDefault(topic, ErrorCode.NetworkException),
+                $"The topic '{topic}' was not found within {Options.CallTimeout}.");
         }
 
         for (var attempt = 1; ; attempt++)
@@ -266,7 +294,8 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
                 }
 
                 var code = View.Problems.GetValueOrDefault(topic, ErrorCode.UnknownTopicOrPartition);
-                if (!isNewUse && code == ErrorCode.UnknownTopicOrPartition && _topics.TryGetValue(topic, out var mayCreate) && !mayCreate && Options.Time.GetElapsedTime(start) >= DeletedAfter)
+                if (!isNewUse && code == ErrorCode.UnknownTopicOrPartition && _topics.TryGetValue(topic, out var mayCreate) && !mayCreate
+                    && Options.Time.GetElapsedTime(start) >= DeletedAfter)
                 {
                     return null;
                 }
@@ -288,7 +317,10 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
         }
     }
 
-    /// <param name="isWhole">False asks for topics alone that are not known yet: an application that sends to thousands would hear of all of them with each new one.</param>
+    /// <param name="isWhole">
+    /// False requests only the topics that are not known yet. Otherwise an application with thousands of topics would fetch them
+    /// all for each new topic.
+    /// </param>
     private Task RefreshAsync(bool isWhole, CancellationToken cancellation)
     {
         Task refreshing;
@@ -307,7 +339,7 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
         return refreshing.WaitAsync(cancellation);
     }
 
-    /// <param name="before">The one before, since each builds upon what is known.</param>
+    /// <param name="before">The previous refresh. It must finish first, because each refresh builds on the current view.</param>
     private async Task FetchMetadataAsync(Task before, bool isWhole)
     {
         await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -335,7 +367,9 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
         Interlocked.Increment(ref _refreshes);
     }
 
-    /// <param name="topics">With whether the brokers may create them, which one request can only say of all that it names.</param>
+    /// <param name="topics">
+    /// The topics, each with whether brokers may auto-create it. That flag applies to a whole request, so up to two requests are sent.
+    /// </param>
     private async Task<ClusterView> ViewAsync(KeyValuePair<string, bool>[] topics)
     {
         ClusterView? view = null;
@@ -349,7 +383,11 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
 
         async Task<ClusterView> AskAsync(IEnumerable<string> names, bool mayCreate)
         {
-            var request = new MetadataRequest { AllowAutoTopicCreation = mayCreate, Topics = [.. names.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name })] };
+            var request = new MetadataRequest
+            {
+                AllowAutoTopicCreation = mayCreate,
+                Topics = [.. names.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name })]
+            };
             using var answer = await AskAnyAsync<MetadataResponse>(ApiKey.Metadata, request, _closing.Token).ConfigureAwait(false);
             return ClusterView.Of(answer.Message);
         }

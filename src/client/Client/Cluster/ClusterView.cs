@@ -12,43 +12,53 @@ internal sealed record TopicView(string Name, Guid Id, PartitionView[] Partition
 {
     public TopicView KeepingNewer(TopicView earlier) => this with
     {
-        Partitions = [.. Partitions.Select(partition => earlier.Find(partition.Index) is { } before && before.LeaderEpoch > partition.LeaderEpoch ? before : partition)],
+        Partitions = [.. Partitions.Select(
+            partition => earlier.Find(partition.Index) is { } before && before.LeaderEpoch > partition.LeaderEpoch ? before : partition)],
     };
 
-    /// <summary>Null where the topic has no such partition.</summary>
+    /// <summary>Null if the topic has no such partition.</summary>
     public PartitionView? Find(int partition) => partition >= 0 && partition < Partitions.Length ? Partitions[partition] : null;
 }
 
 internal sealed record BrokerView(int Id, string Host, int Port, string? Rack = null);
 
-/// <summary>What a client knows of its cluster. Never changed, only replaced.</summary>
-/// <param name="Problems">Why a topic that was asked for is not among the others.</param>
+/// <summary>An immutable snapshot of the client's cluster metadata.</summary>
+/// <param name="Problems">The error for each requested topic that is missing from the view.</param>
 internal sealed record ClusterView(
-    FrozenDictionary<int, BrokerView> Brokers, FrozenDictionary<string, TopicView> Topics, FrozenDictionary<string, ErrorCode> Problems, int ControllerId)
+    FrozenDictionary<int, BrokerView> Brokers, FrozenDictionary<string, TopicView> Topics,
+    FrozenDictionary<string, ErrorCode> Problems, int ControllerId)
 {
-    public static ClusterView Empty { get; } = new(FrozenDictionary<int, BrokerView>.Empty, FrozenDictionary<string, TopicView>.Empty, FrozenDictionary<string, ErrorCode>.Empty, -1);
+    public static ClusterView Empty { get; } =
+        new(FrozenDictionary<int, BrokerView>.Empty, FrozenDictionary<string, TopicView>.Empty, FrozenDictionary<string, ErrorCode>.Empty, -1);
 
     public static ClusterView Of(MetadataResponse response) => new(
         response.Brokers.ToFrozenDictionary(broker => broker.NodeId, broker => new BrokerView(broker.NodeId, broker.Host, broker.Port, broker.Rack)),
         response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None && topic.Name is not null).ToFrozenDictionary(topic => topic.Name!, TopicOf),
-        response.Topics.Where(topic => topic.ErrorCode != ErrorCode.None && topic.Name is not null).ToFrozenDictionary(topic => topic.Name!, topic => topic.ErrorCode),
+        response.Topics.Where(topic => topic.ErrorCode != ErrorCode.None && topic.Name is not null).ToFrozenDictionary(
+            topic => topic.Name!, topic => topic.ErrorCode),
         response.ControllerId);
 
-    /// <summary>This view, with the leaders of an earlier one where those are newer: any broker may answer, also one that is behind.</summary>
+    /// <summary>
+    /// This view, but keeping partitions that have a higher leader epoch in the earlier view, because the answering broker may be behind.
+    /// </summary>
     public ClusterView KeepingNewer(ClusterView earlier) => this with
     {
-        Topics = Topics.Values.ToFrozenDictionary(topic => topic.Name, topic => earlier.Topics.TryGetValue(topic.Name, out var before) && before.Id == topic.Id ? topic.KeepingNewer(before) : topic),
+        Topics = Topics.Values.ToFrozenDictionary(topic => topic.Name,
+            topic => earlier.Topics.TryGetValue(topic.Name, out var before) && before.Id == topic.Id ? topic.KeepingNewer(before) : topic),
     };
 
-    /// <summary>This view with what a later one says of some topics.</summary>
+    /// <summary>This view, updated with a later view that covers only some topics.</summary>
     public ClusterView With(ClusterView later) => later with
     {
-        Topics = Topics.Where(topic => !later.Problems.ContainsKey(topic.Key) && !later.Topics.ContainsKey(topic.Key)).Concat(later.Topics).ToFrozenDictionary(),
-        Problems = Problems.Where(topic => !later.Topics.ContainsKey(topic.Key) && !later.Problems.ContainsKey(topic.Key)).Concat(later.Problems).ToFrozenDictionary(),
+        Topics = Topics.Where(topic => !later.Problems.ContainsKey(topic.Key)
+            && !later.Topics.ContainsKey(topic.Key)).Concat(later.Topics).ToFrozenDictionary(),
+        Problems = Problems.Where(topic => !later.Topics.ContainsKey(topic.Key)
+            && !later.Problems.ContainsKey(topic.Key)).Concat(later.Problems).ToFrozenDictionary(),
     };
 
     private static TopicView TopicOf(MetadataResponse.MetadataResponseTopic topic) => new(
         topic.Name!,
         topic.TopicId,
-        [.. topic.Partitions.OrderBy(partition => partition.PartitionIndex).Select(partition => new PartitionView(partition.PartitionIndex, partition.LeaderId, partition.LeaderEpoch, partition.ReplicaNodes))]);
+        [.. topic.Partitions.OrderBy(partition => partition.PartitionIndex)
+            .Select(partition => new PartitionView(partition.PartitionIndex, partition.LeaderId, partition.LeaderEpoch, partition.ReplicaNodes))]);
 }

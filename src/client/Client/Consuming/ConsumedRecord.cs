@@ -7,7 +7,8 @@ namespace Milena.Client;
 /// <param name="Key">The type's default where the record has none.</param>
 /// <param name="Value">The type's default for a tombstone.</param>
 public sealed record ConsumedRecord<TKey, TValue>(
-    string Topic, int Partition, long Offset, DateTimeOffset Timestamp, TKey? Key, TValue? Value, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)
+    string Topic, int Partition, long Offset, DateTimeOffset Timestamp, TKey? Key, TValue? Value,
+    IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)
 {
     public TopicPartition TopicPartition => new(Topic, Partition);
 

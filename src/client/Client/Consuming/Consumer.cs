@@ -3,10 +3,10 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Reads topics, alone or as a member of a group. One reader at a time; all else may be called from any thread.</summary>
+/// <summary>Reads topics, alone or as a member of a group. Only one caller may read records at a time; all other methods are thread-safe.</summary>
 /// <remarks>
-/// Records count as processed when the next ones are asked for, or <see cref="CommitAsync(CancellationToken)"/> is called: after a crash the group reads again what was not committed,
-/// and leaves nothing out.
+/// Records count as processed when the next ones are asked for, or <see cref="CommitAsync(CancellationToken)"/> is called: after a crash the group
+/// reads again what was not committed, and skips nothing.
 /// </remarks>
 public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKey, TValue>>, IAsyncDisposable
 {
@@ -16,14 +16,14 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     private readonly ConsumerCore _core;
     private readonly RecordFunc<ConsumedRecord<TKey, TValue>> _read;
 
-    /// <summary>The partitions of the records that the application has in hand.</summary>
+    /// <summary>The partitions of the records that were returned to the application and do not count as processed yet.</summary>
     private readonly List<PartitionPosition> _inHand = [];
     private FetchedRecords? _current;
 
-    /// <summary>What the next record waits for: a serde fetches something before it can read it.</summary>
+    /// <summary>The task that the next record waits for: a serde must fetch something, such as a schema, before it can read the record.</summary>
     private Task? _preparing;
 
-    /// <summary>What the next call has to throw, unless the partition is read elsewhere by then, or by another member.</summary>
+    /// <summary>The error that the next call must throw, unless the partition was repositioned or revoked by then.</summary>
     private (UnreadableRecordException Error, PartitionPosition? Position)? _unreadable;
 
     internal Consumer(ClusterLink cluster, string? group, ConsumerOptions options, ISerde<TKey> keys, ISerde<TValue> values)
@@ -36,29 +36,37 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// <summary>The partitions that this consumer reads now.</summary>
     public IReadOnlyCollection<TopicPartition> Assignment => [.. _core.Fetcher.Positions.Select(position => position.Partition)];
 
-    /// <summary>Those of them that are paused.</summary>
-    public IReadOnlyCollection<TopicPartition> Paused => [.. _core.Fetcher.Positions.Where(position => position.IsPaused).Select(position => position.Partition)];
+    /// <summary>The assigned partitions that are paused.</summary>
+    public IReadOnlyCollection<TopicPartition> Paused =>
+        [.. _core.Fetcher.Positions.Where(position => position.IsPaused).Select(position => position.Partition)];
 
     /// <summary>What a transactional producer needs to commit offsets for this consumer; null without a group.</summary>
     public ConsumerGroupMetadata? GroupMetadata => _core.Metadata;
 
-    /// <summary>Reads these topics from the next call for records on, in place of those before. A topic that does not exist yet is read once it does.</summary>
+    /// <summary>Replaces the subscription with these topics, from the next read on. A topic that does not exist yet is read once it exists.</summary>
     /// <exception cref="InvalidOperationException">Partitions were assigned by hand.</exception>
     public void Subscribe(IReadOnlyCollection<string> topics, RebalanceCallbacks? callbacks = null) =>
         _core.Subscribe(new Subscription(_cluster, topics, pattern: null, callbacks ?? RebalanceCallbacks.None));
 
-    /// <summary>Reads all topics whose names match, those too that come later: they are looked for every <see cref="ClientOptions.MetadataMaxAge"/>.</summary>
+    /// <summary>
+    /// Reads all topics whose names match, including topics created later: they are looked for every <see cref="ClientOptions.MetadataMaxAge"/>.
+    /// </summary>
     /// <exception cref="InvalidOperationException">Partitions were assigned by hand.</exception>
     public void Subscribe(Regex pattern, RebalanceCallbacks? callbacks = null) =>
         _core.Subscribe(new Subscription(_cluster, [], pattern, callbacks ?? RebalanceCallbacks.None));
 
-    /// <summary>Has the group share out again, where this member's <see cref="Assignor"/> has something else to say than the last time. Groups of the newer protocol need no such call.</summary>
+    /// <summary>
+    /// Triggers a rebalance. Call it when the user data of this member's <see cref="Assignor"/> has changed. Groups of the newer
+    /// protocol do not need it.
+    /// </summary>
     public void Rejoin() => _core.Rejoin();
 
-    /// <summary>Reads nothing any more, and leaves the group.</summary>
+    /// <summary>Stops reading all partitions, and leaves the group.</summary>
     public Task UnsubscribeAsync() => _core.UnsubscribeAsync();
 
-    /// <summary>Reads these partitions and no others, whatever other members of the group read. They begin where the group was, if there is one.</summary>
+    /// <summary>
+    /// Reads exactly these partitions, regardless of other members of the group. They start at the group's committed offsets, if there is a group.
+    /// </summary>
     /// <exception cref="InvalidOperationException">This consumer has a subscription.</exception>
     public void Assign(params IEnumerable<TopicPartition> partitions)
     {
@@ -88,7 +96,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         _core.Fetcher.Set(added.Select(_core.NewPosition));
     }
 
-    /// <summary>Stops reading these partitions, and goes on with the others.</summary>
+    /// <summary>Stops reading these partitions, and continues with the others.</summary>
     /// <exception cref="InvalidOperationException">This consumer has a subscription.</exception>
     public void Unassign(params IEnumerable<TopicPartition> partitions)
     {
@@ -97,28 +105,35 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     }
 
     /// <summary>The next record.</summary>
-    /// <exception cref="UnreadableRecordException">A record is damaged, or its key or value is not what the serde expects. Reading can go on.</exception>
-    /// <exception cref="ClientException">A partition or the group cannot be read on.</exception>
+    /// <exception cref="UnreadableRecordException">
+    /// A record is damaged, or its key or value is not what the serde expects. Reading can continue.
+    /// </exception>
+    /// <exception cref="ClientException">A partition or the group has an error that stops reading.</exception>
     public ValueTask<ConsumedRecord<TKey, TValue>> NextAsync(CancellationToken cancellation = default)
     {
         _core.Pulse.Reads++;
         _preparing = null;
         NoteProcessed();
-        // Most records lie ready, and cost no more than this.
+        // Most records are ready, and cost no more than this.
         return !cancellation.IsCancellationRequested && !_core.NeedsStep && TryNext(out var record)
             ? new ValueTask<ConsumedRecord<TKey, TValue>>(record)
             : WaitForNextAsync(cancellation);
     }
 
-    /// <summary>All records that lie ready, up to <see cref="ConsumerOptions.MaxBatchRecords"/>; waits for the first. They count as processed together.</summary>
-    /// <exception cref="UnreadableRecordException">The next record is damaged, or its key or value is not what the serde expects. Reading can go on.</exception>
-    /// <exception cref="ClientException">A partition or the group cannot be read on.</exception>
+    /// <summary>
+    /// All records that are ready, up to <see cref="ConsumerOptions.MaxBatchRecords"/>; waits for the first. They count as processed together.
+    /// </summary>
+    /// <exception cref="UnreadableRecordException">
+    /// The next record is damaged, or its key or value is not what the serde expects. Reading can continue.
+    /// </exception>
+    /// <exception cref="ClientException">A partition or the group has an error that stops reading.</exception>
     public async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextBatchAsync(CancellationToken cancellation = default)
     {
         var batch = new List<ConsumedRecord<TKey, TValue>> { await NextAsync(cancellation).ConfigureAwait(false) };
         try
         {
-            // Told now, that a partition cannot be read on would take away records of others, which count as processed with the next call.
+            // Partition errors are left for the next call. Throwing one now would lose the records in this batch, which count as
+            // processed at the next call.
             while (batch.TryMakeRoom(_options.MaxBatchRecords) && TryNext(out var record, isFirst: false))
             {
                 batch.Add(record);
@@ -126,7 +141,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         }
         catch (UnreadableRecordException e)
         {
-            // First what could be read: the next call tells. Until then, no commit may pass over the record.
+            // Return the records read so far, and throw in the next call. Until then, no commit may pass the unreadable record.
             _unreadable = (e, _current?.Position ?? _core.Fetcher.Find(e.Partition));
             _current?.Position.ReturnedOffset = e.Offset;
         }
@@ -138,7 +153,9 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         return batch;
     }
 
-    /// <summary>Every record, until <paramref name="cancellationToken"/> is cancelled, which ends the loop with an <see cref="OperationCanceledException"/>.</summary>
+    /// <summary>
+    /// Every record, until <paramref name="cancellationToken"/> is cancelled, which ends the loop with an <see cref="OperationCanceledException"/>.
+    /// </summary>
     public async IAsyncEnumerator<ConsumedRecord<TKey, TValue>> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {
         while (true)
@@ -147,14 +164,14 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         }
     }
 
-    /// <summary>Commits the positions behind all records that were read, so that the group goes on there.</summary>
+    /// <summary>Commits the positions after all records that were read, so that the group continues there.</summary>
     /// <exception cref="CommitFailedException">The group has given the partitions to other members meanwhile.</exception>
     /// <exception cref="ClientException">The group does not answer, or refuses.</exception>
     public Task CommitAsync(CancellationToken cancellation = default) => _core.CommitAsync(ReadOffsets(), cancellation);
 
-    /// <summary>The positions behind all records that were read and are not committed yet.</summary>
+    /// <summary>The positions after all records that were read, if they are not committed yet.</summary>
     internal Dictionary<TopicPartition, CommittedOffset> ReadOffsets() =>
-        // On leaving, the last record may be one whose processing failed: it is read again.
+        // While closing, use the processed offset: the processing of the last record may have failed, so it must be read again.
         _core.Fetcher.Positions
             .Select(position => (position.Partition, Position: position, Offset: _core.IsClosing
                 ? new CommittedOffset(position.ProcessedOffset, LeaderEpoch: position.ProcessedEpoch)
@@ -162,14 +179,16 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
             .Where(one => one.Offset.Offset >= 0 && one.Offset.Offset != one.Position.CommittedOffset)
             .ToDictionary(one => one.Partition, one => one.Offset);
 
-    /// <summary>Gives a transaction the positions behind all records that were read.</summary>
-    /// <param name="begun">When the transaction began, as <see cref="System.Diagnostics.Stopwatch.GetTimestamp"/> has it.</param>
+    /// <summary>Adds the positions after all records that were read to a transaction.</summary>
+    /// <param name="begun">When the transaction began, from <see cref="System.Diagnostics.Stopwatch.GetTimestamp"/>.</param>
     internal async Task AddToTransactionAsync(TransactionalId id, Transaction transaction, long begun, CancellationToken cancellation)
     {
         if (_core.GivenUpSince(begun) is { } lost)
         {
             var taken = new CommitFailedException(
-                ErrorCode.IllegalGeneration, $"{lost} was given to another member of the group within the transaction, which may hold what was made from its records. It can only be aborted.");
+                ErrorCode.IllegalGeneration,
+                $"{lost} was given to another member of the group within the transaction, which may hold what was made from its records. "
+                    + "It can only be aborted.");
             id.Fail(taken);
             throw taken;
         }
@@ -182,80 +201,99 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         }
     }
 
-    internal Task AddToTransactionAsync(TransactionalId id, Transaction transaction, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation) =>
+    internal Task AddToTransactionAsync(
+        TransactionalId id, Transaction transaction, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation) =>
         offsets.Count == 0 ? Task.CompletedTask : _core.AddToTransactionAsync(id, transaction, offsets, cancellation);
 
-    /// <summary>Commits the position behind one record.</summary>
+    /// <summary>Commits the position after one record.</summary>
     /// <exception cref="CommitFailedException">The group has given the partition to another member meanwhile.</exception>
     /// <exception cref="ClientException">The group does not answer, or refuses.</exception>
     public Task CommitAsync(ConsumedRecord<TKey, TValue> record, CancellationToken cancellation = default) =>
-        CommitAsync(new Dictionary<TopicPartition, CommittedOffset> { [record.TopicPartition] = new(record.Offset + 1, LeaderEpoch: record.LeaderEpoch) }, cancellation);
+        CommitAsync(
+            new Dictionary<TopicPartition, CommittedOffset> { [record.TopicPartition] = new(record.Offset + 1, LeaderEpoch: record.LeaderEpoch) },
+            cancellation);
 
     /// <summary>Commits offsets of the application's own choice: for each partition the next one to read.</summary>
     /// <exception cref="CommitFailedException">The group has given a partition to another member meanwhile.</exception>
     /// <exception cref="ClientException">The group does not answer, or refuses.</exception>
-    public Task CommitAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation = default) => _core.CommitAsync(offsets, cancellation);
+    public Task CommitAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation = default) =>
+        _core.CommitAsync(offsets, cancellation);
 
     /// <summary>How far the group has read.</summary>
     /// <returns>Without partitions for which nothing is committed.</returns>
     /// <exception cref="ClientException">The group does not answer, or refuses.</exception>
-    public async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> CommittedAsync(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation = default) =>
+    public async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> CommittedAsync(
+        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation = default) =>
         await _core.CommittedAsync(partitions, cancellation).ConfigureAwait(false);
 
-    /// <summary>Goes on at an offset of a partition that this consumer reads.</summary>
-    /// <param name="leaderEpoch">That of the record before it, if the application has kept it: a log that was cut since is noticed by it. -1 where unknown.</param>
+    /// <summary>Continues at an offset of a partition that this consumer reads.</summary>
+    /// <param name="leaderEpoch">
+    /// The leader epoch of the preceding record, if the application has kept it. It is used to detect log truncation; -1 if unknown.
+    /// </param>
     public void Seek(TopicPartition partition, long offset, int leaderEpoch = -1)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         Move([partition], _ => PartitionPosition.At(partition, new CommittedOffset(offset, LeaderEpoch: leaderEpoch)));
     }
 
-    /// <summary>Goes on at the first record that there is; of all partitions, where none are given.</summary>
-    /// <remarks>Before the first record of a subscription, all partitions are those that this consumer will begin with.</remarks>
-    public void SeekToBeginning(params IEnumerable<TopicPartition> partitions) => Move(partitions, partition => PartitionPosition.At(partition, OffsetQuery.Start));
+    /// <summary>Seeks to the first available record. Applies to all partitions if none are given.</summary>
+    /// <remarks>Before a subscription has its first assignment, "all partitions" means the partitions of that assignment.</remarks>
+    public void SeekToBeginning(params IEnumerable<TopicPartition> partitions) =>
+        Move(partitions, partition => PartitionPosition.At(partition, OffsetQuery.Start));
 
-    /// <summary>Goes on at the next record that comes; of all partitions, where none are given.</summary>
+    /// <summary>Seeks to the end, so that only new records are read. Applies to all partitions if none are given.</summary>
     /// <inheritdoc cref="SeekToBeginning" path="/remarks"/>
-    public void SeekToEnd(params IEnumerable<TopicPartition> partitions) => Move(partitions, partition => PartitionPosition.At(partition, OffsetQuery.End));
+    public void SeekToEnd(params IEnumerable<TopicPartition> partitions) =>
+        Move(partitions, partition => PartitionPosition.At(partition, OffsetQuery.End));
 
-    /// <summary>Goes on at the first record that is no older, else at the next one that comes; of all partitions, where none are given.</summary>
+    /// <summary>Seeks to the first record at or after a time, or to the end if there is none. Applies to all partitions if none are given.</summary>
     /// <inheritdoc cref="SeekToBeginning" path="/remarks"/>
     public void SeekToTime(DateTimeOffset time, params IEnumerable<TopicPartition> partitions) =>
         Move(partitions, partition => PartitionPosition.At(partition, Math.Max(0, time.ToUnixTimeMilliseconds())));
 
-    /// <summary>Gives no records of these partitions until <see cref="Resume"/>, and keeps them and what was fetched.</summary>
+    /// <summary>Returns no records of these partitions until <see cref="Resume"/>. They stay assigned, and their fetched records are kept.</summary>
     public void Pause(params IEnumerable<TopicPartition> partitions) => SetPaused(partitions, isPaused: true);
 
     public void Resume(params IEnumerable<TopicPartition> partitions) => SetPaused(partitions, isPaused: false);
 
-    /// <summary>The offset of the next record to be read of a partition; null while it is being looked for, which is at the latest until the first record.</summary>
+    /// <summary>
+    /// The offset of the next record to read from a partition. Null while it is being looked up; it is known at the latest with the first record.
+    /// </summary>
     public long? Position(TopicPartition partition) => Find(partition).ReturnedOffset is var offset and >= 0 ? offset : null;
 
     /// <summary>How many offsets lie between the next record and the end of the partition, as of the last answer; null before there is one.</summary>
-    public long? Lag(TopicPartition partition) => Find(partition) is { EndOffset: >= 0, ReturnedOffset: >= 0 } position ? Math.Max(0, position.EndOffset - position.ReturnedOffset) : null;
+    public long? Lag(TopicPartition partition) =>
+        Find(partition) is { EndOffset: >= 0, ReturnedOffset: >= 0 } position ? Math.Max(0, position.EndOffset - position.ReturnedOffset) : null;
 
     /// <summary>The offset of the first record of each partition, whether this consumer reads it or not.</summary>
     /// <exception cref="ClientException">A partition is refused, or its leader does not answer in time.</exception>
-    public Task<IReadOnlyDictionary<TopicPartition, long>> BeginningOffsetsAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
+    public Task<IReadOnlyDictionary<TopicPartition, long>> BeginningOffsetsAsync(
+        IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
         OffsetsAsync(partitions, OffsetQuery.Start, cancellation);
 
-    /// <summary>The offset that the next record of each partition will have; for readers of committed records the one at which they have to wait.</summary>
+    /// <summary>The end offset of each partition. For a read-committed consumer, this is the last stable offset.</summary>
     /// <exception cref="ClientException">A partition is refused, or its leader does not answer in time.</exception>
-    public Task<IReadOnlyDictionary<TopicPartition, long>> EndOffsetsAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
+    public Task<IReadOnlyDictionary<TopicPartition, long>> EndOffsetsAsync(
+        IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
         OffsetsAsync(partitions, OffsetQuery.End, cancellation);
 
-    /// <summary>The first record of each partition that is no older than its time.</summary>
+    /// <summary>For each partition, the first record whose timestamp is at or after the given time.</summary>
     /// <returns>Without partitions that have no such record.</returns>
     /// <exception cref="ClientException">A partition is refused, or its leader does not answer in time.</exception>
-    public async Task<IReadOnlyDictionary<TopicPartition, TimedOffset>> OffsetsForTimesAsync(IReadOnlyDictionary<TopicPartition, DateTimeOffset> times, CancellationToken cancellation = default)
+    public async Task<IReadOnlyDictionary<TopicPartition, TimedOffset>> OffsetsForTimesAsync(
+        IReadOnlyDictionary<TopicPartition, DateTimeOffset> times, CancellationToken cancellation = default)
     {
         var wanted = times.ToDictionary(one => one.Key, one => Math.Max(0, one.Value.ToUnixTimeMilliseconds()));
         var found = await OffsetQuery.AskAllAsync(_cluster, wanted, _options.ReadCommitted, cancellation).ConfigureAwait(false);
-        return found.Where(one => one.Value.Offset >= 0).ToDictionary(one => one.Key, one => new TimedOffset(one.Value.Offset, RecordDecoder<TKey, TValue>.TimeOf(one.Value.Timestamp)));
+        return found.Where(one => one.Value.Offset >= 0)
+            .ToDictionary(one => one.Key, one => new TimedOffset(one.Value.Offset, RecordDecoder<TKey, TValue>.TimeOf(one.Value.Timestamp)));
     }
 
-    /// <summary>Commits what was processed, where positions are committed by themselves, and leaves the group.</summary>
-    /// <remarks>Records in hand do not count as processed, because their processing may have failed: a reader that is done with them asks for more, or commits.</remarks>
+    /// <summary>Commits the processed records if auto-commit is on, and leaves the group.</summary>
+    /// <remarks>
+    /// The records returned last do not count as processed, because their processing may have failed. To mark them as
+    /// processed, read again or commit.
+    /// </remarks>
     public ValueTask DisposeAsync()
     {
         _current?.NoteConsumed();
@@ -274,7 +312,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
                 await preparing.WaitAsync(cancellation).ConfigureAwait(false);
             }
 
-            // Ends of batches that held nothing for the application count too.
+            // Also advance the processed offset past batches that had no records for the application.
             NoteProcessed();
             while (_core.NeedsStep)
             {
@@ -293,7 +331,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         }
     }
 
-    /// <returns>False when none lies ready, or the next one waits for <see cref="_preparing"/>.</returns>
+    /// <returns>False when none is ready, or the next one waits for <see cref="_preparing"/>.</returns>
     private bool TryNext(out ConsumedRecord<TKey, TValue> record, bool isFirst = true)
     {
         if (_unreadable is { } unreadable)
@@ -303,7 +341,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
             {
                 if (unreadable.Error.Code != ErrorCode.CorruptMessage)
                 {
-                    // Since the batch, a transaction may have taken the position in front of the record.
+                    // Move past the unreadable record and set HasGiven again: since the batch was returned, a transaction may have taken the
+                    // position before this record.
                     (position.ReturnedOffset, position.HasGiven) = (unreadable.Error.NextOffset, true);
                     _inHand.Add(position);
                 }
@@ -354,14 +393,15 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         }
         catch (UnreadableRecordException e) when (e.Code == ErrorCode.CorruptMessage)
         {
-            // It may have been damaged on the way.
+            // Fetch the batch again, because it may have been damaged in transit.
             Leave(current);
-            _core.Fetcher.Replace(position, PartitionPosition.InPlaceOf(position, new CommittedOffset(current.NextOffset, LeaderEpoch: position.ReturnedEpoch)));
+            _core.Fetcher.Replace(
+                position, PartitionPosition.InPlaceOf(position, new CommittedOffset(current.NextOffset, LeaderEpoch: position.ReturnedEpoch)));
             throw;
         }
         catch (UnreadableRecordException)
         {
-            // The application gets the bytes, and may write something because of them.
+            // The exception gives the record's bytes to the application, which may produce output from them. So the record counts as returned.
             position.HasGiven = true;
             throw;
         }
@@ -419,9 +459,11 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         _core.Tell();
     }
 
-    private async Task<IReadOnlyDictionary<TopicPartition, long>> OffsetsAsync(IEnumerable<TopicPartition> partitions, long timestamp, CancellationToken cancellation)
+    private async Task<IReadOnlyDictionary<TopicPartition, long>> OffsetsAsync(
+        IEnumerable<TopicPartition> partitions, long timestamp, CancellationToken cancellation)
     {
-        var found = await OffsetQuery.AskAllAsync(_cluster, partitions.Distinct().ToDictionary(partition => partition, _ => timestamp), _options.ReadCommitted, cancellation).ConfigureAwait(false);
+        var found = await OffsetQuery.AskAllAsync(_cluster, partitions.Distinct().ToDictionary(partition => partition, _ => timestamp),
+            _options.ReadCommitted, cancellation).ConfigureAwait(false);
         return found.ToDictionary(one => one.Key, one => one.Value.Offset);
     }
 }

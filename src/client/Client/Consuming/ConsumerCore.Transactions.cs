@@ -8,14 +8,17 @@ internal sealed partial class ConsumerCore
 {
     private volatile GivenUp? _givenUp;
 
-    /// <summary>A partition whose records the application was given since a moment, and which the group has taken before a transaction had its position; null where there is none.</summary>
-    /// <param name="timestamp">As <see cref="Stopwatch.GetTimestamp"/> has it.</param>
+    /// <summary>
+    /// A partition that was revoked since the given time while no transaction had the position of its returned records; null if there is none.
+    /// </summary>
+    /// <param name="timestamp">A value of <see cref="Stopwatch.GetTimestamp"/>.</param>
     public TopicPartition? GivenUpSince(long timestamp) => _givenUp is { } givenUp && givenUp.Timestamp >= timestamp ? givenUp.Partition : null;
 
     /// <summary>Gives offsets of partitions that this consumer reads to a transaction, also while its group rebalances.</summary>
     /// <exception cref="InvalidOperationException">The consumer has no group.</exception>
     /// <exception cref="ClientException">The group refuses. The transaction can only be aborted.</exception>
-    public async Task AddToTransactionAsync(TransactionalId id, Transaction transaction, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
+    public async Task AddToTransactionAsync(
+        TransactionalId id, Transaction transaction, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
     {
         if (_group is null)
         {
@@ -35,7 +38,8 @@ internal sealed partial class ConsumerCore
                 }
                 catch (ClientException e) when (e.Code == ErrorCode.IllegalGeneration)
                 {
-                    // The generation changed under way. What this member still reads then, no other has yet.
+                    // The generation changed during the request. Wait for the join and retry: the partitions that this member keeps
+                    // have had no other owner.
                     await ((Task?)joining ?? Task.CompletedTask).WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                     cancellation.ThrowIfCancellationRequested();
                     if (Metadata!.Generation == generation)
@@ -52,8 +56,8 @@ internal sealed partial class ConsumerCore
         }
     }
 
-    /// <summary>Called before partitions are dropped, of which a transaction may have records still.</summary>
-    /// <param name="since">When the application began to hear of it: what it begins from then on has nothing of them.</param>
+    /// <summary>Call it before partitions are dropped, because an open transaction may still hold results of their records.</summary>
+    /// <param name="since">When the revocation callback started. A transaction that begins later has no records of these partitions.</param>
     private void NoteGivenUp(IEnumerable<TopicPartition> partitions, long since)
     {
         if (partitions.Select(Fetcher.Find).FirstOrDefault(position => position is { HasGiven: true }) is { } position)

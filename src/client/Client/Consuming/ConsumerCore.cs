@@ -6,8 +6,9 @@ namespace Milena.Client;
 
 /// <summary>What a consumer does besides reading records: it follows its subscription, takes part in rebalances, and commits.</summary>
 /// <remarks>
-/// The reader calls <see cref="StepAsync"/> between two records when <see cref="NeedsStep"/> says so, which background tasks and a timer do. Partitions come and go only in a step, so no
-/// record is given to the application after its partition was revoked. A step that has begun goes on when its caller stops waiting, and the next caller waits for the same one.
+/// The reader calls <see cref="StepAsync"/> between two records if <see cref="NeedsStep"/> is set, which background tasks and a timer do. Partitions
+/// are assigned and revoked only in a step, so the application never gets a record of a revoked partition. A step continues if its caller cancels the
+/// wait, and the next caller waits for the same step.
 /// </remarks>
 internal sealed partial class ConsumerCore : IAsyncDisposable
 {
@@ -65,26 +66,33 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
 
     public bool NeedsStep => _needsStep;
 
-    /// <summary>Whether the consumer takes its leave. Callbacks may commit still, and no record comes any more.</summary>
+    /// <summary>Whether the consumer is being disposed. Callbacks may still commit, but no more records are returned.</summary>
     public bool IsClosing => _isDisposed;
 
-    /// <summary>Who this consumer is in its group. One that has lost its place has a generation that no group has.</summary>
-    /// <remarks>Without any generation, groups take offsets into a transaction from everybody, also for partitions that others read by now.</remarks>
+    /// <summary>This consumer's identity in its group. A member that was removed from the group reports a generation that no group has.</summary>
+    /// <remarks>
+    /// With generation -1, the group would accept the transaction's offsets unchecked, even for partitions that other members now read.
+    /// </remarks>
     public ConsumerGroupMetadata? Metadata
     {
         get
         {
             var member = _member;
             var place = member?.Place ?? GroupPlace.None;
-            return _group is null ? null : new(_group, member is not null && place.Generation < 0 ? int.MaxValue : place.Generation, place.MemberId, _options.InstanceId);
+            return _group is null
+                ? null
+                : new(_group, member is not null && place.Generation < 0 ? int.MaxValue : place.Generation, place.MemberId, _options.InstanceId);
         }
     }
 
     /// <summary>The member in whose name offsets are committed. A consumer that assigns its partitions itself has none.</summary>
-    /// <exception cref="CommitFailedException">The member has lost its place. An empty group would take its offsets all the same, though later members have committed higher ones.</exception>
+    /// <exception cref="CommitFailedException">
+    /// The member was removed from the group. An empty group would still accept its offsets, although later members may have committed higher ones.
+    /// </exception>
     private GroupPlace Committer => _member is not { } member ? GroupPlace.None
         : member.Place is { Generation: >= 0 } place ? place
-        : throw new CommitFailedException(ErrorCode.UnknownMemberId, $"Offsets of the group '{_group}' are not committed, because this consumer has lost its place in it.");
+        : throw new CommitFailedException(
+            ErrorCode.UnknownMemberId, $"Offsets of the group '{_group}' are not committed, because this consumer has lost its place in it.");
 
     private bool IsAutomatic => _offsets is not null && _options.AutoCommitInterval > TimeSpan.Zero;
 
@@ -129,7 +137,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         Wake();
     }
 
-    /// <exception cref="InvalidOperationException">A subscription says what this consumer reads.</exception>
+    /// <exception cref="InvalidOperationException">This consumer has a subscription.</exception>
     public void ThrowIfSubscribed()
     {
         ThrowIfDisposed();
@@ -139,10 +147,11 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
     }
 
-    public PartitionPosition NewPosition(TopicPartition partition) => _offsets is not null ? PartitionPosition.FromGroup(partition) : At(partition, _options.OffsetReset);
+    public PartitionPosition NewPosition(TopicPartition partition) =>
+        _offsets is not null ? PartitionPosition.FromGroup(partition) : At(partition, _options.OffsetReset);
 
-    /// <summary>Where the subscription's first partitions begin, in place of the group's or the options' offsets.</summary>
-    /// <returns>False when they have come already, or there is no subscription.</returns>
+    /// <summary>Sets where the subscription's first partitions start, overriding committed offsets and the offset reset.</summary>
+    /// <returns>False if the first partitions are already assigned, or there is no subscription.</returns>
     public bool TryBeginAt(Func<TopicPartition, PartitionPosition> position)
     {
         lock (_beginning)
@@ -153,7 +162,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     }
 
     /// <summary>Does what is due between two records.</summary>
-    /// <param name="cancellation">Ends the wait. The next caller hears how the step has ended.</param>
+    /// <param name="cancellation">Cancels only the wait. The next caller receives the result of the step.</param>
     public async Task StepAsync(CancellationToken cancellation)
     {
         Task step;
@@ -161,7 +170,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         {
             if (_step is null)
             {
-                // First, so that what comes meanwhile causes another step.
+                // Clear the flag first, so that an event during the step causes another step.
                 _needsStep = false;
                 _step = Task.Run(RunStepAsync, CancellationToken.None);
             }
@@ -175,7 +184,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The next caller must not read on beside the step.
+            // The step is still running. The next caller must wait for it before it reads.
             _needsStep = true;
             throw;
         }
@@ -187,15 +196,16 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
 
         if (!step.IsCompletedSuccessfully)
         {
-            // What failed is due still.
+            // The failed work must be tried again.
             _needsStep = true;
         }
 
         await step.ConfigureAwait(false);
     }
 
-    /// <exception cref="CommitFailedException">This member has lost its place, or a partition.</exception>
-    public async Task CommitAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation, bool hasPatience = true)
+    /// <exception cref="CommitFailedException">This member was removed from the group, or has lost a partition.</exception>
+    public async Task CommitAsync(
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation, bool hasPatience = true)
     {
         if (_offsets is null)
         {
@@ -220,7 +230,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
             }
             catch (CommitFailedException) when (hasPatience && joining is not null)
             {
-                // The generation changed under way. What this member still reads then, it may still commit.
+                // The generation changed during the request. After the join, this member may commit the partitions that it still owns.
                 await ((Task)joining).WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 cancellation.ThrowIfCancellationRequested();
                 ThrowIfNotHeld(offsets.Keys);
@@ -241,13 +251,17 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
     }
 
-    public async Task<Dictionary<TopicPartition, CommittedOffset>> CommittedAsync(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
+    public async Task<Dictionary<TopicPartition, CommittedOffset>> CommittedAsync(
+        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
     {
         var offsets = _offsets ?? throw new InvalidOperationException("A consumer without a group has committed nothing.");
         return (await offsets.FindAsync(partitions, cancellation).ConfigureAwait(false)).Offsets;
     }
 
-    /// <summary>Ends the subscription or the assignment by hand, and leaves the group. A callback does not wait for that, because the group waits for the callback.</summary>
+    /// <summary>
+    /// Ends the subscription or manual assignment, and leaves the group. Inside a rebalance callback it does not wait, because leaving
+    /// waits for the callback.
+    /// </summary>
     public Task UnsubscribeAsync()
     {
         _subscription = null;
@@ -315,7 +329,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException || Errors.IsLostConnection(e))
         {
-            // The group notices by itself that this member is gone.
+            // The group removes this member when its session expires.
             Unfinished(_logger, _group, e.Message);
         }
         finally
@@ -328,12 +342,14 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     }
 
     private PartitionPosition At(TopicPartition partition, OffsetReset reset) =>
-        reset.TimestampAt(_cluster.Options.Time.GetUtcNow()) is { } timestamp ? PartitionPosition.At(partition, timestamp) : PartitionPosition.FromGroup(partition);
+        reset.TimestampAt(_cluster.Options.Time.GetUtcNow()) is { } timestamp
+            ? PartitionPosition.At(partition, timestamp)
+            : PartitionPosition.FromGroup(partition);
 
-    /// <summary>The reader looks again whether there is something for it.</summary>
+    /// <summary>Wakes the reader, so that it checks for records and due steps.</summary>
     public void Tell()
     {
-        // One is enough: the reader looks at everything.
+        // One signal is enough, because the reader checks everything.
         if (_news.CurrentCount == 0)
         {
             _news.Release();
@@ -384,7 +400,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     private async Task TakeAllAsync(Subscription subscription)
     {
         var (held, all) = (Held, subscription.Partitions.ToHashSet());
-        // What is added to a topic that is read already is new altogether: nothing of it may be left out.
+        // Read partitions that were added to a known topic from their start: all their records are new, and none may be skipped.
         var known = held.Select(partition => partition.Topic).ToHashSet();
         var added = all.Except(held).ToList();
         if (held.Except(subscription.Partitions).Where(partition => !subscription.Topics.Contains(partition.Topic)).ToList() is { Count: > 0 } gone)
@@ -419,7 +435,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives up what a member may not read while the group shares out.</summary>
+    /// <summary>Revokes the partitions that the member must not read during the rebalance.</summary>
     private Task PrepareAsync(Subscription subscription, IGroupMember member)
     {
         if (member.IsLost)
@@ -436,7 +452,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         var held = Held;
         var revoked = held.Except(share).ToList();
         var added = share.Except(held).ToList();
-        // Also where the application's callback fails: the coordinator waits for this member before it gives the revoked partitions to another one.
+        // Continue even if the callback fails: the coordinator waits for this member before it gives the revoked partitions to another member.
         var revoking = RevokeAsync(subscription, revoked);
         await revoking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Begin(added, NewPosition);
@@ -480,7 +496,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     {
         if (callback is not null && partitions.Count > 0)
         {
-            // Flows into the callback and nowhere else.
+            // An AsyncLocal that is set here is visible in the callback, but not in the caller.
             _isInCallback.Value = true;
             await callback(partitions).ConfigureAwait(false);
         }
@@ -514,7 +530,9 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         {
             if (subscription is not null)
             {
-                await (member is { IsLost: true } ? GiveUpAsync(subscription.Callbacks.Lost ?? subscription.Callbacks.Revoked, Held) : RevokeAsync(subscription, Held)).ConfigureAwait(false);
+                await (member is { IsLost: true }
+                    ? GiveUpAsync(subscription.Callbacks.Lost ?? subscription.Callbacks.Revoked, Held)
+                    : RevokeAsync(subscription, Held)).ConfigureAwait(false);
             }
             else if (IsAutomatic)
             {
@@ -538,13 +556,17 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
     }
 
-    /// <summary>Commits what the application has come back from. A failure is logged: whoever reads these partitions next begins where the last commit was.</summary>
+    /// <summary>
+    /// Commits the records that the application has processed. A failure is only logged: the next reader of these partitions
+    /// starts at the last commit.
+    /// </summary>
     private async Task CommitProcessedAsync(IReadOnlyCollection<PartitionPosition> positions, bool hasPatience)
     {
         _committedAt = _cluster.Options.Time.GetTimestamp();
-        // Never back behind what the application has committed by hand: a seek begins with a position of its own.
+        // Never commit below an offset that the application committed manually. Seeking back still works, because a seek creates a new position.
         var offsets = positions.Where(position => position.ProcessedOffset > position.CommittedOffset)
-            .ToDictionary(position => position.Partition, position => new CommittedOffset(position.ProcessedOffset, LeaderEpoch: position.ProcessedEpoch));
+            .ToDictionary(
+                position => position.Partition, position => new CommittedOffset(position.ProcessedOffset, LeaderEpoch: position.ProcessedEpoch));
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(_cluster.Closing);
         limit.CancelAfter(_cluster.Options.RequestTimeout);
         try
@@ -557,12 +579,13 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
     }
 
-    /// <summary>A member may commit what it reads. For another partition, it could take back what that one's reader has committed.</summary>
+    /// <summary>A member may commit only its own partitions. Otherwise it could overwrite a newer commit of the partition's owner.</summary>
     private void ThrowIfNotHeld(IEnumerable<TopicPartition> partitions)
     {
         if (_member is not null && partitions.FirstOrDefault(partition => Fetcher.Find(partition) is null) is { Topic: not null } other)
         {
-            throw new CommitFailedException(ErrorCode.IllegalGeneration, $"{other} is not committed: the group '{_group}' has taken it from this consumer.");
+            throw new CommitFailedException(
+                ErrorCode.IllegalGeneration, $"{other} is not committed: the group '{_group}' has taken it from this consumer.");
         }
     }
 

@@ -19,13 +19,13 @@ public readonly record struct OffsetReset
     /// <summary>At the first record that there is.</summary>
     public static OffsetReset Earliest { get; } = new(Kind.Earliest);
 
-    /// <summary>At the next record that comes.</summary>
+    /// <summary>At the end, so that only new records are read.</summary>
     public static OffsetReset Latest { get; } = new(Kind.Latest);
 
     /// <summary>Nowhere: reading fails with an <see cref="OffsetLostException"/>.</summary>
     public static OffsetReset None { get; } = new(Kind.None);
 
-    /// <summary>At the first record that is no older, or the next one that comes (KIP-1106).</summary>
+    /// <summary>At the first record that is not older than this, or at the end if there is none (KIP-1106).</summary>
     public static OffsetReset ByDuration(TimeSpan age)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(age, TimeSpan.Zero);

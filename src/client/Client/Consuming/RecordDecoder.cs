@@ -5,15 +5,19 @@ namespace Milena.Client;
 /// <summary>Makes records for the application out of those in a batch.</summary>
 internal sealed class RecordDecoder<TKey, TValue>(ISerde<TKey> keys, ISerde<TValue> values)
 {
-    /// <summary>The same, where they have to know the record; else null.</summary>
+    /// <summary>The same serdes if they need the record's topic or headers; otherwise null.</summary>
     private readonly IRecordSerde<TKey>? _keysOfRecords = keys as IRecordSerde<TKey>;
     private readonly IRecordSerde<TValue>? _valuesOfRecords = values as IRecordSerde<TValue>;
 
-    /// <param name="preparing">What has to be awaited before the same record can be read: a serde fetches something first. The result counts only where this is null.</param>
+    /// <param name="preparing">
+    /// A task to await before this record can be read, because a serde must fetch something first. The result is valid only if this is null.
+    /// </param>
     /// <exception cref="UnreadableRecordException">The key or value is not what its serde expects.</exception>
-    public ConsumedRecord<TKey, TValue> Read(TopicPartition partition, in RecordBatchHeader header, in RecordView record, long offset, out Task? preparing)
+    public ConsumedRecord<TKey, TValue> Read(
+        TopicPartition partition, in RecordBatchHeader header, in RecordView record, long offset, out Task? preparing)
     {
-        var timestamp = TimeOf(header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta);
+        var timestamp = TimeOf(
+            header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta);
         var headers = RecordHeaders.Of(record);
         var (ofKey, ofValue) = (new RecordPart(partition.Topic, isKey: true, headers), new RecordPart(partition.Topic, isKey: false, headers));
         preparing = Preparation.Both(
@@ -29,13 +33,19 @@ internal sealed class RecordDecoder<TKey, TValue>(ISerde<TKey> keys, ISerde<TVal
         {
             var key = !record.HasKey ? default : _keysOfRecords is not null ? _keysOfRecords.Read(record.Key, ofKey) : keys.Read(record.Key);
             isKey = false;
-            var value = !record.HasValue ? default : _valuesOfRecords is not null ? _valuesOfRecords.Read(record.Value, ofValue) : values.Read(record.Value);
-            return new ConsumedRecord<TKey, TValue>(partition.Topic, partition.Partition, offset, timestamp, key, value, headers) { LeaderEpoch = header.LeaderEpoch };
+            var value = !record.HasValue ? default : _valuesOfRecords is not null
+                ? _valuesOfRecords.Read(record.Value, ofValue)
+                : values.Read(record.Value);
+            return new ConsumedRecord<TKey, TValue>(partition.Topic, partition.Partition, offset, timestamp, key, value, headers)
+            {
+                LeaderEpoch = header.LeaderEpoch
+            };
         }
         catch (Exception e) when (!Causes.IsLackOfMemory(e))
         {
             throw new UnreadableRecordException(
-                ErrorCode.InvalidRecord, partition, offset, offset + 1, $"the {(isKey ? "key" : "value")} is no {(isKey ? typeof(TKey) : typeof(TValue)).Name}: {e.Message}", e)
+                ErrorCode.InvalidRecord, partition, offset, offset + 1,
+                $"the {(isKey ? "key" : "value")} is no {(isKey ? typeof(TKey) : typeof(TValue)).Name}: {e.Message}", e)
             {
                 Key = record.HasKey ? record.Key.ToArray() : null,
                 Value = record.HasValue ? record.Value.ToArray() : null,
@@ -45,5 +55,6 @@ internal sealed class RecordDecoder<TKey, TValue>(ISerde<TKey> keys, ISerde<TVal
         }
     }
 
-    public static DateTimeOffset TimeOf(long timestamp) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(timestamp, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
+    public static DateTimeOffset TimeOf(long timestamp) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(timestamp, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 }

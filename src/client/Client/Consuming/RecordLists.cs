@@ -2,7 +2,9 @@ namespace Milena.Client;
 
 internal static class RecordLists
 {
-    /// <summary>Grows a list before a record is taken for it: a taken record counts as read, even without memory to keep it.</summary>
-    /// <returns>False where it has <paramref name="most"/> records.</returns>
+    /// <summary>
+    /// Grows the list before a record is read for it. A record counts as read at once, so it would be lost if the list could not grow afterwards.
+    /// </summary>
+    /// <returns>False if it has <paramref name="most"/> records.</returns>
     public static bool TryMakeRoom<T>(this List<T> records, int most) => records.Count < most && records.EnsureCapacity(records.Count + 1) > 0;
 }

@@ -3,29 +3,34 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>What happens when a group gives this consumer partitions or takes them. Each is called between two records, and reading waits for it.</summary>
-/// <remarks>A callback that has begun goes on when the call for records is cancelled. What it throws comes out of that call.</remarks>
+/// <summary>
+/// Callbacks for partitions that are assigned to this consumer or revoked from it. Each runs between two records, and reading waits for it.
+/// </summary>
+/// <remarks>A running callback continues if the read call is cancelled. An exception from a callback is thrown by the read call.</remarks>
 public sealed record RebalanceCallbacks
 {
-    /// <summary>Called with the partitions that came, before their first record: the place to seek.</summary>
+    /// <summary>Called with newly assigned partitions, before their first record. Seek here.</summary>
     public Func<IReadOnlyCollection<TopicPartition>, Task>? Assigned { get; init; }
 
-    /// <summary>Called with the partitions that go, before others get them: the place to commit.</summary>
+    /// <summary>Called with partitions that are being revoked, before other members get them. Commit here.</summary>
     public Func<IReadOnlyCollection<TopicPartition>, Task>? Revoked { get; init; }
 
-    /// <summary>Called with partitions that are gone already, after this member was silent or slow for too long. Nothing can be committed. Without it, <see cref="Revoked"/> is called.</summary>
+    /// <summary>
+    /// Called with partitions that are gone already, after this member was silent or slow for too long. Nothing can be committed. Without it,
+    /// <see cref="Revoked"/> is called.
+    /// </summary>
     public Func<IReadOnlyCollection<TopicPartition>, Task>? Lost { get; init; }
 
-    /// <summary>Called when the group has shared out, after the others, also where nothing has changed for this member.</summary>
+    /// <summary>Called after each rebalance, after the other callbacks, even if this member's assignment has not changed.</summary>
     public Func<Task>? Shared { get; init; }
 
     internal static RebalanceCallbacks None { get; } = new();
 }
 
-/// <summary>The topics that a consumer subscribes to, by their names or by a pattern, and what there is of them now.</summary>
+/// <summary>The topics that a consumer subscribes to, by name or by pattern, and their current partitions.</summary>
 internal sealed class Subscription(ClusterLink cluster, IReadOnlyCollection<string> names, Regex? pattern, RebalanceCallbacks callbacks)
 {
-    // As often as the Java client, which asks with every back-off while a topic is missing.
+    // Roughly like the Java client, which refreshes after each backoff while a topic is missing.
     private static readonly TimeSpan LookForMissing = TimeSpan.FromSeconds(1);
 
     private volatile IReadOnlyCollection<string> _topics = [.. names.Distinct().Order(StringComparer.Ordinal)];
@@ -34,7 +39,7 @@ internal sealed class Subscription(ClusterLink cluster, IReadOnlyCollection<stri
 
     public RebalanceCallbacks Callbacks => callbacks;
 
-    /// <summary>By name, in their order; those too that do not exist yet.</summary>
+    /// <summary>The topic names, sorted. Includes topics that do not exist yet.</summary>
     public IReadOnlyCollection<string> Topics => _topics;
 
     /// <summary>All partitions of these topics.</summary>
@@ -42,7 +47,7 @@ internal sealed class Subscription(ClusterLink cluster, IReadOnlyCollection<stri
         _topics.Select(topic => cluster.View.Topics.GetValueOrDefault(topic)).OfType<TopicView>()
             .SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition.Index)));
 
-    /// <summary>Looks for the first time.</summary>
+    /// <summary>Fetches the topics' metadata for the first time.</summary>
     /// <exception cref="ClientException">No broker answers within <see cref="ClientOptions.CallTimeout"/>, or a topic may not be read.</exception>
     public async Task FindAsync(CancellationToken cancellation)
     {
@@ -63,7 +68,7 @@ internal sealed class Subscription(ClusterLink cluster, IReadOnlyCollection<stri
         ThrowIfRefused();
     }
 
-    /// <summary>Looks again when it is time, beside the reader.</summary>
+    /// <summary>Starts a background refresh of the topics' metadata, if one is due.</summary>
     /// <exception cref="ClientException">A topic may not be read.</exception>
     public void Look()
     {
@@ -99,7 +104,7 @@ internal sealed class Subscription(ClusterLink cluster, IReadOnlyCollection<stri
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException || Errors.IsLostConnection(e))
         {
-            // What is known stands until brokers answer.
+            // Keep the known metadata until a broker answers.
         }
     }
 

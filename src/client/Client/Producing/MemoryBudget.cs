@@ -1,6 +1,6 @@
 namespace Milena.Client;
 
-/// <summary>Bounds the bytes that wait to be sent. Whoever finds no room waits for it, in the order of arrival.</summary>
+/// <summary>Limits the bytes that wait to be sent. If there is no room, callers wait in order of arrival.</summary>
 internal sealed class MemoryBudget
 {
     private readonly long _capacity;
@@ -28,7 +28,7 @@ internal sealed class MemoryBudget
 
     public ValueTask TakeAsync(long wanted, CancellationToken cancellation)
     {
-        // One that is larger than all there is goes alone.
+        // A record that is larger than the whole budget takes all of it, and so is sent alone.
         var taken = Math.Min(wanted, _capacity);
         TaskCompletionSource room;
         lock (_lock)
@@ -64,7 +64,8 @@ internal sealed class MemoryBudget
 
     private async Task WaitAsync(TaskCompletionSource room, long taken, CancellationToken cancellation)
     {
-        await using var giveUp = cancellation.UnsafeRegister(static (room, token) => ((TaskCompletionSource)room!).TrySetCanceled(token), room).ConfigureAwait(false);
+        await using var giveUp = cancellation.UnsafeRegister(
+            static (room, token) => ((TaskCompletionSource)room!).TrySetCanceled(token), room).ConfigureAwait(false);
         await room.Task.ConfigureAwait(false);
     }
 }

@@ -1,12 +1,12 @@
 namespace Milena.Client;
 
-/// <summary>A record on its way into a batch, whose bytes are the caller's.</summary>
+/// <summary>A record that is about to be added to a batch. Its bytes still belong to the caller.</summary>
 internal readonly ref struct OutgoingRecord
 {
-    // What a record takes besides its key, value and headers; generous.
+    // An upper estimate of a record's size without its key, value and headers.
     private const int OverheadBytes = 24;
 
-    // UTF-8 needs no more for a character of a string.
+    // The maximum number of UTF-8 bytes per UTF-16 character.
     private const long MostBytesOfCharacter = 3;
 
     public OutgoingRecord(
@@ -42,7 +42,7 @@ internal readonly ref struct OutgoingRecord
 
     public IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers { get; }
 
-    /// <summary>Null where the producer chooses.</summary>
+    /// <summary>Null if the producer chooses.</summary>
     public int? Partition { get; }
 
     public long TimestampMs { get; }
@@ -56,12 +56,13 @@ internal readonly ref struct OutgoingRecord
     public OutgoingRecord With(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers) =>
         ReferenceEquals(headers, Headers) ? this : new(Key, HasKey, Value, HasValue, headers, Partition, TimestampMs, IsPosted);
 
-    /// <summary>For a record that has to wait before it gets into a batch.</summary>
+    /// <summary>Copies the key and value, for a record that must wait before it is added to a batch.</summary>
     public KeptRecord Keep() => new(HasKey ? Key.ToArray() : null, HasValue ? Value.ToArray() : null, Headers, Partition, TimestampMs, IsPosted);
 }
 
-/// <summary>A record whose bytes are its own.</summary>
-internal sealed record KeptRecord(byte[]? Key, byte[]? Value, IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers, int? Partition, long TimestampMs, bool IsPosted)
+/// <summary>A record that owns its bytes.</summary>
+internal sealed record KeptRecord(
+    byte[]? Key, byte[]? Value, IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers, int? Partition, long TimestampMs, bool IsPosted)
 {
     public OutgoingRecord Use() => new(Key, Key is not null, Value, Value is not null, Headers, Partition, TimestampMs, IsPosted);
 }

@@ -2,11 +2,11 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>The batches of one partition, in their order: those that collect, wait, are under way, and are to be sent again.</summary>
+/// <summary>The batches of one partition, in order: open, full, in flight, and waiting for a retry.</summary>
 /// <remarks>
-/// A broker takes the batches of an idempotent producer in the order of their sequences alone. So what failed is sent again one batch at a time, when nothing
-/// of the partition is under way, and before anything new. A batch whose answer was lost may be written, and only its sequence tells the broker so: it keeps
-/// it until the broker says that the sequence is of no use.
+/// A broker accepts an idempotent producer's batches only in sequence order. So failed batches are retried one at a time, when no batch of the
+/// partition is in flight, and before any new batch. A batch whose response was lost may have been written, and the broker can detect that only by
+/// its sequence. So the batch keeps its sequence until the broker rejects that sequence.
 /// </remarks>
 internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions options, TimeProvider time)
 {
@@ -21,19 +21,24 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     private long _sent;
     private bool _needsSequences = options.Idempotent;
 
-    /// <summary>Whether a broker has taken a batch with these sequences. Until then it takes any, also the second batch without the first.</summary>
+    /// <summary>
+    /// Whether the broker has accepted a batch of the current sequence. Until then it accepts any sequence number, even the second
+    /// batch without the first.
+    /// </summary>
     private bool _isKnown = !options.Idempotent;
     private long _pausedUntil = long.MinValue;
 
     public TopicPartition Partition => partition;
 
-    /// <summary>Whether the sender looks at this queue. For the sender.</summary>
+    /// <summary>Whether this queue is in the sender's active list. Used only by the sender.</summary>
     public bool IsActive { get; set; }
 
     /// <summary>The producer id and epoch that its sequences belong to. For the sender.</summary>
     public (long Id, short Epoch) Producer { get; private set; } = (RecordBatchHeader.None, RecordBatchHeader.None);
 
-    /// <summary>Whether nothing leaves before <see cref="BeginSequences"/>, which can be called now. For the sender.</summary>
+    /// <summary>
+    /// Whether sending is blocked until <see cref="BeginSequences"/> is called, and that call is allowed now. Used only by the sender.
+    /// </summary>
     public bool NeedsSequences
     {
         get
@@ -59,7 +64,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     /// <summary>Whether a batch collects records.</summary>
     public bool IsCollecting => Volatile.Read(ref _open) is not null;
 
-    /// <summary>Batches that have not left yet.</summary>
+    /// <summary>The number of batches that wait to be sent.</summary>
     public int Waiting
     {
         get
@@ -80,8 +85,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <param name="closed">A batch that the record had no room in.</param>
-    /// <param name="isNews">Whether the sender has something new to do: a batch that begins or is full.</param>
+    /// <param name="closed">The batch that was closed because the record did not fit into it.</param>
+    /// <param name="isNews">Whether a new batch was started, so that the sender must be woken.</param>
     public Appended Append(in OutgoingRecord record, out ProducerBatch? closed, out bool isNews)
     {
         lock (_lock)
@@ -99,9 +104,11 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>Takes the next batch that may leave now.</summary>
-    /// <param name="hurry">Without waiting for more records.</param>
-    /// <param name="wait">Otherwise: how long until one may; <see cref="Timeout.InfiniteTimeSpan"/> where an answer has to come first, or nothing is there.</param>
+    /// <summary>Takes the next batch that may be sent now.</summary>
+    /// <param name="hurry">Whether to ignore the linger time.</param>
+    /// <param name="wait">
+    /// If no batch is due: the time until one is. <see cref="Timeout.InfiniteTimeSpan"/> if a response must arrive first, or the queue is empty.
+    /// </param>
     public ProducerBatch? TakeDue(bool hurry, out TimeSpan wait)
     {
         lock (_lock)
@@ -124,7 +131,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
                 return _underWay.Count > 0 ? null : Leave(TakeFirst(_again));
             }
 
-            // Counted from the oldest without an answer: a broker recognises only the last few batches when they are sent again.
+            // Count the in-flight limit from the oldest unanswered batch, because a broker detects duplicates only among the last few batches.
             if (_underWay.Count > 0 && _sent - _underWay[0].Place >= (_isKnown ? options.MaxInFlight : 1))
             {
                 return null;
@@ -152,7 +159,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>A batch has its final answer.</summary>
+    /// <summary>Call it when a batch has its final result.</summary>
     /// <param name="isWritten">Whether the broker has it.</param>
     public void Returned(ProducerBatch batch, bool isWritten)
     {
@@ -163,8 +170,11 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>Has a batch that came back sent again, in its place.</summary>
-    /// <param name="isOutOfOrder">The broker refuses it for its sequence. With nothing before it that could still come, a batch was given up, or the broker has lost track.</param>
+    /// <summary>Queues a batch for a retry, in sequence order.</summary>
+    /// <param name="isOutOfOrder">
+    /// The broker rejected the batch's sequence. If no earlier batch is pending, either one was given up or the broker has lost the producer's state,
+    /// so the sequences must restart.
+    /// </param>
     public void SendAgain(ProducerBatch batch, TimeSpan pause, bool isOutOfOrder = false)
     {
         lock (_lock)
@@ -177,7 +187,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>Sends a batch that is too large for the topic again, in two. Later ones are smaller from the beginning.</summary>
+    /// <summary>Splits a batch that is too large for the topic, and retries both halves. Also lowers the size of later batches.</summary>
     public void SendHalves(ProducerBatch batch)
     {
         lock (_lock)
@@ -197,7 +207,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>Begins sequences anew, with a producer id that the partition has not seen.</summary>
+    /// <summary>Restarts the sequences at 0, with a producer id or epoch that the partition has not seen.</summary>
     public void BeginSequences((long Id, short Epoch) producer)
     {
         lock (_lock)
@@ -212,7 +222,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>Has nothing more leave with the sequences and the producer epoch until now: each transaction has its own.</summary>
+    /// <summary>Stops sending with the current sequences and producer epoch, because each transaction has its own.</summary>
     public void EndSequences()
     {
         lock (_lock)
@@ -221,7 +231,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>Whether an earlier batch has no final answer yet, without which a broker refuses this one for its sequence.</summary>
+    /// <summary>Whether an earlier batch is still pending. The broker rejects this batch's sequence until it has that batch.</summary>
     public bool IsBehindOthers(ProducerBatch batch)
     {
         lock (_lock)
@@ -230,8 +240,13 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>Takes batches that are not under way, to be failed. They belong to <see cref="All"/> until <see cref="Returned"/> is called for them.</summary>
-    /// <param name="onlyExpired">Only those that have waited for longer than <see cref="ProducerOptions.DeliveryTimeout"/>; those under way first get their answer.</param>
+    /// <summary>
+    /// Takes the batches that are not in flight, so that they can be failed. They stay in <see cref="All"/> until
+    /// <see cref="Returned"/> is called for them.
+    /// </summary>
+    /// <param name="onlyExpired">
+    /// Takes only batches older than <see cref="ProducerOptions.DeliveryTimeout"/>. Batches in flight wait for their response first.
+    /// </param>
     public List<ProducerBatch> TakeWaiting(bool onlyExpired)
     {
         lock (_lock)
@@ -258,7 +273,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>Everything without a final answer.</summary>
+    /// <summary>All batches without a final result.</summary>
     public List<ProducerBatch> All()
     {
         lock (_lock)
@@ -267,7 +282,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    private bool HasRoom(ProducerBatch batch, int bytes) => batch.UncompressedBytes + bytes <= _batchBytes && batch.Records < ProducerBatch.MostRecords;
+    private bool HasRoom(ProducerBatch batch, int bytes) =>
+        batch.UncompressedBytes + bytes <= _batchBytes && batch.Records < ProducerBatch.MostRecords;
 
     private static ProducerBatch TakeFirst(List<ProducerBatch> batches)
     {
@@ -297,7 +313,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
 
         if (batch.Place < 0)
         {
-            // One that is sent again may have been written before those that followed it, and the broker counts from there.
+            // A retried batch keeps its place: it may have been written before the later batches, and the broker's duplicate
+            // window counts from there.
             batch.Place = _sent++;
         }
 

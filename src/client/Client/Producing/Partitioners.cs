@@ -4,14 +4,18 @@ using System.IO.Hashing;
 namespace Milena.Client;
 
 /// <summary>Chooses the partition of a record.</summary>
-/// <param name="key">Empty where the record has none.</param>
+/// <param name="key">Empty if the record has none.</param>
 /// <param name="hasKey">False for a key that is null.</param>
 /// <param name="partitions">How many the topic has.</param>
-/// <returns>A number from 0 on, or null for any partition: the producer then fills one batch after the other, and prefers partitions with short queues.</returns>
+/// <returns>
+/// A number from 0 on, or null for any partition: the producer then fills one batch after the other, and prefers partitions with short queues.
+/// </returns>
 public delegate int? Partitioner(string topic, ReadOnlySpan<byte> key, bool hasKey, int partitions);
 
 /// <summary>The partitioners of other Kafka clients. Producers of one topic that use the same one agree on where a key lies.</summary>
-/// <remarks>The names are librdkafka's. Those that end in Random give keys that are null any partition, the others treat them as empty keys.</remarks>
+/// <remarks>
+/// The names are librdkafka's. Those that end in Random give keys that are null any partition, the others treat them as empty keys.
+/// </remarks>
 public static class Partitioners
 {
     private const uint Murmur2Seed = 0x9747b28c;
@@ -50,7 +54,7 @@ public static class Partitioners
             hash = (hash ^ one) * Fnv1aPrime;
         }
 
-        // The absolute value of a signed number. The lowest one has none and stays as it is, as an unsigned number.
+        // The absolute value of the signed hash. int.MinValue has none, and is used unchanged as an unsigned number.
         return (int)((uint)((int)hash < 0 ? -(int)hash : (int)hash) % (uint)partitions);
     }
 

@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Collects records into batches and has them written. Safe for any number of threads.</summary>
+/// <summary>Collects records into batches and sends them. Thread-safe.</summary>
 public sealed class Producer : IAsyncDisposable
 {
     private const int MostRecognised = 5;
@@ -22,43 +22,58 @@ public sealed class Producer : IAsyncDisposable
         (_cluster, _options) = (cluster, options);
         if (_options.Idempotent && _options.Acks != -1)
         {
-            throw new ArgumentException($"An idempotent producer needs acks -1, not {_options.Acks}: set {nameof(ProducerOptions.Idempotent)} to false for other acks.");
+            throw new ArgumentException(
+                $"An idempotent producer needs acks -1, not {_options.Acks}: set {nameof(ProducerOptions.Idempotent)} to false for other acks.");
         }
 
         if (_options.Idempotent && _options.MaxInFlight > MostRecognised)
         {
-            throw new ArgumentException($"Brokers recognise the last {MostRecognised} batches of an idempotent producer when they are sent again: {nameof(ProducerOptions.MaxInFlight)} may be no more than that, and is {_options.MaxInFlight}.");
+            throw new ArgumentException(
+                $"Brokers recognise the last {MostRecognised} batches of an idempotent producer when they are sent again: "
+                    + $"{nameof(ProducerOptions.MaxInFlight)} may be no more than that, and is {_options.MaxInFlight}.");
         }
 
         if (_options is { TransactionalId: { } id })
         {
             _transactions = _options.Idempotent && id.Length > 0
                 ? new TransactionalId(cluster, id, _options.TransactionTimeout)
-                : throw new ArgumentException($"A {nameof(ProducerOptions.TransactionalId)} is not empty, and needs {nameof(ProducerOptions.Idempotent)}.");
+                : throw new ArgumentException(
+                    $"A {nameof(ProducerOptions.TransactionalId)} is not empty, and needs {nameof(ProducerOptions.Idempotent)}.");
         }
 
         _memory = new MemoryBudget(_options.BufferBytes);
         _sender = new Sender(cluster, options, _memory, _transactions);
     }
 
-    /// <summary>Begins a transaction: what this producer sends until its end is seen by readers of committed records as a whole, or not at all.</summary>
-    /// <exception cref="InvalidOperationException">The producer has no <see cref="ProducerOptions.TransactionalId"/>, or its last transaction is still open.</exception>
-    /// <exception cref="ClientException">The cluster has no transactions, does not answer, or another producer has taken over the transactional id.</exception>
+    /// <summary>
+    /// Begins a transaction: what this producer sends until its end is seen by readers of committed records as a whole, or not at all.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">
+    /// The producer has no <see cref="ProducerOptions.TransactionalId"/>, or its last transaction is still open.
+    /// </exception>
+    /// <exception cref="ClientException">
+    /// The cluster has no transactions, does not answer, or another producer has taken over the transactional id.
+    /// </exception>
     public Task<Transaction> BeginTransactionAsync(CancellationToken cancellation = default)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         return _transactions?.BeginAsync(this, cancellation)
-            ?? throw new InvalidOperationException($"This producer has no transactions: give it a {nameof(ProducerOptions.TransactionalId)} in its options.");
+            ?? throw new InvalidOperationException(
+                $"This producer has no transactions: give it a {nameof(ProducerOptions.TransactionalId)} in its options.");
     }
 
 
-    /// <summary>Sends one record. The records of a partition are written in the order of the calls, whether or not a call waits for those before it.</summary>
+    /// <summary>
+    /// Sends one record. The records of a partition are written in the order of the calls, whether or not a call waits for those before it.
+    /// </summary>
     /// <param name="headers">Not to be changed until the record is acknowledged.</param>
     /// <param name="partition">Null: chosen by <see cref="ProducerOptions.Partitioner"/>.</param>
     /// <param name="timestamp">Null: now.</param>
-    /// <param name="cancellation">Ends the wait. A record that has its place in a batch is sent all the same.</param>
+    /// <param name="cancellation">Cancels the wait. A record that is already in a batch is still sent.</param>
     /// <returns>Completes when the record is acknowledged.</returns>
-    /// <exception cref="ClientException">The cluster refused the record, or did not answer within <see cref="ProducerOptions.DeliveryTimeout"/>.</exception>
+    /// <exception cref="ClientException">
+    /// The cluster refused the record, or did not answer within <see cref="ProducerOptions.DeliveryTimeout"/>.
+    /// </exception>
     public ValueTask<RecordPosition> SendAsync(
         string topic,
         byte[]? key,
@@ -67,10 +82,13 @@ public sealed class Producer : IAsyncDisposable
         int? partition = null,
         DateTimeOffset? timestamp = null,
         CancellationToken cancellation = default) =>
-        SendAsync(topic, new OutgoingRecord(key, key is not null, value, value is not null, headers, partition, TimeOf(timestamp), isPosted: false), cancellation);
+        SendAsync(topic,
+            new OutgoingRecord(key, key is not null, value, value is not null, headers, partition, TimeOf(timestamp), isPosted: false), cancellation);
 
-    /// <summary>Sends one record without waiting until it is acknowledged; <see cref="FlushAsync"/> tells whether all were. For many records in a row.</summary>
-    /// <returns>Completes when there is room for the record, so that a caller that waits for it is never faster than the cluster for long.</returns>
+    /// <summary>
+    /// Sends one record without waiting until it is acknowledged; <see cref="FlushAsync"/> reports whether all were. For many records in a row.
+    /// </summary>
+    /// <returns>Completes when the buffer has room for the record. Awaiting it slows the caller down to the speed of the cluster.</returns>
     /// <inheritdoc cref="SendAsync(string, byte[], byte[], IReadOnlyList{KeyValuePair{string, byte[]}}, int?, DateTimeOffset?, CancellationToken)" path="/param"/>
     public ValueTask PostAsync(
         string topic,
@@ -80,14 +98,22 @@ public sealed class Producer : IAsyncDisposable
         int? partition = null,
         DateTimeOffset? timestamp = null,
         CancellationToken cancellation = default) =>
-        PostAsync(topic, new OutgoingRecord(key, key is not null, value, value is not null, headers, partition, TimeOf(timestamp), isPosted: true), cancellation);
+        PostAsync(topic,
+            new OutgoingRecord(key, key is not null, value, value is not null, headers, partition, TimeOf(timestamp), isPosted: true), cancellation);
 
-    /// <summary>Tells how many partitions a topic has. One that is missing is created, where the brokers do that, and waited for.</summary>
+    /// <summary>Returns the partition count of a topic. A missing topic is waited for, and created if the brokers auto-create topics.</summary>
     /// <exception cref="ClientException">There is no such topic, or no broker, within <see cref="ClientOptions.CallTimeout"/>.</exception>
-    public async Task<int> CountPartitionsAsync(string topic, CancellationToken cancellation = default) => (await _cluster.TopicAsync(topic, cancellation).ConfigureAwait(false)).Partitions.Length;
+    public async Task<int> CountPartitionsAsync(string topic, CancellationToken cancellation = default) =>
+        (await _cluster.TopicAsync(topic, cancellation).ConfigureAwait(false)).Partitions.Length;
 
-    /// <summary>Sends what is collected without waiting for more, and completes when each record before this call is acknowledged or has failed.</summary>
-    /// <exception cref="ClientException">A record of <see cref="PostAsync(string, byte[], byte[], IReadOnlyList{KeyValuePair{string, byte[]}}, int?, DateTimeOffset?, CancellationToken)"/> has failed since the last flush.</exception>
+    /// <summary>
+    /// Sends what is collected without waiting for more, and completes when each record before this call is acknowledged or has failed.
+    /// </summary>
+    /// <exception cref="ClientException">
+    /// A record of
+    /// <see cref="PostAsync(string, byte[], byte[], IReadOnlyList{KeyValuePair{string, byte[]}}, int?, DateTimeOffset?, CancellationToken)"/> has
+    /// failed since the last flush.
+    /// </exception>
     public async Task FlushAsync(CancellationToken cancellation = default)
     {
         await SettleAsync(cancellation).ConfigureAwait(false);
@@ -97,7 +123,7 @@ public sealed class Producer : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits for all records of a transaction, which knows itself whether one has failed.</summary>
+    /// <summary>Waits for all records of a transaction. Failures are not thrown here, because the transaction tracks them itself.</summary>
     internal async Task WriteAllAsync(CancellationToken cancellation)
     {
         await SettleAsync(cancellation).ConfigureAwait(false);
@@ -107,7 +133,8 @@ public sealed class Producer : IAsyncDisposable
     /// <summary>Fails all records of a transaction that are not written yet.</summary>
     internal async Task DropAllAsync(CancellationToken cancellation)
     {
-        // First what is in the buffer: others may wait for its room, which a cluster that does not answer would not give them for minutes.
+        // Drop the buffered records first: other records may be waiting for their memory, which would stay in use for minutes if the
+        // cluster does not answer.
         _sender.Drop(Queues, Sender.Ended());
         foreach (var entrance in _entrances.Values)
         {
@@ -118,7 +145,7 @@ public sealed class Producer : IAsyncDisposable
         await WriteAllAsync(cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Has all partitions begin anew with the epoch of another transaction.</summary>
+    /// <summary>Makes all partitions restart their sequences with the epoch of the next transaction.</summary>
     internal void EndSequences()
     {
         foreach (var queue in Queues)
@@ -127,7 +154,7 @@ public sealed class Producer : IAsyncDisposable
         }
     }
 
-    /// <summary>Flushes, and ends. A transaction that is open is aborted. Failures of records that nothing waited for are logged.</summary>
+    /// <summary>Aborts an open transaction, flushes, and closes the producer. Failures of posted records are logged.</summary>
     public async ValueTask DisposeAsync()
     {
         if (!_isDisposed)
@@ -148,7 +175,7 @@ public sealed class Producer : IAsyncDisposable
         }
     }
 
-    /// <summary>As above, with a key and a value that are turned into bytes without an array for each.</summary>
+    /// <summary>Sends one record, and serializes its key and value without allocating an array for each.</summary>
     /// <param name="keys">Writes the key.</param>
     /// <param name="values">Writes the value.</param>
     /// <inheritdoc cref="SendAsync(string, byte[], byte[], IReadOnlyList{KeyValuePair{string, byte[]}}, int?, DateTimeOffset?, CancellationToken)"/>
@@ -201,7 +228,8 @@ public sealed class Producer : IAsyncDisposable
 
     /// <returns>Null when the record can be written at once, as almost all can.</returns>
     private static Task? PreparationOf<TKey, TValue>(
-        string topic, TKey? key, TValue? value, ISerde<TKey> keys, ISerde<TValue> values, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, CancellationToken cancellation) =>
+        string topic, TKey? key, TValue? value, ISerde<TKey> keys, ISerde<TValue> values, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers,
+        CancellationToken cancellation) =>
         Preparation.Both(
             keys is IRecordSerde<TKey> ? Preparation.OfWriting(key, keys, new RecordPart(topic, isKey: true, headers), cancellation) : null,
             values is IRecordSerde<TValue> ? Preparation.OfWriting(value, values, new RecordPart(topic, isKey: false, headers), cancellation) : null);
@@ -251,7 +279,7 @@ public sealed class Producer : IAsyncDisposable
         return End(activity, sending);
     }
 
-    /// <summary>Begins an activity, if there is to be one, and gives its trace to the record.</summary>
+    /// <summary>Starts an activity if tracing is on, and adds the trace context to the record's headers.</summary>
     private static Activity? StartSending(string topic, ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
         var activity = ClientTelemetry.IsTracing ? ClientTelemetry.StartSending(topic) : null;
@@ -266,7 +294,7 @@ public sealed class Producer : IAsyncDisposable
             return sending;
         }
 
-        // Only the call itself is within the activity: the caller's code goes on in its own.
+        // Restore the caller's activity, so that its following code does not run inside the send activity.
         Activity.Current = activity.Parent;
         return EndAsync(activity, sending);
     }
@@ -325,7 +353,8 @@ public sealed class Producer : IAsyncDisposable
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         _transactions?.Join();
-        return _entrances.GetOrAdd(topic, static (topic, producer) => new TopicEntrance(topic, producer._cluster, producer._options, producer._memory, producer._sender), this);
+        return _entrances.GetOrAdd(topic,
+            static (topic, producer) => new TopicEntrance(topic, producer._cluster, producer._options, producer._memory, producer._sender), this);
     }
 
     private IEnumerable<PartitionQueue> Queues => _entrances.Values.SelectMany(entrance => entrance.Queues);
@@ -351,7 +380,9 @@ public sealed class Producer : IAsyncDisposable
     {
         if (record.Bytes + RecordBatchHeader.Size > _options.MaxRequestBytes)
         {
-            throw new ClientException(ErrorCode.MessageTooLarge, $"The record has {record.Bytes} bytes, and a request may have {_options.MaxRequestBytes} ({nameof(ProducerOptions.MaxRequestBytes)}).");
+            throw new ClientException(ErrorCode.MessageTooLarge,
+                $"The record has {record.Bytes} bytes, "
+                    + $"and a request may have {_options.MaxRequestBytes} ({nameof(ProducerOptions.MaxRequestBytes)}).");
         }
     }
 

@@ -4,10 +4,13 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>Records of one partition that travel and are written together.</summary>
-/// <remarks>It is what the callers of all its records wait for, so that a record costs no task of its own: their tokens are the records' places in the batch.</remarks>
+/// <remarks>
+/// The callers of all its records await the batch itself, so a record needs no task of its own. The ValueTask token is the
+/// record's index in the batch.
+/// </remarks>
 internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposable
 {
-    /// <summary>As many as there are tokens.</summary>
+    /// <summary>Limited by the range of a ValueTask token.</summary>
     public const int MostRecords = short.MaxValue;
 
     private readonly TopicPartition _partition;
@@ -25,7 +28,12 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     public ProducerBatch(TopicPartition partition, ProducerOptions options, long createdAt, int capacity)
     {
         (_partition, _options, CreatedAt) = (partition, options, createdAt);
-        _builder = new RecordBatchBuilder(capacity) { Codec = options.Compression, CompressionLevel = options.CompressionLevel, IsTransactional = options.TransactionalId is not null };
+        _builder = new RecordBatchBuilder(capacity)
+        {
+            Codec = options.Compression,
+            CompressionLevel = options.CompressionLevel,
+            IsTransactional = options.TransactionalId is not null
+        };
     }
 
     public TopicPartition Partition => _partition;
@@ -40,21 +48,24 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     /// <summary>What its records took of the producer's buffer.</summary>
     public long Memory { get; private set; }
 
-    /// <summary>-1 until it is first sent. Brokers see it only where there is a producer id; the order of a partition's batches is that of these numbers in any case.</summary>
+    /// <summary>
+    /// The batch's first sequence number; -1 until it is first sent. Only idempotent producers send it to brokers, but it always
+    /// orders a partition's batches.
+    /// </summary>
     public int BaseSequence { get; set; } = -1;
 
-    /// <summary>How many batches of its partition had left before it when it first did with its sequence; -1 until then.</summary>
+    /// <summary>How many batches of the partition had been sent when this one was first sent with its current sequence; -1 until then.</summary>
     public long Place { get; set; } = -1;
 
     public int Attempts { get; private set; }
 
-    /// <summary>Whether the caller of a record does not wait for it: a flush tells of its failure.</summary>
+    /// <summary>Whether the batch has a record whose caller does not wait for it. A flush reports the failure of such a record.</summary>
     public bool HasPosted { get; private set; }
 
     /// <summary>Completes when each of its records is written or has failed, and never fails itself.</summary>
     public Task<BatchPart[]> Written => _written.Task;
 
-    /// <returns>The record's place in the batch.</returns>
+    /// <returns>The record's index in the batch.</returns>
     public short Add(in OutgoingRecord record)
     {
         _builder.Add(record.TimestampMs, record.Key, !record.HasKey, record.Value, !record.HasValue, record.Headers);
@@ -69,7 +80,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     {
         lock (_lock)
         {
-            // The sender may have been faster, and even have the answer.
+            // The sender may already have sealed the batch, and may even have its response.
             if (_bytes.IsEmpty && !_written.Task.IsCompleted)
             {
                 try
@@ -78,7 +89,8 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
                 }
                 catch (Exception)
                 {
-                    // The caller's own record is in another batch. The sender comes to the same, and tells the callers of this one.
+                    // Do not fail the current caller, whose record is in another batch. The sender gets the same error, and reports
+                    // it to this batch's callers.
                 }
             }
         }
@@ -96,14 +108,16 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     }
 
     /// <summary>An attempt to send it has ended.</summary>
-    /// <param name="isAnswered">Without an answer, a node in this process may still be writing the bytes: they are not used for anything else.</param>
+    /// <param name="isAnswered">
+    /// Without a response, a node in this process may still be writing these bytes, so they must not be changed or reused.
+    /// </param>
     public void Tried(bool isAnswered)
     {
         Attempts++;
         _isShared |= !isAnswered;
     }
 
-    /// <summary>Its records in two batches, each with half of them; what becomes of those is what becomes of this one.</summary>
+    /// <summary>Splits the records into two batches of half the size. Their results become the result of this batch.</summary>
     public (ProducerBatch First, ProducerBatch Second) Split()
     {
         var half = Records / 2;
@@ -115,8 +129,8 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     }
 
     /// <summary>Fails some of its records.</summary>
-    /// <param name="failures">By the records' places.</param>
-    /// <returns>A batch of the others; what becomes of that one is what becomes of them.</returns>
+    /// <param name="failures">The errors, by record index.</param>
+    /// <returns>A batch of the remaining records. Its result becomes their result in this batch.</returns>
     public ProducerBatch FailSome(IReadOnlyDictionary<int, ClientException> failures)
     {
         var others = Part(place => !failures.ContainsKey(place));
@@ -182,7 +196,8 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         {
             if (isIn(place))
             {
-                part.Add(new OutgoingRecord(record.Key, record.HasKey, record.Value, record.HasValue, RecordHeaders.Of(record), null, firstTimestamp + record.TimestampDelta, HasPosted));
+                part.Add(new OutgoingRecord(record.Key, record.HasKey, record.Value, record.HasValue, RecordHeaders.Of(record), null,
+                    firstTimestamp + record.TimestampDelta, HasPosted));
                 places.Add(place);
             }
         }
@@ -224,7 +239,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
 
         if (_origin is var (whole, places))
         {
-            // Records that were neighbours stay one part.
+            // Report records that were adjacent in the original batch as one part.
             for (int from = part.First, end = part.First + part.Records, to; from < end; from = to)
             {
                 for (to = from + 1; to < end && places[to] == places[to - 1] + 1; to++)
@@ -237,7 +252,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     }
 }
 
-/// <summary>What became of neighbouring records of a batch: of all, unless the batch had to be split.</summary>
-/// <param name="First">The place of the first one in the batch.</param>
+/// <summary>The result for a range of a batch's records. It covers the whole batch, unless the batch was split.</summary>
+/// <param name="First">The index of the first record in the batch.</param>
 /// <param name="BaseOffset">The offset of the first one; -1 where the broker does not say.</param>
 internal readonly record struct BatchPart(int First, int Records, long BaseOffset, ClientException? Failure);

@@ -5,13 +5,18 @@ namespace Milena.Client;
 /// <summary>How records are sent.</summary>
 public sealed record ProducerOptions
 {
-    /// <summary>-1: all in-sync replicas have a record before it counts as sent; 1: its leader alone; 0: no answer is awaited (<c>acks</c>).</summary>
+    /// <summary>
+    /// -1: all in-sync replicas have a record before it counts as sent; 1: its leader alone; 0: no answer is awaited (<c>acks</c>).
+    /// </summary>
     public short Acks { get; init; } = -1;
 
-    /// <summary>How long a record waits for others to travel with (<c>linger.ms</c>).</summary>
+    /// <summary>How long a batch waits for more records before it is sent (<c>linger.ms</c>).</summary>
     public TimeSpan Linger { get; init; } = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>Bytes of records that fill a batch (<c>batch.size</c>). The Java client's default is 16 KiB; larger batches cost brokers and clients less for each record.</summary>
+    /// <summary>
+    /// Bytes of records that fill a batch (<c>batch.size</c>). The Java client's default is 16 KiB; larger batches cost brokers and
+    /// clients less for each record.
+    /// </summary>
     public int BatchBytes { get; init; } = 262_144;
 
     /// <summary>Chooses partitions; <see cref="Partitioners"/> has those of other clients (<c>partitioner.class</c>).</summary>
@@ -26,21 +31,28 @@ public sealed record ProducerOptions
     /// <summary>How long a record may take, from the call to the acknowledgement (<c>delivery.timeout.ms</c>).</summary>
     public TimeSpan DeliveryTimeout { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>(<c>compression.type</c>)</summary>
+    /// <summary>The codec that compresses batches (<c>compression.type</c>).</summary>
     public CompressionCodec Compression { get; init; }
 
     /// <summary>Null is the codec's default (<c>compression.gzip.level</c> and the like).</summary>
     public int? CompressionLevel { get; init; }
 
-    /// <summary>Has brokers write each record once, and in order, whatever is sent again (<c>enable.idempotence</c>). Needs <see cref="Acks"/> -1.</summary>
+    /// <summary>
+    /// Makes brokers write each record once and in order, despite retries (<c>enable.idempotence</c>). Needs <see cref="Acks"/> -1.
+    /// </summary>
     public bool Idempotent { get; init; } = true;
 
-    /// <summary>Lets the producer send in transactions, and no longer outside them. Of the producers with one id only the newest works (<c>transactional.id</c>).</summary>
+    /// <summary>
+    /// Makes the producer transactional: it can then send only in transactions. A newer producer with the same id fences this one
+    /// (<c>transactional.id</c>).
+    /// </summary>
     public string? TransactionalId { get; init; }
 
     /// <summary>After this time the cluster aborts a transaction that is still open (<c>transaction.timeout.ms</c>).</summary>
     public TimeSpan TransactionTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Requests under way to one broker, at most 5 for an idempotent producer (<c>max.in.flight.requests.per.connection</c>).</summary>
+    /// <summary>
+    /// The most requests in flight to one broker, at most 5 for an idempotent producer (<c>max.in.flight.requests.per.connection</c>).
+    /// </summary>
     public int MaxInFlight { get; init; } = 5;
 }

@@ -6,7 +6,7 @@ using Milena.Wire;
 
 namespace Milena.Client;
 
-/// <summary>Takes batches that are due to the brokers that lead their partitions, several in one request, and sends again what failed for a while.</summary>
+/// <summary>Sends due batches to their partition leaders, several per request, and retries after temporary errors.</summary>
 internal sealed partial class Sender : IAsyncDisposable
 {
     private static readonly TimeSpan LookAgainAfter = TimeSpan.FromSeconds(1);
@@ -19,7 +19,9 @@ internal sealed partial class Sender : IAsyncDisposable
     private readonly List<PartitionQueue> _active = [];
     private readonly ConcurrentDictionary<int, int> _underWay = new();
 
-    /// <summary>Requests that wait for a connection to their broker. Those that came after them would overtake them when it is there.</summary>
+    /// <summary>
+    /// Counts the requests that wait for a connection, by broker. No later request is sent meanwhile, because it could overtake them.
+    /// </summary>
     private readonly ConcurrentDictionary<int, int> _opening = new();
     private readonly SemaphoreSlim _signal = new(0);
     private readonly CancellationTokenSource _stopping = new();
@@ -34,7 +36,7 @@ internal sealed partial class Sender : IAsyncDisposable
     private ClientException? _postFailure;
     private readonly TransactionalId? _transactions;
 
-    /// <param name="transactions">Null where the producer has none.</param>
+    /// <param name="transactions">Null if the producer has none.</param>
     public Sender(ClusterLink cluster, ProducerOptions options, MemoryBudget memory, TransactionalId? transactions)
     {
         (_cluster, _options, _memory, _transactions) = (cluster, options, memory, transactions);
@@ -45,7 +47,7 @@ internal sealed partial class Sender : IAsyncDisposable
     /// <summary>Whether what is not written yet is to be dropped, because its transaction ends without it.</summary>
     public bool IsDropping => _transactions is { IsDropping: true };
 
-    /// <summary>A queue has something new.</summary>
+    /// <summary>Wakes the sender for a queue that has a new batch.</summary>
     public void Look(PartitionQueue queue)
     {
         _woken.Enqueue(queue);
@@ -57,10 +59,10 @@ internal sealed partial class Sender : IAsyncDisposable
         }
     }
 
-    /// <summary>The first failure of a record whose caller did not wait for it, once.</summary>
+    /// <summary>Returns and clears the first failure of a posted record.</summary>
     public ClientException? TakePostFailure() => Interlocked.Exchange(ref _postFailure, null);
 
-    /// <summary>Until it is disposed, no batch waits for more records.</summary>
+    /// <summary>Disables lingering until the result is disposed.</summary>
     public IDisposable Hurry()
     {
         Interlocked.Increment(ref _hurrying);
@@ -68,7 +70,7 @@ internal sealed partial class Sender : IAsyncDisposable
         return new Hurrying(this);
     }
 
-    /// <summary>Fails what has not left yet. What is under way fails with its answer, unless that says that it is written.</summary>
+    /// <summary>Fails the batches that wait to be sent. Batches in flight fail when their response arrives, unless they were written.</summary>
     public void Drop(IEnumerable<PartitionQueue> queues, ClientException reason)
     {
         foreach (var queue in queues)
@@ -90,7 +92,7 @@ internal sealed partial class Sender : IAsyncDisposable
         }
     }
 
-    /// <summary>A record got no place in a batch. Its transaction is not complete without it.</summary>
+    /// <summary>Call it when a record could not be added to a batch. Fails its transaction, which would be incomplete.</summary>
     public void NoteRefusal(Exception reason) => _transactions?.Fail(reason);
 
     public static ClientException Ended() => new(ErrorCode.TransactionAbortable, "The record's transaction ended before the record was written.");
@@ -158,15 +160,19 @@ internal sealed partial class Sender : IAsyncDisposable
         }
         catch (Exception e) when (!_stopping.IsCancellationRequested)
         {
-            // Nothing can be sent: the cluster refuses this producer, or the client was disposed before it. Only the callers can hear of that.
+            // The cluster refuses this producer, or the client was disposed first. Nothing can be sent, so fail the waiting records to report it.
             var reason = e as ClientException ?? new ClientException(ErrorCode.UnsupportedVersion, $"No record can be sent: {e.Message}", e);
             _active.ForEach(queue => FailWaiting(queue, reason));
             return false;
         }
     }
 
-    /// <summary>Asks for the leaders anew. Beside the sending, because a broker that does not answer must hold up no other.</summary>
-    /// <remarks>An answer without a leader is a reason to ask again, so <see cref="ClientOptions.RetryBackoff"/> lies between two requests.</remarks>
+    /// <summary>
+    /// Refreshes the partition leaders. Runs concurrently with sending, so that an unresponsive broker does not delay the other brokers.
+    /// </summary>
+    /// <remarks>
+    /// A response without a leader causes another refresh, so refreshes are at least <see cref="ClientOptions.RetryBackoff"/> apart.
+    /// </remarks>
     private async Task RefreshAsync()
     {
         var time = _cluster.Options.Time;
@@ -203,7 +209,7 @@ internal sealed partial class Sender : IAsyncDisposable
             }
             else
             {
-                // Sent now, they would open a transaction that nothing ends.
+                // No transaction is open. Sending these batches would open one that is never ended.
                 waiting.ForEach(queue => FailWaiting(queue, Ended()));
             }
 
@@ -213,12 +219,14 @@ internal sealed partial class Sender : IAsyncDisposable
         if (_identity is not { } producer || waiting.Exists(queue => queue.Producer.Id == producer.Id))
         {
             var request = new InitProducerIdRequest { TransactionalId = null, TransactionTimeoutMs = int.MaxValue };
-            using var answer = await _cluster.AskAnyAsync<InitProducerIdResponse>(ApiKey.InitProducerId, request, _stopping.Token).ConfigureAwait(false);
+            using var answer = await _cluster.AskAnyAsync<InitProducerIdResponse>(
+                ApiKey.InitProducerId, request, _stopping.Token).ConfigureAwait(false);
             if (answer.Message.ErrorCode != ErrorCode.None)
             {
-                // Brokers refuse it to clients that may write to no topic at all, and name none.
+                // Brokers refuse a producer id if the client may not write to any topic. Their error names no topic, so add the topics here.
                 throw new ClientException(answer.Message.ErrorCode, answer.Message.ErrorCode == ErrorCode.ClusterAuthorizationFailed
-                    ? $"The client may not write to {string.Join(", ", waiting.Select(queue => $"'{queue.Partition.Topic}'").Distinct())}: the cluster gives it no producer id."
+                    ? $"The client may not write to {string.Join(", ", waiting.Select(queue => $"'{queue.Partition.Topic}'").Distinct())}: "
+                        + "the cluster gives it no producer id."
                     : $"The cluster gives no producer id: {answer.Message.ErrorCode}.");
             }
 
@@ -239,7 +247,7 @@ internal sealed partial class Sender : IAsyncDisposable
         }
         finally
         {
-            // A batch that was taken counts as under way, and only an answer ends that.
+            // Send even after an exception: a batch that was taken counts as in flight, and only a response ends that.
             foreach (var (leader, batches) in requests)
             {
                 Send(leader, batches);
@@ -251,12 +259,12 @@ internal sealed partial class Sender : IAsyncDisposable
             queue.IsActive = !queue.IsEmpty;
             return !queue.IsActive;
         });
-        // There may be more of the same partitions.
+        // If anything was sent, check again at once: the same partitions may have more batches.
         return requests.Count > 0 ? TimeSpan.Zero : wait;
     }
 
-    /// <param name="requests">Gets the batches that may leave now, by their leaders.</param>
-    /// <returns>How long until another one may.</returns>
+    /// <param name="requests">Receives the batches that may be sent now, by leader.</param>
+    /// <returns>The time until the next batch is due.</returns>
     private TimeSpan TakeDue(Dictionary<int, List<(PartitionQueue Queue, ProducerBatch Batch)>> requests)
     {
         var wait = _active.Count > 0 ? LookAgainAfter : Timeout.InfiniteTimeSpan;
@@ -327,8 +335,10 @@ internal sealed partial class Sender : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // Nothing waits for this task: the callers have to hear of it, whatever it is.
-            var code = e is NotSupportedException or OperationCanceledException or ObjectDisposedException ? ErrorCode.UnsupportedVersion : ErrorCode.UnknownServerError;
+            // Nothing awaits this task, so every error must be passed to the records' callers.
+            var code = e is NotSupportedException or OperationCanceledException or ObjectDisposedException
+                ? ErrorCode.UnsupportedVersion
+                : ErrorCode.UnknownServerError;
             foreach (var (queue, batch) in batches)
             {
                 Returned(queue, batch, code, -1, e.Message, isAnswered: false);
@@ -359,7 +369,11 @@ internal sealed partial class Sender : IAsyncDisposable
                 {
                     Name = topic.Key,
                     TopicId = view.Topics.GetValueOrDefault(topic.Key)?.Id ?? Guid.Empty,
-                    PartitionData = [.. topic.Select(one => new ProduceRequest.PartitionProduceData { Index = one.Queue.Partition.Partition, Records = new Records(one.Batch.Bytes(one.Queue.Producer.Id, one.Queue.Producer.Epoch)) })],
+                    PartitionData = [.. topic.Select(one => new ProduceRequest.PartitionProduceData
+                    {
+                        Index = one.Queue.Partition.Partition,
+                        Records = new Records(one.Batch.Bytes(one.Queue.Producer.Id, one.Queue.Producer.Epoch))
+                    })],
                 }),
             ],
         };
@@ -376,11 +390,13 @@ internal sealed partial class Sender : IAsyncDisposable
         }
 
         using var answer = await ((Task<Answer<ProduceResponse>>)sending).ConfigureAwait(false);
-        var answers = answer.Message.Responses.SelectMany(topic => topic.PartitionResponses.Select(partition => (Key: (topic.Name, topic.TopicId, partition.Index), partition))).ToList();
+        var answers = answer.Message.Responses.SelectMany(
+            topic => topic.PartitionResponses.Select(partition => (Key: (topic.Name, topic.TopicId, partition.Index), partition))).ToList();
         foreach (var (queue, batch) in batches)
         {
             var topicId = view.Topics.GetValueOrDefault(queue.Partition.Topic)?.Id;
-            var partition = answers.Find(one => one.Key.Index == queue.Partition.Partition && (one.Key.Name == queue.Partition.Topic || (string.IsNullOrEmpty(one.Key.Name) && one.Key.TopicId == topicId))).partition;
+            var partition = answers.Find(one => one.Key.Index == queue.Partition.Partition
+                && (one.Key.Name == queue.Partition.Topic || (string.IsNullOrEmpty(one.Key.Name) && one.Key.TopicId == topicId))).partition;
             if (partition is null)
             {
                 Returned(queue, batch, ErrorCode.NetworkException, -1, "The broker's answer leaves the partition out.");
@@ -392,8 +408,8 @@ internal sealed partial class Sender : IAsyncDisposable
         }
     }
 
-    /// <summary>Completes when the request has its place among those of its connection.</summary>
-    /// <returns>Completes with the answer; without one where none is awaited.</returns>
+    /// <summary>Completes when the request is queued on its connection, which fixes its order.</summary>
+    /// <returns>A task that completes with the response. With acks=0, it completes when the request is written.</returns>
     private async Task<Task> StartAsync(int leader, ProduceRequest request)
     {
         var connecting = _cluster.ConnectAsync(leader, ConnectionUse.Producing, _cluster.Closing);
@@ -406,7 +422,9 @@ internal sealed partial class Sender : IAsyncDisposable
         try
         {
             var connection = await connecting.ConfigureAwait(false);
-            return _options.Acks == 0 ? TellAsync(connection, request) : connection.AskAsync<ProduceResponse>(ApiKey.Produce, request, _cluster.Options.RequestTimeout, _cluster.Closing);
+            return _options.Acks == 0
+                ? TellAsync(connection, request)
+                : connection.AskAsync<ProduceResponse>(ApiKey.Produce, request, _cluster.Options.RequestTimeout, _cluster.Closing);
         }
         finally
         {
@@ -422,17 +440,20 @@ internal sealed partial class Sender : IAsyncDisposable
     {
         try
         {
-            await connection.TellAsync(ApiKey.Produce, request, _cluster.Closing).WaitAsync(_cluster.Options.RequestTimeout, _cluster.Closing).ConfigureAwait(false);
+            await connection.TellAsync(ApiKey.Produce, request, _cluster.Closing)
+                .WaitAsync(_cluster.Options.RequestTimeout, _cluster.Closing).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
-            // The broker reads nothing, and no answer that is late would end the connection.
+            // The broker is not reading. Close the connection here, because with acks=0 no response timeout would close it.
             await connection.DisposeAsync().ConfigureAwait(false);
             throw;
         }
     }
 
-    private void Returned(PartitionQueue queue, ProducerBatch batch, ErrorCode code, long baseOffset, string? message, IReadOnlyList<ProduceResponse.BatchIndexAndErrorMessage>? refused = null, bool isAnswered = true)
+    private void Returned(
+        PartitionQueue queue, ProducerBatch batch, ErrorCode code, long baseOffset, string? message,
+        IReadOnlyList<ProduceResponse.BatchIndexAndErrorMessage>? refused = null, bool isAnswered = true)
     {
         batch.Tried(isAnswered);
         if (code is ErrorCode.None or ErrorCode.DuplicateSequenceNumber)
@@ -459,7 +480,8 @@ internal sealed partial class Sender : IAsyncDisposable
         }
 
         var isOutOfOrder = code is ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId or ErrorCode.InvalidProducerEpoch;
-        if (_options.Idempotent && isOutOfOrder && (_transactions is null || (code == ErrorCode.OutOfOrderSequenceNumber && queue.IsBehindOthers(batch))))
+        if (_options.Idempotent && isOutOfOrder
+            && (_transactions is null || (code == ErrorCode.OutOfOrderSequenceNumber && queue.IsBehindOthers(batch))))
         {
             ClientTelemetry.NoteRetried(queue.Partition, batch.Records);
             queue.SendAgain(batch, _cluster.Backoff.After(batch.Attempts), isOutOfOrder: true);
@@ -488,7 +510,7 @@ internal sealed partial class Sender : IAsyncDisposable
         ClientException Refusal(string? reason) => new(code, $"{queue.Partition} refuses the record: {reason ?? code.ToString()}");
     }
 
-    /// <summary>A broker writes nothing of a batch in which it refuses a record. The others are not to suffer for it.</summary>
+    /// <summary>A broker rejects the whole batch if it rejects one record. Fails only the rejected records, and retries the others.</summary>
     private void FailSome(PartitionQueue queue, ProducerBatch batch, Dictionary<int, ClientException> reasons)
     {
         var first = reasons.MinBy(one => one.Key).Value;
@@ -503,7 +525,8 @@ internal sealed partial class Sender : IAsyncDisposable
         {
             foreach (var batch in queue.TakeWaiting(onlyExpired: true))
             {
-                Fail(queue, batch, new ClientException(ErrorCode.RequestTimedOut, $"{queue.Partition} did not acknowledge the record within {_options.DeliveryTimeout}, after {batch.Attempts} attempts."));
+                Fail(queue, batch, new ClientException(ErrorCode.RequestTimedOut,
+                    $"{queue.Partition} did not acknowledge the record within {_options.DeliveryTimeout}, after {batch.Attempts} attempts."));
             }
         }
     }
@@ -521,7 +544,7 @@ internal sealed partial class Sender : IAsyncDisposable
         NoteFailure(batch, batch.Records, reason);
         _memory.Return(batch.Memory);
         batch.Fail(reason);
-        // Last, so that a flush that does not find the batch finds its failure.
+        // Remove the batch last, so that a flush that no longer finds it already sees its failure.
         queue.Returned(batch, isWritten: false);
         batch.Dispose();
     }

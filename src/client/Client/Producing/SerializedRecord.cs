@@ -2,10 +2,10 @@ using System.Buffers;
 
 namespace Milena.Client;
 
-/// <summary>The bytes of a key and a value, in memory that belongs to the thread: to be used before the thread does anything else.</summary>
+/// <summary>The bytes of a key and a value, in a thread-local buffer. Use them before the thread does anything else.</summary>
 internal readonly ref struct SerializedRecord
 {
-    // Larger ones are rare, and each thread would keep its memory.
+    // Larger buffers are not reused: they are rarely needed, and every thread would keep one.
     private const int MostKeptBytes = 1 << 20;
 
     [ThreadStatic]
@@ -16,13 +16,14 @@ internal readonly ref struct SerializedRecord
     private readonly bool _hasKey;
     private readonly bool _hasValue;
 
-    private SerializedRecord(ArrayBufferWriter<byte> bytes, int keyBytes, bool hasKey, bool hasValue) => (_bytes, _keyBytes, _hasKey, _hasValue) = (bytes, keyBytes, hasKey, hasValue);
+    private SerializedRecord(ArrayBufferWriter<byte> bytes, int keyBytes, bool hasKey, bool hasValue) =>
+        (_bytes, _keyBytes, _hasKey, _hasValue) = (bytes, keyBytes, hasKey, hasValue);
 
     /// <param name="headers">Serdes may change them.</param>
     public static SerializedRecord Of<TKey, TValue>(
         string topic, TKey? key, TValue? value, ISerde<TKey> keys, ISerde<TValue> values, ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
-        // A serializer may send a record itself, so the buffer is taken and given back.
+        // Take the buffer out of its slot while it is in use, because a serializer may itself send a record.
         var bytes = _free ?? new ArrayBufferWriter<byte>();
         _free = null;
         bytes.ResetWrittenCount();
@@ -45,7 +46,8 @@ internal readonly ref struct SerializedRecord
 
     public void Dispose() => _free = _bytes.Capacity <= MostKeptBytes ? _bytes : null;
 
-    private static void Write<T>(string topic, bool isKey, T value, ISerde<T> serde, ArrayBufferWriter<byte> bytes, ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
+    private static void Write<T>(
+        string topic, bool isKey, T value, ISerde<T> serde, ArrayBufferWriter<byte> bytes, ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
         if (serde is IRecordSerde<T> ofRecord)
         {

@@ -1,16 +1,16 @@
 namespace Milena.Client;
 
 /// <summary>The partition that records without a key go to: the same one until a batch is full, so that batches are large, then another.</summary>
-/// <remarks>For one caller at a time.</remarks>
+/// <remarks>Not thread-safe.</remarks>
 internal sealed class StickyPartition
 {
-    /// <summary>A slow producer moves on after so many bytes, though no batch of its ever gets full.</summary>
+    /// <summary>A slow producer changes the partition after this many bytes, even though its batches never get full.</summary>
     private const int EnoughBytes = 16_384;
 
     private int _partition = -1;
     private int _bytes;
 
-    /// <param name="queueOf">The queue of a partition; null where it has none yet.</param>
+    /// <param name="queueOf">The queue of a partition; null if it has none yet.</param>
     public int Next(TopicView topic, int recordBytes, Func<int, PartitionQueue?> queueOf)
     {
         if (_partition < 0 || topic.Find(_partition) is not { Leader: >= 0 } || IsDone(queueOf(_partition), recordBytes))
@@ -22,9 +22,12 @@ internal sealed class StickyPartition
         return _partition;
     }
 
-    private bool IsDone(PartitionQueue? queue, int recordBytes) => queue is not null && (queue.IsFullFor(recordBytes) || (_bytes >= EnoughBytes && !queue.IsCollecting));
+    private bool IsDone(PartitionQueue? queue, int recordBytes) =>
+        queue is not null && (queue.IsFullFor(recordBytes) || (_bytes >= EnoughBytes && !queue.IsCollecting));
 
-    /// <summary>Any partition that has a leader, by chance, and the more often the fewer batches wait for it (KIP-794): a slow broker gets less.</summary>
+    /// <summary>
+    /// Picks a random partition that has a leader. Partitions with fewer waiting batches are more likely, so a slow broker gets less (KIP-794).
+    /// </summary>
     private static int Choose(TopicView topic, Func<int, PartitionQueue?> queueOf)
     {
         var partitions = topic.Partitions;

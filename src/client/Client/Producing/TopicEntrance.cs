@@ -3,10 +3,10 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Where a record has got its place.</summary>
+/// <summary>The batch that a record was added to, and its index there.</summary>
 internal readonly record struct Appended(ProducerBatch Batch, short Index);
 
-/// <summary>Lets the records of a topic into their batches in the order of the calls, also when some have to wait for metadata or for room.</summary>
+/// <summary>Adds a topic's records to their batches in call order, even if some must wait for metadata or buffer space.</summary>
 internal sealed class TopicEntrance(string topic, ClusterLink cluster, ProducerOptions options, MemoryBudget memory, Sender sender)
 {
     private readonly ConcurrentDictionary<int, PartitionQueue> _queues = new();
@@ -16,7 +16,7 @@ internal sealed class TopicEntrance(string topic, ClusterLink cluster, ProducerO
 
     public IEnumerable<PartitionQueue> Queues => _queues.Values;
 
-    /// <returns>False when the record has to wait: then it is for <see cref="EnterAsync(KeptRecord, CancellationToken)"/>.</returns>
+    /// <returns>False when the record has to wait: then pass it to <see cref="EnterAsync(KeptRecord, CancellationToken)"/>.</returns>
     /// <exception cref="ClientException">The topic has no such partition.</exception>
     public bool TryEnter(in OutgoingRecord record, out Appended appended)
     {
@@ -38,7 +38,7 @@ internal sealed class TopicEntrance(string topic, ClusterLink cluster, ProducerO
 
     public Task<Appended> EnterAsync(KeptRecord record, CancellationToken cancellation) => EnterAsync(Task.FromResult(record), cancellation);
 
-    /// <param name="record">Its place is behind those of earlier calls and before those of later ones, however long it takes to be made.</param>
+    /// <param name="record">The record keeps its position in call order, however long this task takes.</param>
     public Task<Appended> EnterAsync(Task<KeptRecord> record, CancellationToken cancellation)
     {
         var calledAt = cluster.Options.Time.GetTimestamp();
@@ -46,12 +46,12 @@ internal sealed class TopicEntrance(string topic, ClusterLink cluster, ProducerO
         {
             var entering = EnterAfterAsync(_last, record, calledAt, cancellation);
             _last = entering;
-            // Its turn comes after those before it, also when its caller has stopped waiting.
+            // Cancellation ends only the caller's wait. The task itself still waits for the earlier calls, which keeps the order.
             return entering.WaitAsync(cancellation);
         }
     }
 
-    /// <summary>Completes when the records of all calls before this one have their place, or have failed.</summary>
+    /// <summary>Completes when the records of all earlier calls were added to batches or have failed.</summary>
     public async Task EnteredAsync(CancellationToken cancellation)
     {
         Task last;
@@ -75,7 +75,7 @@ internal sealed class TopicEntrance(string topic, ClusterLink cluster, ProducerO
             await memory.TakeAsync(record.Use().Bytes, cancellation).ConfigureAwait(false);
             if (sender.IsDropping)
             {
-                // It would take the room of those that wait behind it, until the cluster answers.
+                // Drop the record now. Otherwise it would hold memory that later records wait for, until the cluster answers.
                 memory.Return(record.Use().Bytes);
                 throw Sender.Ended();
             }
@@ -91,7 +91,7 @@ internal sealed class TopicEntrance(string topic, ClusterLink cluster, ProducerO
         }
     }
 
-    // In the caller's thread: several callers compress at once, and the sender does not fall behind.
+    // Compress on the caller's thread, so that several callers compress in parallel and the sender does not fall behind.
     private void Pack(ProducerBatch? closed)
     {
         if (options.Compression != CompressionCodec.None)
@@ -100,7 +100,7 @@ internal sealed class TopicEntrance(string topic, ClusterLink cluster, ProducerO
         }
     }
 
-    /// <param name="closed">A batch that the record had no room in.</param>
+    /// <param name="closed">The batch that was closed because the record did not fit into it.</param>
     private Appended Append(in OutgoingRecord record, TopicView view, out ProducerBatch? closed)
     {
         int partition;
@@ -129,10 +129,12 @@ internal sealed class TopicEntrance(string topic, ClusterLink cluster, ProducerO
     private int Choose(in OutgoingRecord record, TopicView view)
     {
         var count = view.Partitions.Length;
-        var partition = record.Partition ?? options.Partitioner(topic, record.Key, record.HasKey, count) ?? _sticky.Next(view, record.Bytes, _queues.GetValueOrDefault);
+        var partition = record.Partition ?? options.Partitioner(topic, record.Key, record.HasKey, count)
+            ?? _sticky.Next(view, record.Bytes, _queues.GetValueOrDefault);
         return partition >= 0 && partition < count
             ? partition
-            : throw new ClientException(ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' has {count} partitions, and none with the number {partition}.");
+            : throw new ClientException(
+                ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' has {count} partitions, and none with the number {partition}.");
     }
 
     private PartitionQueue NewQueue(int partition) => new(new TopicPartition(topic, partition), options, cluster.Options.Time);

@@ -5,13 +5,17 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>What clients tell OpenTelemetry, in its semantic conventions for messaging: <c>AddSource(ClientTelemetry.Name)</c> for traces, <c>AddMeter(ClientTelemetry.Name)</c> for metrics.</summary>
+/// <summary>
+/// The client's OpenTelemetry data, following the semantic conventions for messaging: <c>AddSource(ClientTelemetry.Name)</c> for traces,
+/// <c>AddMeter(ClientTelemetry.Name)</c> for metrics.
+/// </summary>
 /// <remarks>
-/// The context of a trace travels in the headers <c>traceparent</c> and <c>tracestate</c> of a record (W3C), so that a consumer in any language goes on with it.
+/// The context of a trace travels in the headers <c>traceparent</c> and <c>tracestate</c> of a record (W3C), so that a consumer in any language
+/// can continue the trace.
 /// </remarks>
 public static class ClientTelemetry
 {
-    /// <summary>Of the activity source and of the meter.</summary>
+    /// <summary>The name of the activity source and of the meter.</summary>
     public const string Name = "Milena.Client";
 
     private const string System = "messaging.system";
@@ -22,16 +26,23 @@ public static class ClientTelemetry
     private static readonly ActivitySource Source = new(Name);
     private static readonly Meter Meter = new(Name);
 
-    private static readonly Counter<long> Sent = Meter.CreateCounter<long>("messaging.client.sent.messages", "{message}", "Records that brokers acknowledged.");
-    private static readonly Counter<long> Consumed = Meter.CreateCounter<long>("messaging.client.consumed.messages", "{message}", "Records that applications read.");
-    private static readonly Counter<long> Failed = Meter.CreateCounter<long>("milena.client.failed.messages", "{message}", "Records that could not be sent.");
-    private static readonly Counter<long> Retried = Meter.CreateCounter<long>("milena.client.retried.messages", "{message}", "Records that were sent again.");
-    private static readonly Histogram<double> Duration = Meter.CreateHistogram<double>("messaging.client.operation.duration", "s", "From the call to the acknowledgement, for the first record of each batch.");
+    private static readonly Counter<long> Sent =
+        Meter.CreateCounter<long>("messaging.client.sent.messages", "{message}", "Records that brokers acknowledged.");
+    private static readonly Counter<long> Consumed =
+        Meter.CreateCounter<long>("messaging.client.consumed.messages", "{message}", "Records that applications read.");
+    private static readonly Counter<long> Failed =
+        Meter.CreateCounter<long>("milena.client.failed.messages", "{message}", "Records that could not be sent.");
+    private static readonly Counter<long> Retried =
+        Meter.CreateCounter<long>("milena.client.retried.messages", "{message}", "Records that were sent again.");
+    private static readonly Histogram<double> Duration = Meter.CreateHistogram<double>(
+        "messaging.client.operation.duration", "s", "From the call to the acknowledgement, for the first record of each batch.");
 
-    /// <summary>Whether there is a trace to go on with, or a listener that wants a new one.</summary>
+    /// <summary>Whether there is a current trace to continue, or a listener for new traces.</summary>
     internal static bool IsTracing => Activity.Current is not null || Source.HasListeners();
 
-    /// <summary>Begins an activity for the processing of a record, which continues the trace of the application that sent it. Null when nothing listens.</summary>
+    /// <summary>
+    /// Begins an activity for the processing of a record, which continues the trace of the application that sent it. Null when nothing listens.
+    /// </summary>
     public static Activity? StartProcessing<TKey, TValue>(this ConsumedRecord<TKey, TValue> record)
     {
         if (!Source.HasListeners())
@@ -39,7 +50,9 @@ public static class ClientTelemetry
             return null;
         }
 
-        var parent = ActivityContext.TryParse(Find(record.Headers, "traceparent"), Find(record.Headers, "tracestate"), isRemote: true, out var sender) ? sender : default;
+        var parent = ActivityContext.TryParse(Find(record.Headers, "traceparent"), Find(record.Headers, "tracestate"), isRemote: true, out var sender)
+            ? sender
+            : default;
         var activity = Source.StartActivity($"process {record.Topic}", ActivityKind.Consumer, parent);
         activity?.SetTag(System, Kafka).SetTag(Operation, "process").SetTag(Destination, record.Topic)
             .SetTag("messaging.destination.partition.id", record.Partition).SetTag("messaging.kafka.offset", record.Offset);
@@ -58,7 +71,8 @@ public static class ClientTelemetry
         }
 
         var more = new List<KeyValuePair<string, byte[]?>>(headers ?? []);
-        DistributedContextPropagator.Current.Inject(current, more, static (headers, name, value) => ((List<KeyValuePair<string, byte[]?>>)headers!).Add(new(name, Encoding.UTF8.GetBytes(value))));
+        DistributedContextPropagator.Current.Inject(current, more,
+            static (headers, name, value) => ((List<KeyValuePair<string, byte[]?>>)headers!).Add(new(name, Encoding.UTF8.GetBytes(value))));
         return more;
     }
 
@@ -75,9 +89,11 @@ public static class ClientTelemetry
     internal static void NoteFailed(TopicPartition partition, int records, ErrorCode code) =>
         Failed.Add(records, new TagList { { System, Kafka }, { Destination, partition.Topic }, { "error.type", code.ToString() } });
 
-    internal static void NoteRetried(TopicPartition partition, int records) => Retried.Add(records, new TagList { { System, Kafka }, { Destination, partition.Topic } });
+    internal static void NoteRetried(TopicPartition partition, int records) =>
+        Retried.Add(records, new TagList { { System, Kafka }, { Destination, partition.Topic } });
 
-    internal static void NoteConsumed(TopicPartition partition, long records) => Consumed.Add(records, new TagList { { System, Kafka }, { Operation, "poll" }, { Destination, partition.Topic } });
+    internal static void NoteConsumed(TopicPartition partition, long records) =>
+        Consumed.Add(records, new TagList { { System, Kafka }, { Operation, "poll" }, { Destination, partition.Topic } });
 
     private static string? Find(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name)
     {

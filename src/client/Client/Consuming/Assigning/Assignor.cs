@@ -2,69 +2,78 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Shares the partitions of a group's topics out among its members. The group's leader does it for all of them.</summary>
+/// <summary>Assigns the partitions of a group's topics to its members. The group leader runs it for all members.</summary>
 /// <remarks>
-/// The four that are built in give what the Java client's give, so that it makes no difference which client leads. One of your own works in a group whose members all offer it.
-/// An assignor keeps no state: what it needs to know of a member travels in the member's subscription.
+/// The four built-in assignors compute the same results as the Java client's, so it does not matter which client is the leader. A custom assignor
+/// works if all members of the group offer it. An assignor has no state: all it needs to know about a member is in the member's subscription.
 /// </remarks>
 public abstract class Assignor
 {
-    /// <summary>Each topic by itself: the first partitions to the first member, and so on. Equal partitions of several topics meet in one member.</summary>
+    /// <summary>
+    /// Gives each member a contiguous range of each topic's partitions. Partitions with the same number in equally sized topics
+    /// go to the same member.
+    /// </summary>
     public static Assignor Range { get; } = new RangeAssignor();
 
     /// <summary>All partitions of all topics in turn.</summary>
     public static Assignor RoundRobin { get; } = new RoundRobinAssignor();
 
-    /// <summary>As evenly as can be, moving as little as possible. All members stop reading meanwhile.</summary>
+    /// <summary>Balances as evenly as possible, and moves as few partitions as possible. All members stop reading during a rebalance.</summary>
     public static Assignor Sticky { get; } = new StickyAssignor();
 
-    /// <summary>As <see cref="Sticky"/>, and members go on reading the partitions that stay with them.</summary>
+    /// <summary>Like <see cref="Sticky"/>, but members continue to read the partitions that they keep.</summary>
     public static Assignor CooperativeSticky { get; } = new CooperativeStickyAssignor();
 
-    /// <summary>What members of the group call it.</summary>
+    /// <summary>The assignor's name in the group protocol.</summary>
     public abstract string Name { get; }
 
-    /// <summary>Whether members keep their partitions while the group shares out anew. A partition that moves is then free for one round before it is given away.</summary>
+    /// <summary>
+    /// Whether members keep their partitions during a rebalance. A partition that moves is then unassigned for one round before
+    /// its new owner gets it.
+    /// </summary>
     public virtual bool IsCooperative => false;
 
-    /// <summary>Bytes that the leader's assignor is to know of this member.</summary>
+    /// <summary>Data that this member sends to the leader's assignor.</summary>
     /// <param name="assigned">What the member was given last; null before the first time.</param>
-    /// <param name="generation">The generation that gave it, -1 for none.</param>
+    /// <param name="generation">The generation of that assignment; -1 for none.</param>
     public virtual byte[]? UserData(IReadOnlyCollection<TopicPartition>? assigned, int generation) => null;
 
     /// <param name="members">All members of the group.</param>
     /// <param name="topics">The topics that they read, without those that do not exist.</param>
     /// <returns>The partitions of every member.</returns>
-    public abstract Dictionary<string, List<TopicPartition>> Assign(IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics);
+    public abstract Dictionary<string, List<TopicPartition>> Assign(
+        IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics);
 
-    /// <summary>Static members by their names, so that a restart changes nothing, then the others by their ids.</summary>
+    /// <summary>
+    /// Sorts static members first, by instance id so that a restart does not change the order, and then the other members by member id.
+    /// </summary>
     private protected static IEnumerable<MemberSubscription> InOrder(IEnumerable<MemberSubscription> members) =>
         members.OrderBy(member => member.InstanceId is null).ThenBy(member => member.InstanceId ?? member.MemberId, StringComparer.Ordinal);
 }
 
-/// <summary>What a member of a group tells the group's leader.</summary>
+/// <summary>The subscription that a member sends to the group leader.</summary>
 public sealed record MemberSubscription(string MemberId, IReadOnlyList<string> Topics)
 {
     /// <summary>The name of a static member; null for others.</summary>
     public string? InstanceId { get; init; }
 
-    /// <summary>Where the member is; null where it does not say.</summary>
+    /// <summary>The member's rack; null if it reports none.</summary>
     public string? Rack { get; init; }
 
-    /// <summary>What its assignor had to say.</summary>
+    /// <summary>The data from the member's assignor.</summary>
     public ReadOnlyMemory<byte>? UserData { get; init; }
 
-    /// <summary>The partitions that it reads still.</summary>
+    /// <summary>The partitions that the member still owns.</summary>
     public IReadOnlyList<TopicPartition> Owned { get; init; } = [];
 
-    /// <summary>The generation that gave it these; -1 for none.</summary>
+    /// <summary>The generation in which it got these partitions; -1 for none.</summary>
     public int Generation { get; init; } = -1;
 }
 
-/// <summary>A topic whose partitions are to be shared out.</summary>
+/// <summary>A topic whose partitions are to be assigned.</summary>
 /// <param name="Partitions">How many it has.</param>
 public sealed record AssignableTopic(int Partitions)
 {
-    /// <summary>The racks that hold a replica, for each partition; null where brokers have no racks.</summary>
+    /// <summary>The racks that hold a replica, for each partition; null if brokers have no racks.</summary>
     public IReadOnlyList<IReadOnlySet<string>>? Racks { get; init; }
 }

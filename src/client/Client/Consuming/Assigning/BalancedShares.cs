@@ -2,7 +2,10 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Shares for members that read different topics: as even as their topics allow, by moving one partition after the other to a member that has fewer.</summary>
+/// <summary>
+/// The sticky assignment for members with different subscriptions. Moves partitions one by one to less loaded members, as far as
+/// the subscriptions allow.
+/// </summary>
 internal sealed class BalancedShares
 {
     private readonly PreviousShares _before;
@@ -13,7 +16,7 @@ internal sealed class BalancedShares
     private readonly Moves _moves = new();
     private Dictionary<string, List<TopicPartition>> _shares;
 
-    /// <summary>Members that may get or give something, the one with the fewest partitions first.</summary>
+    /// <summary>The members that may gain or lose partitions, ordered by ascending partition count.</summary>
     private readonly SortedSet<string> _byLoad;
 
     public BalancedShares(PreviousShares before, IReadOnlyDictionary<string, AssignableTopic> topics)
@@ -60,7 +63,7 @@ internal sealed class BalancedShares
         return _shares;
     }
 
-    /// <returns>Whether a member has lost something because it reads the topic no more.</returns>
+    /// <returns>Whether a member lost a partition because it no longer subscribes to the topic.</returns>
     private bool Keep()
     {
         var mustGiveUp = false;
@@ -84,9 +87,10 @@ internal sealed class BalancedShares
         }
     }
 
-    /// <summary>Whether a member has all that it can have, and nobody else could take any of it.</summary>
+    /// <summary>Whether a member has all partitions of its topics, and no other member subscribes to any of them.</summary>
     private bool IsSettled(string member) =>
-        _shares[member].Count >= _topicsOf[member].Sum(topic => _topics[topic].Partitions) && _shares[member].TrueForAll(partition => _readers[partition.Topic] < 2);
+        _shares[member].Count >= _topicsOf[member].Sum(topic => _topics[topic].Partitions)
+            && _shares[member].TrueForAll(partition => _readers[partition.Topic] < 2);
 
     /// <returns>Whether anything moved.</returns>
     private bool Balance(List<TopicPartition> movable)
@@ -103,7 +107,7 @@ internal sealed class BalancedShares
                 }
 
                 var owner = _owners[partition];
-                // Back to the member that had it before, if it reads the topic still.
+                // Prefer the partition's previous owner, if it still subscribes to the topic.
                 var taker = _before.Older.TryGetValue(partition, out var before) && _topicsOf[before].Contains(partition.Topic)
                     && _shares.TryGetValue(before, out var share) && _shares[owner].Count > share.Count + 1
                     ? before
@@ -157,13 +161,17 @@ internal sealed class BalancedShares
     private static long Unevenness(Dictionary<string, List<TopicPartition>> shares) =>
         shares.Values.Select(share => share.Count).Order().Select((size, index) => (long)size * ((2 * index) - shares.Count + 1)).Sum();
 
-    /// <summary>What moved from whom to whom. Two members must not swap partitions of one topic: that costs two moves and evens out nothing.</summary>
+    /// <summary>
+    /// Tracks the moves, to keep two members from swapping partitions of the same topic. A swap costs two moves and does not improve the balance.
+    /// </summary>
     private sealed class Moves
     {
         private readonly Dictionary<TopicPartition, (string From, string To)> _moves = [];
         private readonly Dictionary<(string Topic, string From, string To), (List<TopicPartition> Partitions, int Most)> _byWay = [];
 
-        /// <returns>A partition of the same topic that goes back to where it came from, if there is one; else <paramref name="partition"/>.</returns>
+        /// <returns>
+        /// A partition of the same topic whose earlier move can be undone instead, if there is one; otherwise <paramref name="partition"/>.
+        /// </returns>
         public TopicPartition Better(TopicPartition partition, string owner, string taker)
         {
             var from = _moves.TryGetValue(partition, out var move) ? move.From : owner;

@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Shares for members that all read the same topics: none has more than one partition more than another.</summary>
+/// <summary>The sticky assignment for members with identical subscriptions. Their partition counts differ by at most one.</summary>
 internal sealed class EvenShares
 {
     private readonly PreviousShares _before;
@@ -12,12 +12,14 @@ internal sealed class EvenShares
     private readonly HashSet<TopicPartition> _kept = [];
     private readonly HashSet<TopicPartition> _moving = [];
 
-    // A share has _smaller partitions, or one more. As many members as partitions are left over get one more.
+    // Each member gets _smaller partitions, and _leftOver members get one more.
     private readonly int _smaller;
     private readonly int _leftOver;
     private int _larger;
 
-    /// <summary>Members with less than the smaller share, and members with exactly that, of whom some get one more.</summary>
+    /// <summary>
+    /// _hungry members have fewer than _smaller partitions. _content members have exactly that many, and some of them get one more.
+    /// </summary>
     private List<string> _hungry = [];
     private List<string> _content = [];
 
@@ -83,7 +85,8 @@ internal sealed class EvenShares
     {
         var next = 0;
         foreach (var partition in _topics.OrderBy(topic => topic.Key, StringComparer.Ordinal)
-            .SelectMany(topic => Enumerable.Range(0, topic.Value.Partitions).Select(partition => new TopicPartition(topic.Key, partition))).Where(partition => !_kept.Contains(partition)))
+            .SelectMany(topic => Enumerable.Range(0, topic.Value.Partitions).Select(partition => new TopicPartition(topic.Key, partition)))
+            .Where(partition => !_kept.Contains(partition)))
         {
             if (_hungry.Count == 0)
             {

@@ -2,17 +2,17 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>The order in which Java's hash maps give back what was put into them.</summary>
+/// <summary>Reproduces the iteration order of Java's hash maps.</summary>
 /// <remarks>
-/// The Java client's sticky assignors go through their members in that order, and who keeps one partition too many depends on it. With the same order both clients
-/// decide alike, and a group whose leader changes moves nothing.
+/// The Java client's sticky assignors visit the members in that order, which decides which members keep an extra partition. With the same order both
+/// clients compute the same assignment, so a change of the group leader moves nothing.
 /// </remarks>
 internal static class JavaOrder
 {
     private const int SmallestTable = 16;
 
     /// <param name="items">In the order in which they were put in.</param>
-    /// <param name="most">How many there have been at once, at the most: tables grow and do not shrink.</param>
+    /// <param name="most">The largest size that the map has had. It matters because Java's hash tables grow but never shrink.</param>
     public static IEnumerable<T> Of<T>(IReadOnlyCollection<T> items, Func<T, int> hash, int most = 0)
     {
         var buckets = SmallestTable;

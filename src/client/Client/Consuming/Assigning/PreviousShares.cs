@@ -2,16 +2,17 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Who had which partitions before a sticky assignor shares out anew.</summary>
+/// <summary>The partitions that each member owned before the rebalance, as input for the sticky assignors.</summary>
 internal sealed class PreviousShares
 {
     private const int NoGeneration = -1;
 
     /// <param name="members">In the order in which the Java client goes through them.</param>
-    /// <param name="topics">Partitions of other topics count for nothing.</param>
-    /// <param name="read">What a member says that it had.</param>
+    /// <param name="topics">Partitions of other topics are ignored.</param>
+    /// <param name="read">Returns the partitions and the generation that a member claims.</param>
     public PreviousShares(
-        IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics, Func<MemberSubscription, (IReadOnlyList<TopicPartition> Partitions, int? Generation)> read)
+        IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics,
+        Func<MemberSubscription, (IReadOnlyList<TopicPartition> Partitions, int? Generation)> read)
     {
         Members = members;
         var said = members.Select(member => (Member: member, Share: read(member))).ToList();
@@ -43,16 +44,17 @@ internal sealed class PreviousShares
 
     public bool HaveAllTheSameTopics { get; private set; } = true;
 
-    /// <summary>The partitions that each member has by right.</summary>
+    /// <summary>The partitions of each member whose claim is valid.</summary>
     public Dictionary<string, List<TopicPartition>> Owned { get; } = [];
 
-    /// <summary>Partitions that two members say they have, by the same generation: neither can be believed.</summary>
+    /// <summary>Partitions that two members claim with the same generation. Neither claim counts.</summary>
     public HashSet<TopicPartition> Contested { get; } = [];
 
-    /// <summary>Who had a partition in a generation before the newest one.</summary>
+    /// <summary>The owner of a partition in a generation before the newest.</summary>
     public Dictionary<TopicPartition, string> Older { get; } = [];
 
-    private void Claim(TopicPartition partition, string member, int generation, Dictionary<TopicPartition, string> owners, Dictionary<string, int> generations)
+    private void Claim(
+        TopicPartition partition, string member, int generation, Dictionary<TopicPartition, string> owners, Dictionary<string, int> generations)
     {
         if (owners.TryGetValue(partition, out var other))
         {

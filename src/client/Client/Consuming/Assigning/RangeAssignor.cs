@@ -3,14 +3,15 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <remarks>
-/// Where members and replicas have racks, and not every rack has every partition, members are first given what is near them (KIP-881). Topics with the same members and as many
-/// partitions stay together: partition 3 of all of them goes to one member, if need be a distant one.
+/// If members and replicas have racks, and not every rack has every partition, members first get partitions in their own rack (KIP-881). Topics with
+/// the same subscribers and partition count stay co-partitioned: partition 3 of all of them goes to one member, if necessary in another rack.
 /// </remarks>
 internal sealed class RangeAssignor : Assignor
 {
     public override string Name => "range";
 
-    public override Dictionary<string, List<TopicPartition>> Assign(IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
+    public override Dictionary<string, List<TopicPartition>> Assign(
+        IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
     {
         var shares = members.ToDictionary(member => member.MemberId, _ => new List<TopicPartition>());
         var ordered = InOrder(members).ToList();
@@ -19,7 +20,8 @@ internal sealed class RangeAssignor : Assignor
             .Where(topic => topic.Members.Count > 0).ToList();
         if (ranges.Exists(topic => topic.NeedsRacks))
         {
-            foreach (var together in ranges.GroupBy(topic => (string.Join('\n', topic.Members.Select(member => member.MemberId)), topic.Count)).Select(group => group.ToList()))
+            foreach (var together in ranges.GroupBy(topic => (string.Join('\n', topic.Members.Select(member => member.MemberId)), topic.Count))
+                .Select(group => group.ToList()))
             {
                 if (together.Count > 1)
                 {
@@ -52,8 +54,9 @@ internal sealed class RangeAssignor : Assignor
         }
     }
 
-    /// <summary>One topic while it is shared out: equal parts, and one partition more for some.</summary>
-    private sealed class TopicRanges(string topic, AssignableTopic partitions, List<MemberSubscription> members, Dictionary<string, List<TopicPartition>> shares)
+    /// <summary>The state of one topic during the assignment. Members get equal parts, and some get one more partition.</summary>
+    private sealed class TopicRanges(
+        string topic, AssignableTopic partitions, List<MemberSubscription> members, Dictionary<string, List<TopicPartition>> shares)
     {
         private readonly SortedSet<int> _free = [.. Enumerable.Range(0, partitions.Partitions)];
         private readonly Dictionary<string, int> _given = members.ToDictionary(member => member.MemberId, _ => 0);
@@ -64,7 +67,9 @@ internal sealed class RangeAssignor : Assignor
 
         public int Count => partitions.Partitions;
 
-        /// <summary>Whether it matters who reads what: not where members have no racks, none that a replica is in, or where all racks have all partitions.</summary>
+        /// <summary>
+        /// Whether racks affect the assignment. They do not if no member is in a replica's rack, or if all racks have all partitions.
+        /// </summary>
         public bool NeedsRacks { get; } = HasUnevenRacks(partitions.Racks, members);
 
         public bool IsNear(MemberSubscription member, int partition) =>
@@ -97,7 +102,8 @@ internal sealed class RangeAssignor : Assignor
         private static bool HasUnevenRacks(IReadOnlyList<IReadOnlySet<string>>? racks, List<MemberSubscription> members)
         {
             var all = racks?.SelectMany(partition => partition).ToHashSet() ?? [];
-            return members.Exists(member => !string.IsNullOrEmpty(member.Rack) && all.Contains(member.Rack)) && racks!.Any(partition => !all.SetEquals(partition));
+            return members.Exists(member => !string.IsNullOrEmpty(member.Rack) && all.Contains(member.Rack))
+                && racks!.Any(partition => !all.SetEquals(partition));
         }
     }
 }

@@ -6,7 +6,8 @@ internal sealed class RoundRobinAssignor : Assignor
 {
     public override string Name => "roundrobin";
 
-    public override Dictionary<string, List<TopicPartition>> Assign(IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
+    public override Dictionary<string, List<TopicPartition>> Assign(
+        IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
     {
         var shares = members.ToDictionary(member => member.MemberId, _ => new List<TopicPartition>());
         var circle = InOrder(members).ToList();

@@ -3,13 +3,14 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>What both sticky assignors do: see who has what, and share out anew with as few moves as an even result allows.</summary>
+/// <summary>The common part of both sticky assignors: finds the current owners, and balances with as few moves as possible.</summary>
 internal abstract class StickyAssignorBase : Assignor
 {
-    public override Dictionary<string, List<TopicPartition>> Assign(IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics) =>
+    public override Dictionary<string, List<TopicPartition>> Assign(
+        IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics) =>
         ShareOut(members, topics).Shares;
 
-    /// <returns>The shares, and which partitions in them another member reads still.</returns>
+    /// <returns>The assignments, and the partitions in them that another member still owns.</returns>
     protected (Dictionary<string, List<TopicPartition>> Shares, IReadOnlySet<TopicPartition> Moving) ShareOut(
         IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
     {
@@ -27,11 +28,11 @@ internal abstract class StickyAssignorBase : Assignor
         return (shares, added.Intersect(members.SelectMany(member => member.Owned.Except(shares[member.MemberId]))).ToHashSet());
     }
 
-    /// <returns>What the member had, and the generation that gave it; null where the member does not know.</returns>
+    /// <returns>The member's previous partitions and their generation. The generation is null if the member does not know it.</returns>
     protected abstract (IReadOnlyList<TopicPartition> Partitions, int? Generation) ReadShare(MemberSubscription member);
 }
 
-/// <remarks>Members give up everything before they join, so what they had travels in the bytes of the assignor.</remarks>
+/// <remarks>Members revoke all partitions before they join, so their previous assignment is sent in the assignor's user data.</remarks>
 internal sealed class StickyAssignor : StickyAssignorBase
 {
     public override string Name => "sticky";
@@ -70,7 +71,8 @@ internal sealed class StickyAssignor : StickyAssignorBase
 
         var reader = new ProtocolReader(data);
         var partitions = new List<TopicPartition>();
-        for (var topics = reader.ReadArrayLength(compact: false, nullable: false, sizeof(short) + sizeof(int)); topics > 0 && !reader.Failed; topics--)
+        for (var topics = reader.ReadArrayLength(compact: false, nullable: false, sizeof(short) + sizeof(int)); topics > 0
+            && !reader.Failed; topics--)
         {
             var topic = reader.ReadString(compact: false);
             for (var count = reader.ReadArrayLength(compact: false, nullable: false, sizeof(int)); count > 0 && !reader.Failed; count--)
@@ -79,7 +81,7 @@ internal sealed class StickyAssignor : StickyAssignorBase
             }
         }
 
-        // A share that cannot be read counts as none. Old members do not send the generation.
+        // An unreadable assignment counts as empty. Old clients do not send the generation.
         return reader.Failed ? ([], -1) : (partitions, reader.Position == data.Length ? null : reader.ReadInt32());
     }
 }
@@ -97,8 +99,12 @@ internal sealed class CooperativeStickyAssignor : StickyAssignorBase
         return buffer.ToArray();
     }
 
-    /// <remarks>A partition that another member still reads is given to nobody: that member gives it up on hearing the result, and the group shares out once more.</remarks>
-    public override Dictionary<string, List<TopicPartition>> Assign(IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
+    /// <remarks>
+    /// A partition that another member still owns stays unassigned. That member revokes it when it receives the result, and the
+    /// group rebalances again.
+    /// </remarks>
+    public override Dictionary<string, List<TopicPartition>> Assign(
+        IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
     {
         var (shares, moving) = ShareOut(members, topics);
         foreach (var share in shares.Values)

@@ -3,8 +3,10 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>What one broker remembers of this consumer's requests, so that each names only what has changed since the last (KIP-227).</summary>
-/// <remarks>Only one request may be under way at a time: each has its place in the session.</remarks>
+/// <summary>
+/// An incremental fetch session with one broker: each request lists only the partitions that changed since the last request (KIP-227).
+/// </summary>
+/// <remarks>Only one request may be in flight at a time, because each request has its own session epoch.</remarks>
 internal sealed class FetchSession
 {
     private const int First = 0;
@@ -17,14 +19,14 @@ internal sealed class FetchSession
 
     private readonly record struct Sent(Guid TopicId, long Offset, int Epoch, int MaxBytes);
 
-    /// <summary>Writes into a request what the broker is to look for now.</summary>
+    /// <summary>Fills a request with the changes to the partitions that are to be fetched.</summary>
     /// <param name="wanted">In the order in which they are served when not all fit into the answer.</param>
     public void Fill(FetchRequest request, IReadOnlyList<PartitionPosition> wanted, ClusterView view, int maxPartitionBytes)
     {
         var now = wanted.Select(position => (position.Partition, Now: StateOf(position, view, maxPartitionBytes))).ToList();
         if (now.Exists(one => _sent.TryGetValue(one.Partition, out var before) && before.TopicId != one.Now.TopicId))
         {
-            // A topic of the same name has taken the place of the old one.
+            // The topic was deleted and created again with the same name.
             Restart();
         }
 
@@ -37,7 +39,8 @@ internal sealed class FetchSession
         }
 
         var changed = now.Where(one => !_sent.TryGetValue(one.Partition, out var before) || before != one.Now).ToList();
-        var forgotten = _sent.Keys.Except(wanted.Select(position => position.Partition)).Select(partition => (Partition: partition, _sent[partition].TopicId)).ToList();
+        var forgotten = _sent.Keys.Except(wanted.Select(position => position.Partition))
+            .Select(partition => (Partition: partition, _sent[partition].TopicId)).ToList();
         foreach (var (partition, _) in forgotten)
         {
             _sent.Remove(partition);
@@ -60,7 +63,8 @@ internal sealed class FetchSession
                 [
                     .. topic.Select(one => new FetchRequest.FetchPartition
                     {
-                        Partition = one.Partition.Partition, FetchOffset = one.Now.Offset, CurrentLeaderEpoch = one.Now.Epoch, PartitionMaxBytes = one.Now.MaxBytes,
+                        Partition = one.Partition.Partition, FetchOffset = one.Now.Offset, CurrentLeaderEpoch = one.Now.Epoch,
+                        PartitionMaxBytes = one.Now.MaxBytes,
                     }),
                 ],
             }),
@@ -74,13 +78,16 @@ internal sealed class FetchSession
         ];
     }
 
-    /// <summary>Which topic a part of an answer is about; null where it was not asked for.</summary>
-    public string? TopicOf(FetchResponse.FetchableTopicResponse topic) => string.IsNullOrEmpty(topic.Topic) ? _names.GetValueOrDefault(topic.TopicId) : topic.Topic;
+    /// <summary>Which topic a part of an answer is about; null if it was not requested.</summary>
+    public string? TopicOf(FetchResponse.FetchableTopicResponse topic) =>
+        string.IsNullOrEmpty(topic.Topic) ? _names.GetValueOrDefault(topic.TopicId) : topic.Topic;
 
-    /// <summary>The broker has told the end of a partition; -1 where it cannot.</summary>
+    /// <summary>Records the end offset that the broker reported for a partition; -1 after an error.</summary>
     public void NoteEnd(TopicPartition partition, long offset) => _ends[partition] = offset;
 
-    /// <summary>The end of a partition as the broker told it last: it does not repeat what has not changed, also to a reader that has begun anew. -1 where it has not.</summary>
+    /// <summary>
+    /// The last end offset that the broker reported, or -1. It is kept because the broker does not repeat unchanged partitions, even after a seek.
+    /// </summary>
     public long EndOf(TopicPartition partition) => _ends.GetValueOrDefault(partition, -1);
 
     /// <summary>Notes the answer to the last request.</summary>
@@ -96,17 +103,21 @@ internal sealed class FetchSession
         }
         else
         {
-            // Brokers with too many sessions make none, and the next request names everything again. Epochs begin anew behind the last one, and 0 is that of a new session.
+            // Session id 0 means that the broker has no room for a session, so the next request is a full one. The epoch wraps to 1, because
+            // 0 starts a new session.
             (_id, _epoch) = (sessionId, sessionId == 0 ? First : _epoch == int.MaxValue ? 1 : _epoch + 1);
         }
     }
 
-    /// <summary>There was no answer: what the broker remembers is unknown. The next request ends the session and begins another.</summary>
+    /// <summary>
+    /// Call it when the broker's session state is unknown, as after a lost response. The next request closes the session and starts a new one.
+    /// </summary>
     public void Restart() => _epoch = First;
 
     private static Sent StateOf(PartitionPosition position, ClusterView view, int maxPartitionBytes)
     {
         var topic = view.Topics.GetValueOrDefault(position.Partition.Topic);
-        return new Sent(topic?.Id ?? Guid.Empty, position.FetchOffset, topic?.Find(position.Partition.Partition)?.LeaderEpoch ?? -1, maxPartitionBytes);
+        return new Sent(
+            topic?.Id ?? Guid.Empty, position.FetchOffset, topic?.Find(position.Partition.Partition)?.LeaderEpoch ?? -1, maxPartitionBytes);
     }
 }

@@ -5,12 +5,13 @@ namespace Milena.Client;
 
 internal delegate T RecordFunc<T>(in RecordBatchHeader header, in RecordView record, long offset);
 
-/// <summary>What one answer held of one partition, walked record by record.</summary>
-/// <param name="from">Records before this offset, which share a batch with it, are passed over.</param>
-/// <param name="aborted">For readers of committed records: what to skip; null for others.</param>
+/// <summary>Iterates over the records of one partition in a fetch response.</summary>
+/// <param name="from">Records below this offset are skipped. The first batch may contain some.</param>
+/// <param name="aborted">The aborted transactions to skip; null unless the consumer reads committed records only.</param>
 /// <param name="release">Gives the memory back.</param>
 internal sealed class FetchedRecords(
-    PartitionPosition position, ReadOnlyMemory<byte> batches, long from, IReadOnlyList<FetchResponse.AbortedTransaction>? aborted, bool checkCrcs, Action release)
+    PartitionPosition position, ReadOnlyMemory<byte> batches, long from, IReadOnlyList<FetchResponse.AbortedTransaction>? aborted,
+    bool checkCrcs, Action release)
 {
     private readonly HashSet<long> _abortedProducers = [];
     private readonly Queue<FetchResponse.AbortedTransaction> _aborted = new((aborted ?? []).OrderBy(transaction => transaction.FirstOffset));
@@ -26,16 +27,18 @@ internal sealed class FetchedRecords(
 
     public int Bytes { get; } = batches.Length;
 
-    /// <summary>The offset after everything that was walked.</summary>
+    /// <summary>The offset after the last record that was read or skipped.</summary>
     public long NextOffset { get; private set; } = from;
 
-    /// <summary>The epoch of the leader that wrote the batch walked last; -1 before the first.</summary>
+    /// <summary>The leader epoch of the last batch that was opened; -1 before the first.</summary>
     public int LeaderEpoch { get; private set; } = -1;
 
     /// <summary>Gives the next record to <paramref name="read"/>, which must not keep its bytes.</summary>
     /// <remarks>After any other exception, such as a lack of memory, the next call begins with the same record.</remarks>
     /// <returns>False at the end.</returns>
-    /// <exception cref="UnreadableRecordException">The batch is damaged; or what <paramref name="read"/> throws, and the next call goes on behind that record.</exception>
+    /// <exception cref="UnreadableRecordException">
+    /// The batch is damaged, or <paramref name="read"/> threw this exception. In the second case, the next call continues after that record.
+    /// </exception>
     public bool TryRead<T>(RecordFunc<T> read, out T result)
     {
         while (true)
@@ -86,7 +89,7 @@ internal sealed class FetchedRecords(
         NextOffset--;
     }
 
-    /// <summary>Counts what was read since the last call. Safe beside a reader.</summary>
+    /// <summary>Reports the records read since the last call to telemetry. May run concurrently with the reader.</summary>
     public void NoteConsumed()
     {
         if (Interlocked.Exchange(ref _read, 0) is > 0 and var read)
@@ -107,14 +110,14 @@ internal sealed class FetchedRecords(
     {
         if (_header.BatchLength > 0)
         {
-            // Compaction may have taken the last records.
+            // Advance to the end of the batch, because compaction may have removed its last records.
             NextOffset = Math.Max(NextOffset, _header.NextOffset);
         }
 
         (_records, _at) = (default, 0);
         _unpacked?.Dispose();
         _unpacked = null;
-        // A broker cuts the last batch where the answer is full.
+        // The last batch may be incomplete, because the broker cuts the response at its size limit.
         if (RecordBatchHeader.TryRead(_left.Span, out _header) != ErrorCode.None || _header.SizeInBytes > _left.Length)
         {
             _header = default;
@@ -158,7 +161,8 @@ internal sealed class FetchedRecords(
     }
 
     private UnreadableRecordException Damaged(string problem) =>
-        new(ErrorCode.CorruptMessage, position.Partition, Math.Max(NextOffset, _header.BaseOffset), Math.Max(NextOffset, _header.NextOffset), problem);
+        new(ErrorCode.CorruptMessage, position.Partition, Math.Max(NextOffset, _header.BaseOffset),
+            Math.Max(NextOffset, _header.NextOffset), problem);
 
     /// <summary>Whether a batch holds nothing for applications: a marker, or records of an aborted transaction.</summary>
     private bool IsHidden(ReadOnlySpan<byte> batch)

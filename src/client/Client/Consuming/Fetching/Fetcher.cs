@@ -3,17 +3,19 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Keeps records of the assigned partitions at hand: one request at a time for each broker, while the application reads what came before.</summary>
+/// <summary>
+/// Prefetches records of the assigned partitions while the application reads earlier ones. At most one request per broker is in flight.
+/// </summary>
 /// <remarks>
-/// This class says which broker is asked for what, and when; <see cref="PartitionFetch"/> does the asking. Its lock guards all positions. Whatever goes wrong beside the reader is
-/// either tried again or thrown by <see cref="Take"/>.
+/// This class decides which broker is asked for what, and when; <see cref="PartitionFetch"/> sends the requests. Its lock guards all positions.
+/// Errors in the background are either retried or thrown by <see cref="Take"/>.
 /// </remarks>
 internal sealed partial class Fetcher : IAsyncDisposable
 {
     // One answer is read while the next one comes.
     private const int MostWaiting = 2;
 
-    /// <summary>Stands for the group's coordinator, which is asked where the group was.</summary>
+    /// <summary>A pseudo broker id for the group coordinator, from which committed offsets are fetched.</summary>
     private const int Group = -2;
     private const int Nobody = -1;
 
@@ -36,7 +38,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
     /// <param name="committed">Asks the group for offsets; null without a group.</param>
     /// <param name="news">Called when there is something to take.</param>
     public Fetcher(
-        ClusterLink cluster, ConsumerOptions options, int lane, Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<GroupOffsets.Found>>? committed, Action news)
+        ClusterLink cluster, ConsumerOptions options, int lane,
+        Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<GroupOffsets.Found>>? committed, Action news)
     {
         (_cluster, _options, _news) = (cluster, options, news);
         _stopping = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
@@ -44,14 +47,14 @@ internal sealed partial class Fetcher : IAsyncDisposable
         _fetch = new PartitionFetch(cluster, options, lane, this, committed, _stopping.Token);
     }
 
-    /// <summary>What cannot be tried again by itself. Its partitions wait until the application has heard of it.</summary>
+    /// <summary>An error that is not retried automatically. Its partitions are not fetched until it has been thrown to the application.</summary>
     private sealed record Failure(IReadOnlyList<PartitionPosition> Positions, Exception Error);
 
     public IReadOnlyCollection<PartitionPosition> Positions => Volatile.Read(ref _positions).Values;
 
     public PartitionPosition? Find(TopicPartition partition) => Volatile.Read(ref _positions).GetValueOrDefault(partition);
 
-    /// <summary>Reads from these positions too. One that is there for the same partition is dropped, with what was fetched for it.</summary>
+    /// <summary>Adds positions. An existing position for the same partition is dropped, together with its fetched records.</summary>
     public void Set(IEnumerable<PartitionPosition> positions) => Change(changed =>
     {
         foreach (var position in positions)
@@ -65,7 +68,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
     });
 
-    /// <summary>Reads on from another position, unless the application has gone elsewhere meanwhile, or the group has taken the partition.</summary>
+    /// <summary>Replaces a position, unless a seek or a revocation has dropped it meanwhile.</summary>
     public void Replace(PartitionPosition before, PartitionPosition after) => Change(changed =>
     {
         if (!before.IsDropped)
@@ -87,9 +90,11 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
     });
 
-    /// <summary>What was fetched first, is not taken yet, and belongs to a partition that is not paused.</summary>
-    /// <param name="tellsFailures">False leaves them for the next call, and gives nothing before it: where records always lie ready, the application would not hear of them.</param>
-    /// <exception cref="ClientException">A partition cannot be read on.</exception>
+    /// <summary>Takes the oldest fetched records of a partition that is not paused.</summary>
+    /// <param name="tellsFailures">
+    /// If false, a pending failure is left for a later call and null is returned. Returning records instead could delay the failure forever.
+    /// </param>
+    /// <exception cref="ClientException">A partition has an error that stops reading.</exception>
     public FetchedRecords? Take(bool tellsFailures)
     {
         lock (_lock)
@@ -128,7 +133,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
     }
 
-    /// <summary>The partition was paused: the rest is read first when it goes on.</summary>
+    /// <summary>Puts back the unread records of a partition that was paused. They are read first when it resumes.</summary>
     public void PutBack(FetchedRecords fetched)
     {
         lock (_lock)
@@ -143,13 +148,13 @@ internal sealed partial class Fetcher : IAsyncDisposable
         fetched.Release();
     }
 
-    /// <summary>The application has read an answer to its end, or leaves the rest.</summary>
+    /// <summary>Call it when the application has read all these records, or abandons the rest.</summary>
     public void Done(FetchedRecords fetched)
     {
         bool hasRoom;
         lock (_lock)
         {
-            // A partition with less waiting has been asked for already.
+            // Fetch only if a limit held this partition back. Otherwise its next fetch has already been sent.
             hasRoom = fetched.Position.Waiting-- >= MostWaiting || fetched.Position.Stage != PositionStage.Known || _isFull;
         }
 
@@ -160,7 +165,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
     }
 
-    /// <summary>Takes what a broker sent, unless the application has gone elsewhere meanwhile.</summary>
+    /// <summary>Queues fetched records, unless their position was dropped meanwhile.</summary>
     /// <returns>False when it is not kept.</returns>
     public bool TryAdd(FetchedRecords fetched, long nextOffset, int leaderEpoch)
     {
@@ -179,7 +184,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
     }
 
-    /// <summary>Does something to positions while nobody else changes them.</summary>
+    /// <summary>Changes positions under the fetcher's lock.</summary>
     public void Locked(Action change)
     {
         lock (_lock)
@@ -188,7 +193,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
     }
 
-    /// <summary>Tells the application. The partitions wait until it has heard it.</summary>
+    /// <summary>Queues an error for the application. The partitions are not fetched until it has been thrown.</summary>
     public void Fail(IReadOnlyList<PartitionPosition> positions, Exception error)
     {
         lock (_lock)
@@ -204,7 +209,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         _news();
     }
 
-    /// <summary>Asks each broker for what there is room for, unless it has been asked already.</summary>
+    /// <summary>Sends a fetch to each broker that has none in flight, as far as there is room for the records.</summary>
     public void Fetch()
     {
         lock (_lock)
@@ -260,7 +265,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         Fetch();
     }
 
-    /// <summary>What may be asked of brokers that are not busy.</summary>
+    /// <summary>The partitions to fetch now, by broker, for brokers without a request in flight.</summary>
     private Dictionary<int, List<PartitionPosition>> Wanted()
     {
         var now = _cluster.Options.Time.GetTimestamp();
@@ -276,7 +281,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
 
             if (position.Waiting >= MostWaiting || (position.Waiting > 0 && position.Stage != PositionStage.Known))
             {
-                // Without it the broker might wait for others to have records, and the application for this one.
+                // Skip the whole broker. A fetch without this partition could wait for records of other partitions, while the
+                // application waits for this one.
                 full.Add(broker);
             }
             else if (position.PausedUntil <= now)
@@ -304,7 +310,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
             return Group;
         }
 
-        return position.Stage == PositionStage.Known && position.Follower >= 0 && position.FollowerUntil > now && view.Brokers.ContainsKey(position.Follower)
+        return position.Stage == PositionStage.Known && position.Follower >= 0 && position.FollowerUntil > now
+            && view.Brokers.ContainsKey(position.Follower)
             ? position.Follower
             : view.Topics.GetValueOrDefault(position.Partition.Topic)?.Find(position.Partition.Partition)?.Leader ?? Nobody;
     }
@@ -343,7 +350,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // Nobody waits for this task: the reader has to hear of it, whatever it is.
+            // Nothing awaits this task, so every error must be passed to the reader.
             Fail(positions, e);
         }
 
@@ -358,7 +365,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
     }
 
-    private long After(TimeSpan pause) => _cluster.Options.Time.GetTimestamp() + (long)(pause.TotalSeconds * _cluster.Options.Time.TimestampFrequency);
+    private long After(TimeSpan pause) =>
+        _cluster.Options.Time.GetTimestamp() + (long)(pause.TotalSeconds * _cluster.Options.Time.TimestampFrequency);
 
     private void Answered(int broker, List<PartitionPosition> positions, TimeSpan pause)
     {
@@ -383,7 +391,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         Fetch();
     }
 
-    /// <summary>Comes back when the first pause is over.</summary>
+    /// <summary>Schedules another fetch for the end of the earliest backoff.</summary>
     private void FetchAgainAt(long timestamp)
     {
         if (timestamp < _againAt)
@@ -396,7 +404,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
     private async Task FetchAgainAsync(long timestamp)
     {
         var time = _cluster.Options.Time;
-        // Timers count whole milliseconds, and one that fires too early would be the last.
+        // Add a millisecond: timers count whole milliseconds, and if this one fired too early, no further timer would be set.
         var pause = time.GetElapsedTime(time.GetTimestamp(), timestamp) + TimeSpan.FromMilliseconds(1);
         await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, time, CancellationToken.None).ConfigureAwait(false);
         lock (_lock)
@@ -415,7 +423,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException || Errors.IsLostConnection(e))
         {
-            // The next attempt to fetch tells.
+            // The next fetch attempt reports the problem.
         }
     }
 

@@ -3,7 +3,7 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <param name="Offset">-1 where no record is as late.</param>
+/// <param name="Offset">-1 if no record is at or after the requested time.</param>
 /// <param name="Timestamp">That of the record, in UTC milliseconds since 1970; -1 for none.</param>
 /// <param name="LeaderEpoch">-1 where unknown.</param>
 internal readonly record struct QueriedOffset(ErrorCode Error, long Offset, long Timestamp, int LeaderEpoch);
@@ -14,7 +14,7 @@ internal static class OffsetQuery
     public const long End = -1;
     public const long Start = -2;
 
-    /// <summary>Asks whoever leads each partition, until all have answered.</summary>
+    /// <summary>Asks the leader of each partition, and retries until all have answered.</summary>
     /// <param name="timestamps">UTC milliseconds since 1970, or one of the constants.</param>
     /// <exception cref="ClientException">A partition is refused, or its leader does not answer in time.</exception>
     public static async Task<Dictionary<TopicPartition, QueriedOffset>> AskAllAsync(
@@ -32,7 +32,8 @@ internal static class OffsetQuery
 
             ClientException? problem = null;
             var open = timestamps.Where(one => !found.ContainsKey(one.Key));
-            foreach (var leader in open.GroupBy(one => cluster.View.Topics.GetValueOrDefault(one.Key.Topic)?.Find(one.Key.Partition)?.Leader ?? -1).ToList())
+            foreach (var leader in open.GroupBy(
+                one => cluster.View.Topics.GetValueOrDefault(one.Key.Topic)?.Find(one.Key.Partition)?.Leader ?? -1).ToList())
             {
                 try
                 {
@@ -86,17 +87,19 @@ internal static class OffsetQuery
                 .. timestamps.GroupBy(one => one.Key.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
                 {
                     Name = topic.Key,
-                    Partitions = [.. topic.Select(one => new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = one.Key.Partition, Timestamp = one.Value })],
+                    Partitions = [.. topic.Select(
+                        one => new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = one.Key.Partition, Timestamp = one.Value })],
                 }),
             ],
         };
-        using var answer = await cluster.AskAsync<ListOffsetsResponse>(leader, ConnectionUse.Calls, ApiKey.ListOffsets, request, cancellation).ConfigureAwait(false);
+        using var answer = await cluster.AskAsync<ListOffsetsResponse>(
+            leader, ConnectionUse.Calls, ApiKey.ListOffsets, request, cancellation).ConfigureAwait(false);
         return answer.Message.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic.Name, partition))).ToDictionary(
             one => new TopicPartition(one.Name, one.partition.PartitionIndex),
             one => new QueriedOffset(one.partition.ErrorCode, one.partition.Offset, one.partition.Timestamp, one.partition.LeaderEpoch));
     }
 
-    /// <summary>Asks a leader where the epochs end that partitions were last read in (KIP-320).</summary>
+    /// <summary>Asks a leader for the end offset of the epoch in which each partition was last read (KIP-320).</summary>
     /// <param name="epochs">The epoch of the last record read, and the leader's epoch as this client knows it.</param>
     /// <returns>The end offset, -1 where the leader does not know the epoch.</returns>
     public static async Task<Dictionary<TopicPartition, QueriedOffset>> AskEndsAsync(
@@ -120,7 +123,8 @@ internal static class OffsetQuery
                 }),
             ],
         };
-        using var answer = await cluster.AskAsync<OffsetForLeaderEpochResponse>(leader, ConnectionUse.Calls, ApiKey.OffsetForLeaderEpoch, request, cancellation).ConfigureAwait(false);
+        using var answer = await cluster.AskAsync<OffsetForLeaderEpochResponse>(
+            leader, ConnectionUse.Calls, ApiKey.OffsetForLeaderEpoch, request, cancellation).ConfigureAwait(false);
         return answer.Message.Topics.SelectMany(topic => topic.Partitions.Select(partition => (topic.Topic, partition))).ToDictionary(
             one => new TopicPartition(one.Topic, one.partition.Partition),
             one => new QueriedOffset(one.partition.ErrorCode, one.partition.EndOffset, -1, one.partition.LeaderEpoch));

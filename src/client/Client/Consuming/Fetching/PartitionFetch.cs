@@ -4,15 +4,16 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Asks one broker for what a consumer needs next of some partitions: an offset to begin at, whether it is still good, and records.</summary>
+/// <summary>Sends a consumer's requests to one broker: looks up start offsets, checks positions for log truncation, and fetches records.</summary>
 internal sealed partial class PartitionFetch(
-    ClusterLink cluster, ConsumerOptions options, int lane, Fetcher fetcher, Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<GroupOffsets.Found>>? committed,
+    ClusterLink cluster, ConsumerOptions options, int lane, Fetcher fetcher,
+    Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<GroupOffsets.Found>>? committed,
     CancellationToken stopping)
 {
     private readonly System.Collections.Concurrent.ConcurrentDictionary<int, FetchSession> _sessions = new();
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
 
-    /// <summary>Asks the group where it was. Where it was nowhere, the options say where to begin.</summary>
+    /// <summary>Fetches the group's committed offsets. Partitions without one start as the offset reset option says.</summary>
     /// <returns>Whether newer metadata is needed.</returns>
     public async Task<bool> FindCommittedAsync(List<PartitionPosition> positions)
     {
@@ -30,7 +31,8 @@ internal sealed partial class PartitionFetch(
             }
             else if (found is not null && !found.Topics.Contains(position.Partition.Topic))
             {
-                // The group was not asked for it. Should the topic be there after all, it goes on where the group was.
+                // The topic seemed deleted, so its offset was not requested. Do not reset: if the topic exists after all, it must resume
+                // at the committed offset.
                 needsView = true;
             }
             else
@@ -45,7 +47,8 @@ internal sealed partial class PartitionFetch(
     /// <returns>Whether newer metadata is needed.</returns>
     public async Task<bool> AskAsync(int broker, List<PartitionPosition> positions)
     {
-        var needsView = await FindOffsetsAsync(broker, [.. positions.Where(position => position.Stage == PositionStage.Timestamp)]).ConfigureAwait(false);
+        var needsView = await FindOffsetsAsync(
+            broker, [.. positions.Where(position => position.Stage == PositionStage.Timestamp)]).ConfigureAwait(false);
         needsView |= await CheckEpochsAsync(broker, positions).ConfigureAwait(false);
         var ready = positions.Where(position => position is { Stage: PositionStage.Known, IsDropped: false, PausedUntil: < long.MaxValue }).ToList();
         return ready.Count > 0 && !needsView ? await FetchAsync(broker, ready).ConfigureAwait(false) : needsView;
@@ -68,12 +71,12 @@ internal sealed partial class PartitionFetch(
                 }
                 else if (answer.Offset >= 0)
                 {
-                    // The epoch is that of the record at the offset, not of the one before: only a leader that was cut further back would notice.
+                    // Ignore the reported epoch: it is that of the record at the offset, but a position holds the epoch of the preceding record.
                     fetcher.Locked(() => position.Found(answer.Offset, -1));
                 }
                 else
                 {
-                    // No record is as late: the next one that comes is.
+                    // No record is at or after the timestamp, so start at the end of the log.
                     open[position.Partition] = OffsetQuery.End;
                 }
             }
@@ -82,7 +85,10 @@ internal sealed partial class PartitionFetch(
         return needsView;
     }
 
-    /// <summary>A new leader may lack records that were read from the old one: then its log ends before this consumer's offset, or soon will have others there (KIP-320).</summary>
+    /// <summary>
+    /// Detects log truncation (KIP-320). A new leader may lack records that were read from the old leader: its log then ends below this consumer's
+    /// offset, or will get different records there.
+    /// </summary>
     private async Task<bool> CheckEpochsAsync(int broker, List<PartitionPosition> positions)
     {
         var view = cluster.View;
@@ -132,11 +138,12 @@ internal sealed partial class PartitionFetch(
         Truncated(_logger, position.Partition, position.FetchOffset, end.Offset);
         if (end.Offset < 0 || options.OffsetReset == OffsetReset.None)
         {
-            Reset(position, position.FetchOffset, end.Offset < 0 ? null : end.Offset, $"The log of {position.Partition} was cut before offset {position.FetchOffset}");
+            Reset(position, position.FetchOffset, end.Offset < 0 ? null : end.Offset,
+                $"The log of {position.Partition} was cut before offset {position.FetchOffset}");
         }
         else
         {
-            // The application may not have come to the cut yet. What lies before it is fetched again.
+            // The application may not have reached the truncation point yet. The records up to that point are then fetched again.
             fetcher.Replace(position, PartitionPosition.InPlaceOf(position, position.ReturnedOffset < end.Offset
                 ? new CommittedOffset(position.ReturnedOffset, LeaderEpoch: position.ReturnedEpoch)
                 : new CommittedOffset(end.Offset, LeaderEpoch: end.LeaderEpoch)));
@@ -159,12 +166,13 @@ internal sealed partial class PartitionFetch(
         try
         {
             answer = new SharedAnswer(await cluster.AskAsync<FetchResponse>(
-                broker, ConnectionUse.Fetching, ApiKey.Fetch, request, stopping, cluster.Options.RequestTimeout + options.MaxWait, lane).ConfigureAwait(false));
+                broker, ConnectionUse.Fetching, ApiKey.Fetch, request, stopping, cluster.Options.RequestTimeout + options.MaxWait,
+                lane).ConfigureAwait(false));
         }
         catch
         {
             session.Restart();
-            // A follower that cannot be reached is no better than the leader.
+            // The broker may be an unreachable follower, so fall back to the leader.
             fetcher.Locked(() => positions.ForEach(position => position.Follower = -1));
             throw;
         }
@@ -180,7 +188,9 @@ internal sealed partial class PartitionFetch(
         }
     }
 
-    /// <summary>A session that the broker no longer knows is begun anew at once.</summary>
+    /// <summary>
+    /// Whether a fetch session error needs newer metadata. A session that the broker no longer knows is restarted at once, without it.
+    /// </summary>
     private static bool IsNews(ErrorCode code, int broker) => code switch
     {
         ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch => false,
@@ -199,7 +209,8 @@ internal sealed partial class PartitionFetch(
             {
                 if (name is not null && asked.TryGetValue(new TopicPartition(name, partition.PartitionIndex), out var position))
                 {
-                    session.NoteEnd(position.Partition, partition.ErrorCode != ErrorCode.None ? -1 : options.ReadCommitted ? partition.LastStableOffset : partition.HighWatermark);
+                    session.NoteEnd(position.Partition,
+                        partition.ErrorCode != ErrorCode.None ? -1 : options.ReadCommitted ? partition.LastStableOffset : partition.HighWatermark);
                     needsView |= Take(position, partition, answer);
                 }
             }
@@ -226,7 +237,8 @@ internal sealed partial class PartitionFetch(
             fetcher.Locked(() =>
             {
                 var time = cluster.Options.Time;
-                (position.Follower, position.FollowerUntil) = (partition.PreferredReadReplica, time.GetTimestamp() + (long)(cluster.Options.MetadataMaxAge.TotalSeconds * time.TimestampFrequency));
+                (position.Follower, position.FollowerUntil) = (partition.PreferredReadReplica,
+                    time.GetTimestamp() + (long)(cluster.Options.MetadataMaxAge.TotalSeconds * time.TimestampFrequency));
             });
         }
 
@@ -240,12 +252,14 @@ internal sealed partial class PartitionFetch(
         if (next == position.FetchOffset)
         {
             fetcher.Fail([position], new UnreadableRecordException(
-                ErrorCode.CorruptMessage, position.Partition, next, next + 1, $"the broker sent {batches.Length} bytes in which there is no whole batch of the current format."));
+                ErrorCode.CorruptMessage, position.Partition, next, next + 1,
+                $"the broker sent {batches.Length} bytes in which there is no whole batch of the current format."));
             return false;
         }
 
         answer.Keep();
-        var fetched = new FetchedRecords(position, batches, position.FetchOffset, options.ReadCommitted ? partition.AbortedTransactions : null, options.CheckCrcs, answer.Release);
+        var fetched = new FetchedRecords(
+            position, batches, position.FetchOffset, options.ReadCommitted ? partition.AbortedTransactions : null, options.CheckCrcs, answer.Release);
         if (!fetcher.TryAdd(fetched, next, epoch))
         {
             answer.Release();
@@ -262,7 +276,7 @@ internal sealed partial class PartitionFetch(
         switch (code)
         {
             case ErrorCode.OffsetOutOfRange when wasFollower:
-                // It may only lag: the leader knows.
+                // The follower may just be lagging, so ask the leader before resetting the offset.
                 return false;
             case ErrorCode.OffsetOutOfRange:
                 Reset(position, position.FetchOffset, null, $"{position.Partition} has no offset {position.FetchOffset}");
@@ -286,7 +300,8 @@ internal sealed partial class PartitionFetch(
         }
         else
         {
-            fetcher.Fail([position], new OffsetLostException(position.Partition, offset, endOffset, $"{reason}, and {nameof(ConsumerOptions.OffsetReset)} is {OffsetReset.None}."));
+            fetcher.Fail([position], new OffsetLostException(position.Partition, offset, endOffset,
+                $"{reason}, and {nameof(ConsumerOptions.OffsetReset)} is {OffsetReset.None}."));
         }
     }
 
@@ -303,7 +318,8 @@ internal sealed partial class PartitionFetch(
         return (from, epoch);
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Partition}: records from offset {EndOffset} on were lost with their leader, this consumer had come to {Offset}")]
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "{Partition}: records from offset {EndOffset} on were lost with their leader, this consumer had come to {Offset}")]
     private static partial void Truncated(ILogger logger, TopicPartition partition, long offset, long endOffset);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "{Reason}, so reading begins at {Reset}")]

@@ -11,11 +11,13 @@ internal enum PositionStage
     /// <summary>Which offset belongs to <see cref="PartitionPosition.Timestamp"/>.</summary>
     Timestamp,
 
-    /// <summary>Nothing: the offset stands.</summary>
+    /// <summary>Nothing: the offset is known.</summary>
     Known,
 }
 
-/// <summary>How far one partition is fetched, and how far read. A seek puts a new one in its place, so that what was fetched for the old one counts no more.</summary>
+/// <summary>
+/// How far one partition has been fetched and read. A seek replaces the object, which invalidates the records fetched for the old one.
+/// </summary>
 internal sealed class PartitionPosition
 {
     private volatile bool _isPaused;
@@ -25,7 +27,7 @@ internal sealed class PartitionPosition
 
     public TopicPartition Partition { get; }
 
-    /// <summary>Written under the fetcher's lock, as everything down to <see cref="EndOffset"/>.</summary>
+    /// <summary>Written under the fetcher's lock, like all properties down to <see cref="EndOffset"/>.</summary>
     public PositionStage Stage { get; private set; }
 
     /// <summary>UTC milliseconds since 1970, or a constant of <see cref="OffsetQuery"/>.</summary>
@@ -37,7 +39,7 @@ internal sealed class PartitionPosition
     /// <summary>The epoch of the leader that wrote the last batch before <see cref="FetchOffset"/>; -1 where unknown.</summary>
     public int FetchedEpoch { get; set; } = -1;
 
-    /// <summary>The epoch of the leader that <see cref="FetchOffset"/> was last known to be good for.</summary>
+    /// <summary>The leader epoch for which <see cref="FetchOffset"/> was last validated.</summary>
     public int CheckedEpoch { get; set; } = -1;
 
     /// <summary>A follower in this client's rack that is read from instead of the leader; -1 for none.</summary>
@@ -46,45 +48,47 @@ internal sealed class PartitionPosition
     /// <summary>The timestamp at which the leader is asked again which follower to read from.</summary>
     public long FollowerUntil { get; set; }
 
-    /// <summary>Whether a request for it is under way.</summary>
+    /// <summary>Whether a request for this partition is in flight.</summary>
     public bool IsAsked { get; set; }
 
-    /// <summary>Answers that the application has not read to their end.</summary>
+    /// <summary>The number of fetch responses that the application has not finished reading.</summary>
     public int Waiting { get; set; }
 
-    /// <summary>Not asked for before that timestamp, after an error.</summary>
+    /// <summary>After an error, the partition is not fetched before this timestamp.</summary>
     public long PausedUntil { get; set; } = long.MinValue;
 
-    /// <summary>When it last had records, as a count of answers: others go first then.</summary>
+    /// <summary>
+    /// A sequence number of the partition's last fetched records. Partitions with lower numbers come first in a request, for fairness.
+    /// </summary>
     public long Turn { get; set; }
 
     /// <summary>The end of what readers may see, as of the last answer; -1 before it.</summary>
     public long EndOffset { get; set; } = -1;
 
-    /// <summary>The next offset that the application has not had; -1 while it is unknown.</summary>
+    /// <summary>The next offset to return to the application; -1 while it is unknown.</summary>
     public long ReturnedOffset { get; set; } = -1;
 
     public int ReturnedEpoch { get; set; } = -1;
 
-    /// <summary>The next offset that the application has not processed: it follows when the application comes for more.</summary>
+    /// <summary>The next offset that the application has not processed. It catches up when the application asks for more records.</summary>
     public long ProcessedOffset { get; private set; } = -1;
 
     public int ProcessedEpoch { get; private set; } = -1;
 
-    /// <summary>Whether the application has records of it that no transaction has the position of.</summary>
+    /// <summary>Whether records were returned to the application since the position was last added to a transaction.</summary>
     public bool HasGiven { get; set; }
 
-    /// <summary>What the group knows; -1 for nothing.</summary>
+    /// <summary>The group's committed offset; -1 for none.</summary>
     public long CommittedOffset { get; set; } = -1;
 
-    /// <summary>What was fetched is kept while it lasts.</summary>
+    /// <summary>Fetched records are kept while the partition is paused.</summary>
     public bool IsPaused
     {
         get => _isPaused;
         set => _isPaused = value;
     }
 
-    /// <summary>Whether another one has taken its place, or the partition is no longer read.</summary>
+    /// <summary>Whether this position was replaced, or the partition is no longer read.</summary>
     public bool IsDropped
     {
         get => _isDropped;
@@ -102,7 +106,7 @@ internal sealed class PartitionPosition
         return position;
     }
 
-    /// <summary>Takes the place of one of which the application may have records in hand: those do not count as processed by that.</summary>
+    /// <summary>Creates a replacement for a position. Records that were returned but not processed yet still count as unprocessed.</summary>
     public static PartitionPosition InPlaceOf(PartitionPosition before, CommittedOffset offset)
     {
         var position = At(before.Partition, offset);
@@ -117,7 +121,7 @@ internal sealed class PartitionPosition
 
     public void Found(long offset, int epoch)
     {
-        // Records that the application has in hand do not count as processed because a new offset had to be found behind them.
+        // Move the processed offset only if no returned record is unprocessed. An offset reset must not mark such records as processed.
         if (ProcessedOffset == ReturnedOffset)
         {
             (ProcessedOffset, ProcessedEpoch) = (offset, epoch);
@@ -129,7 +133,7 @@ internal sealed class PartitionPosition
         Stage = PositionStage.Known;
     }
 
-    /// <summary>An offset has to be found anew.</summary>
+    /// <summary>Invalidates the offset, so that it is looked up by timestamp.</summary>
     public void Lose(long timestamp) => (Stage, Timestamp, Follower) = (PositionStage.Timestamp, timestamp, -1);
 
     public void Processed() => (ProcessedOffset, ProcessedEpoch) = (ReturnedOffset, ReturnedEpoch);

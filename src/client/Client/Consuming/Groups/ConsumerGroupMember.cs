@@ -4,11 +4,15 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>This consumer's place in a group of the newer protocol (KIP-848): the coordinator shares out, and tells each member in the answers to its heartbeats.</summary>
+/// <summary>
+/// Membership in a group of the newer protocol (KIP-848). The coordinator computes the assignments, and sends them in heartbeat responses.
+/// </summary>
 /// <remarks>
-/// Nobody waits for anybody. The member gives up what the coordinator wants for others, says so, and gets what others have given up. Its epoch says which assignment it has come to.
+/// Members do not wait for each other. A member revokes the partitions that the coordinator wants to move, reports that, and receives partitions that
+/// other members have revoked. The member epoch identifies the assignment that it has reached.
 /// </remarks>
-internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoordinator coordinator, ConsumerOptions options, ReaderPulse pulse, Action news) : IGroupMember
+internal sealed partial class ConsumerGroupMember(
+    ClusterLink cluster, GroupCoordinator coordinator, ConsumerOptions options, ReaderPulse pulse, Action news) : IGroupMember
 {
     private const int Joining = 0;
     private const int Leaving = -1;
@@ -25,7 +29,7 @@ internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoor
     private volatile bool _mustJoin = true;
     private volatile bool _isLost;
 
-    /// <summary>Whether the group may have this member. It does from the first heartbeat on, whose answer need not have come.</summary>
+    /// <summary>Whether the group may know this member. True from the first heartbeat on, even if its response has not arrived.</summary>
     private volatile bool _mayBelong;
     private Task _heartbeats = Task.CompletedTask;
 
@@ -55,12 +59,12 @@ internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoor
             await Task.WhenAny(target, _heartbeats).WaitAsync(_leaving.Token).ConfigureAwait(false);
             if (!target.IsCompleted)
             {
-                // The group has put this member out, and without heartbeats no share comes any more: the next round begins anew.
+                // The group has removed this member. Heartbeats have stopped, so no assignment will arrive: join again in the next round.
                 (_isLost, _mustJoin) = (true, true);
                 return null;
             }
 
-            // What the coordinator said before it heard of other topics is out of date.
+            // Drop topics that are no longer subscribed: the assignment may be older than the last subscription change.
             return [.. (await target.ConfigureAwait(false)).Where(partition => topics.Contains(partition.Topic))];
         }
         catch
@@ -71,7 +75,7 @@ internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoor
         }
     }
 
-    /// <summary>The coordinator shares out, and knows by itself when to.</summary>
+    /// <summary>Does nothing, because the coordinator decides when to rebalance.</summary>
     public void Rejoin()
     {
     }
@@ -91,7 +95,9 @@ internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoor
 
     private static TaskCompletionSource<IReadOnlyCollection<TopicPartition>> New() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Says what is new until the member is lost or leaves. What the group refuses for good is thrown by <see cref="JoinAsync"/>.</summary>
+    /// <summary>
+    /// Sends heartbeats with the changed fields until the member is removed or leaves. Permanent errors are thrown by <see cref="JoinAsync"/>.
+    /// </summary>
     private async Task BeatAsync()
     {
         var stopping = _leaving.Token;
@@ -115,7 +121,8 @@ internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoor
 
                 var now = new Told(_topics, _owned);
                 _mayBelong = true;
-                using var answer = await coordinator.AskAsync<ConsumerGroupHeartbeatResponse>(ConnectionUse.Group, ApiKey.ConsumerGroupHeartbeat, RequestOf(now, told), stopping).ConfigureAwait(false);
+                using var answer = await coordinator.AskAsync<ConsumerGroupHeartbeatResponse>(
+                    ConnectionUse.Group, ApiKey.ConsumerGroupHeartbeat, RequestOf(now, told), stopping).ConfigureAwait(false);
                 if (answer.Message.ErrorCode is ErrorCode.FencedMemberEpoch or ErrorCode.UnknownMemberId)
                 {
                     Lose();
@@ -127,13 +134,13 @@ internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoor
                 (told, attempt, every) = (now, 0, TimeSpan.FromMilliseconds(answer.Message.HeartbeatIntervalMs));
                 if (answer.Message.Assignment is { } assignment && !await TryTakeAsync(assignment, stopping).ConfigureAwait(false))
                 {
-                    // A member that tells everything is told everything.
+                    // Send a full heartbeat next, because the coordinator answers it with the full assignment.
                     (told, every) = (default, cluster.Options.RetryBackoffMax);
                 }
             }
             catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
             {
-                // The coordinator may have heard it or not: it is told everything again.
+                // The coordinator may or may not have received the heartbeat, so send all fields again.
                 coordinator.Forget();
                 Retried(_logger, coordinator.Group, e.Message);
                 (told, every) = (default, cluster.Backoff.After(++attempt));
@@ -169,10 +176,12 @@ internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoor
             SubscribedTopicNames = ReferenceEquals(now.Topics, before.Topics) ? null : [.. now.Topics!],
             TopicPartitions = ReferenceEquals(now.Owned, before.Owned)
                 ? null
-                : [.. (epoch == Joining ? [] : now.Owned!).GroupBy(partition => partition.Topic).Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsStruct
-                {
-                    TopicId = cluster.View.Topics.GetValueOrDefault(topic.Key)?.Id ?? Guid.Empty, Partitions = [.. topic.Select(partition => partition.Partition)],
-                })],
+                : [.. (epoch == Joining ? [] : now.Owned!).GroupBy(partition => partition.Topic).Select(
+                    topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsStruct
+                    {
+                        TopicId = cluster.View.Topics.GetValueOrDefault(topic.Key)?.Id ?? Guid.Empty,
+                        Partitions = [.. topic.Select(partition => partition.Partition)],
+                    })],
         };
     }
 
@@ -190,7 +199,8 @@ internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoor
             }
         }
 
-        var target = assignment.TopicPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(names[topic.TopicId], partition))).ToList();
+        var target = assignment.TopicPartitions.SelectMany(
+            topic => topic.Partitions.Select(partition => new TopicPartition(names[topic.TopicId], partition))).ToList();
         Assigned(_logger, coordinator.Group, _place.Generation, string.Join(", ", target));
         if (!_target.TrySetResult(target))
         {
@@ -204,17 +214,19 @@ internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoor
         return true;
     }
 
-    private Dictionary<Guid, string> NamesOf() => cluster.View.Topics.Values.Where(topic => topic.Id != Guid.Empty).ToDictionary(topic => topic.Id, topic => topic.Name);
+    private Dictionary<Guid, string> NamesOf() =>
+        cluster.View.Topics.Values.Where(topic => topic.Id != Guid.Empty).ToDictionary(topic => topic.Id, topic => topic.Name);
 
     private void Check(ConsumerGroupHeartbeatResponse answer)
     {
         if (answer.ErrorCode != ErrorCode.None)
         {
-            throw new ClientException(answer.ErrorCode, $"The group '{coordinator.Group}' refuses this member: {answer.ErrorMessage ?? answer.ErrorCode.ToString()}");
+            throw new ClientException(
+                answer.ErrorCode, $"The group '{coordinator.Group}' refuses this member: {answer.ErrorMessage ?? answer.ErrorCode.ToString()}");
         }
     }
 
-    /// <summary>Others may read its partitions already.</summary>
+    /// <summary>Marks the member as removed from the group. Other members may already read its partitions.</summary>
     private void Lose()
     {
         (_place, _mayBelong) = (GroupPlace.None, false);
@@ -243,10 +255,18 @@ internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoor
         (_place, _mayBelong) = (GroupPlace.None, false);
         try
         {
-            var request = new ConsumerGroupHeartbeatRequest { GroupId = coordinator.Group, MemberId = _id, MemberEpoch = epoch, InstanceId = options.InstanceId };
-            using var answer = await coordinator.AskAsync<ConsumerGroupHeartbeatResponse>(ConnectionUse.Group, ApiKey.ConsumerGroupHeartbeat, request, patience.Token).ConfigureAwait(false);
+            var request = new ConsumerGroupHeartbeatRequest
+            {
+                GroupId = coordinator.Group,
+                MemberId = _id,
+                MemberEpoch = epoch,
+                InstanceId = options.InstanceId
+            };
+            using var answer = await coordinator.AskAsync<ConsumerGroupHeartbeatResponse>(
+                ConnectionUse.Group, ApiKey.ConsumerGroupHeartbeat, request, patience.Token).ConfigureAwait(false);
         }
-        catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException or OperationCanceledException or ObjectDisposedException or NotSupportedException)
+        catch (Exception e) when (Errors.IsLostConnection(e)
+            || e is ClientException or OperationCanceledException or ObjectDisposedException or NotSupportedException)
         {
             Retried(_logger, coordinator.Group, e.Message);
         }
@@ -258,6 +278,7 @@ internal sealed partial class ConsumerGroupMember(ClusterLink cluster, GroupCoor
     [LoggerMessage(Level = LogLevel.Debug, Message = "Group {Group}: {Reason}")]
     private static partial void Retried(ILogger logger, string group, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Group {Group}: no record was asked for within {MaxPollInterval}, so this member leaves until the next one is")]
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "Group {Group}: no record was asked for within {MaxPollInterval}, so this member leaves until the next one is")]
     private static partial void TooSlow(ILogger logger, string group, TimeSpan maxPollInterval);
 }

@@ -3,28 +3,31 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Finds the broker that coordinates a group, or a transactional id, and asks it. It may move at any time.</summary>
+/// <summary>Finds the coordinator of a group or transactional id, and sends requests to it. The coordinator may change at any time.</summary>
 internal sealed class GroupCoordinator(ClusterLink cluster, string group, int lane, CoordinatorKind kind = CoordinatorKind.Group)
 {
     private const int Unknown = -1;
     private volatile int _broker = Unknown;
 
-    /// <summary>How long a consumer that is closed waits for a coordinator that has not answered it yet. Brokers do that at once, and a machine that is gone never does.</summary>
+    /// <summary>
+    /// How long a closing consumer waits for the coordinator's first response. A live broker answers at once, and an unreachable machine never does.
+    /// </summary>
     public static TimeSpan AnswerWithin { get; } = TimeSpan.FromSeconds(5);
 
     public string Group => group;
 
-    /// <summary>Whether it was found, so that it may have been asked for something.</summary>
+    /// <summary>Whether the coordinator was found, so that it may have received a request.</summary>
     public bool IsFound => _broker != Unknown;
 
     private string Subject => kind == CoordinatorKind.Group ? $"the group '{group}'" : $"the transactional id '{group}'";
 
-    /// <summary>The next request looks for it anew.</summary>
+    /// <summary>Makes the next request look up the coordinator again.</summary>
     public void Forget() => _broker = Unknown;
 
     /// <summary>Asks once.</summary>
-    /// <exception cref="ClientException">No broker tells who coordinates the group.</exception>
-    public async Task<Wire.Answer<T>> AskAsync<T>(ConnectionUse use, ApiKey key, IRequestMessage request, CancellationToken cancellation, TimeSpan? timeout = null)
+    /// <exception cref="ClientException">No broker reports a coordinator for the group.</exception>
+    public async Task<Wire.Answer<T>> AskAsync<T>(
+        ConnectionUse use, ApiKey key, IRequestMessage request, CancellationToken cancellation, TimeSpan? timeout = null)
         where T : IResponseMessage
     {
         var broker = await LocateAsync(cancellation).ConfigureAwait(false);
@@ -39,10 +42,14 @@ internal sealed class GroupCoordinator(ClusterLink cluster, string group, int la
         return (await cluster.ConnectAsync(broker, ConnectionUse.Group, cancellation, lane).ConfigureAwait(false)).VersionOf(key);
     }
 
-    /// <summary>As <see cref="AskAsync"/>, for a request that waits for other members: a coordinator that is cut off would keep it for minutes.</summary>
-    /// <param name="lookEvery">How often to look whether another broker has taken its place.</param>
-    /// <exception cref="IOException">One has.</exception>
-    public async Task<Wire.Answer<T>> AskPatientlyAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, TimeSpan lookEvery, CancellationToken cancellation)
+    /// <summary>
+    /// Like <see cref="AskAsync"/>, for a request that waits for other members. Watches for a new coordinator, because an unreachable one
+    /// would block for minutes.
+    /// </summary>
+    /// <param name="lookEvery">How often to check whether the coordinator has changed.</param>
+    /// <exception cref="IOException">Another broker is the coordinator now.</exception>
+    public async Task<Wire.Answer<T>> AskPatientlyAsync<T>(
+        ApiKey key, IRequestMessage request, TimeSpan timeout, TimeSpan lookEvery, CancellationToken cancellation)
         where T : IResponseMessage
     {
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -61,7 +68,7 @@ internal sealed class GroupCoordinator(ClusterLink cluster, string group, int la
         return await asked.ConfigureAwait(false);
     }
 
-    /// <summary>Asks until there is an answer, and throws what is no matter of patience.</summary>
+    /// <summary>Retries a call after temporary errors, until the call timeout. Other errors are thrown at once.</summary>
     public async Task<T> RetryAsync<T>(Func<Task<T>> call, CancellationToken cancellation)
     {
         var start = cluster.Options.Time.GetTimestamp();
@@ -71,13 +78,15 @@ internal sealed class GroupCoordinator(ClusterLink cluster, string group, int la
             {
                 return await call().ConfigureAwait(false);
             }
-            catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true } or ClientException { Code: ErrorCode.StaleMemberEpoch })
+            catch (Exception e) when (Errors.IsLostConnection(e)
+                || e is ClientException { IsRetriable: true } or ClientException { Code: ErrorCode.StaleMemberEpoch })
             {
-                // A stale epoch passes with the next heartbeat.
+                // A stale member epoch is retried too, because the next heartbeat updates it.
                 Forget();
                 if (cluster.Options.Time.GetElapsedTime(start) >= cluster.Options.CallTimeout)
                 {
-                    throw e as ClientException ?? new ClientException(ErrorCode.NetworkException, $"The coordinator of {Subject} does not answer: {e.Message}", e);
+                    throw e as ClientException
+                        ?? new ClientException(ErrorCode.NetworkException, $"The coordinator of {Subject} does not answer: {e.Message}", e);
                 }
 
                 await cluster.Backoff.WaitAsync(attempt, cancellation).ConfigureAwait(false);

@@ -4,16 +4,16 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>What a member does when the group has made it the leader: it shares the partitions out, and notices when there are others to share.</summary>
+/// <summary>The work of a group leader: it assigns the partitions, and notices when the partition counts change.</summary>
 internal sealed partial class GroupLeader(ClusterLink cluster, ConsumerOptions options)
 {
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
     private volatile Dictionary<string, int>? _shared;
 
-    /// <summary>Whether the topics have other partitions than those that were shared out. False for members that do not lead.</summary>
+    /// <summary>Whether a topic's partition count has changed since the last assignment. False if this member is not the leader.</summary>
     public bool MustShareAgain => _shared is { } shared && shared.Any(topic => CountOf(topic.Key) is { } count && count != topic.Value);
 
-    /// <summary>Another member leads.</summary>
+    /// <summary>Call it when another member is the leader.</summary>
     public void Resign() => _shared = null;
 
     /// <returns>The bytes for each member.</returns>
@@ -34,10 +34,14 @@ internal sealed partial class GroupLeader(ClusterLink cluster, ConsumerOptions o
         var shares = assignor.Assign(members, topics);
         _shared = names.ToDictionary(name => name, name => view.Topics.GetValueOrDefault(name)?.Partitions.Length ?? 0);
         Shared(_logger, assignor.Name, topics.Values.Sum(topic => topic.Partitions), members.Count);
-        return [.. shares.Select(share => new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = share.Key, Assignment = GroupMessages.Assignment(share.Value) })];
+        return [.. shares.Select(
+            share => new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = share.Key, Assignment = GroupMessages.Assignment(share.Value) })];
     }
 
-    /// <summary>A member that cannot be understood gets nothing. If the leader gave up instead, the whole group would share out again and again, and read nothing.</summary>
+    /// <summary>
+    /// A member with an unreadable subscription gets no partitions. If the leader failed instead, the whole group would rebalance
+    /// forever and read nothing.
+    /// </summary>
     private MemberSubscription SubscriptionOf(JoinGroupResponse.JoinGroupResponseMember member)
     {
         try
@@ -51,13 +55,16 @@ internal sealed partial class GroupLeader(ClusterLink cluster, ConsumerOptions o
         }
     }
 
-    /// <returns>Null where the cluster does not say for the moment.</returns>
+    /// <returns>Null if the cluster does not say for the moment.</returns>
     private int? CountOf(string topic) =>
-        cluster.View.Topics.TryGetValue(topic, out var found) ? found.Partitions.Length : cluster.View.Problems.GetValueOrDefault(topic) == ErrorCode.UnknownTopicOrPartition ? 0 : null;
+        cluster.View.Topics.TryGetValue(topic, out var found)
+            ? found.Partitions.Length
+            : cluster.View.Problems.GetValueOrDefault(topic) == ErrorCode.UnknownTopicOrPartition ? 0 : null;
 
     private static AssignableTopic TopicOf(TopicView topic, ClusterView view) => new(topic.Partitions.Length)
     {
-        Racks = [.. topic.Partitions.Select(partition => (partition.Replicas ?? []).Select(broker => view.Brokers.GetValueOrDefault(broker)?.Rack).OfType<string>().ToHashSet())],
+        Racks = [.. topic.Partitions.Select(
+            partition => (partition.Replicas ?? []).Select(broker => view.Brokers.GetValueOrDefault(broker)?.Rack).OfType<string>().ToHashSet())],
     };
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "{Assignor} shares {Partitions} partitions out among {Members} members")]

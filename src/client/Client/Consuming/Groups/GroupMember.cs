@@ -4,22 +4,22 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Who a consumer is in its group at one time. Replaced as a whole, so that no request mixes two of them.</summary>
+/// <summary>A consumer's member id and generation. Replaced as a whole, so that no request mixes old and new values.</summary>
 /// <param name="Generation">-1 for no member.</param>
 internal sealed record GroupPlace(string MemberId, int Generation)
 {
     public static GroupPlace None { get; } = new("", -1);
 }
 
-/// <summary>Whether the application still comes for records, which the heartbeats watch.</summary>
+/// <summary>Shows the heartbeat loop whether the application still asks for records.</summary>
 internal sealed class ReaderPulse
 {
     private volatile bool _isWaiting;
 
-    /// <summary>Written by the reader alone, at each call.</summary>
+    /// <summary>Counts the calls for records. Written only by the reader.</summary>
     public long Reads;
 
-    /// <summary>Whether the reader waits for records: then it is not slow.</summary>
+    /// <summary>Whether the reader is waiting for records. That time does not count towards the maximum poll interval.</summary>
     public bool IsWaiting
     {
         get => _isWaiting;
@@ -27,12 +27,13 @@ internal sealed class ReaderPulse
     }
 }
 
-/// <summary>This consumer's place in its group: it joins, says that it lives, and leaves.</summary>
+/// <summary>Membership in a group of the classic protocol: joins, sends heartbeats, and leaves.</summary>
 /// <remarks>
-/// The reader decides when to join, after it has given up what it must. From then on all goes on beside it: the partitions that stay are read, and heartbeats are sent however long
-/// the application works on a record.
+/// The reader decides when to join, after it has revoked the partitions that it must. The rest runs in the background: the reader continues with the
+/// partitions that it keeps, and heartbeats are sent while the application processes a record.
 /// </remarks>
-internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator coordinator, ConsumerOptions options, ReaderPulse pulse, Action news) : IGroupMember
+internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator coordinator, ConsumerOptions options, ReaderPulse pulse, Action news)
+    : IGroupMember
 {
     private static readonly TimeSpan LongestHeartbeat = TimeSpan.FromSeconds(10);
 
@@ -69,7 +70,7 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
     {
         if (hasGivenUp)
         {
-            // Others wait for it.
+            // Join again, because other members wait for the revoked partitions.
             _mustJoin = true;
         }
     }
@@ -77,16 +78,18 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
     public async Task LeaveAsync(CancellationToken cancellation)
     {
         await _leaving.CancelAsync().ConfigureAwait(false);
-        // What the group calls this member may be on its way. The others would wait for that name until its session ends.
+        // Wait for the join, which may still deliver a member id. Without leaving under that id, the group would wait for it
+        // until its session expires.
         await _joining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await StopHeartbeatsAsync().ConfigureAwait(false);
         await SayGoodbyeAsync("The consumer was closed.", cancellation).ConfigureAwait(false);
     }
 
-    private async Task<IReadOnlyCollection<TopicPartition>?> JoinPatientlyAsync(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
+    private async Task<IReadOnlyCollection<TopicPartition>?> JoinPatientlyAsync(
+        IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
     {
         await StopHeartbeatsAsync().ConfigureAwait(false);
-        // From here on, a wish to join again belongs to the next round.
+        // Clear the flags now, so that a later request to rejoin causes another round.
         (_mustJoin, _isLost) = (false, false);
         try
         {
@@ -141,7 +144,8 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
         try
         {
             var request = new LeaveGroupRequest { GroupId = coordinator.Group, Members = [new() { MemberId = place.MemberId, Reason = reason }] };
-            using var answer = await coordinator.AskAsync<LeaveGroupResponse>(ConnectionUse.Group, ApiKey.LeaveGroup, request, cancellation).ConfigureAwait(false);
+            using var answer = await coordinator.AskAsync<LeaveGroupResponse>(
+                ConnectionUse.Group, ApiKey.LeaveGroup, request, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException or OperationCanceledException or ObjectDisposedException)
         {
@@ -150,7 +154,7 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
         }
     }
 
-    /// <returns>Null when it has to begin again at once.</returns>
+    /// <returns>Null if the member must join again at once.</returns>
     private async Task<List<TopicPartition>?> TryJoinAsync(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
     {
         var (memberId, generation) = _place;
@@ -167,19 +171,21 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
                 .. options.Assignors.Select(assignor => new JoinGroupRequest.JoinGroupRequestProtocol
                 {
                     Name = assignor.Name,
-                    Metadata = GroupMessages.Subscription(topics, assignor.UserData(_assigned?.Partitions, _assigned?.Generation ?? -1), owned, generation, options.Rack),
+                    Metadata = GroupMessages.Subscription(
+                        topics, assignor.UserData(_assigned?.Partitions, _assigned?.Generation ?? -1), owned, generation, options.Rack),
                 }),
             ],
         };
         var hasName = memberId.Length > 0 || options.InstanceId is not null;
-        using var joined = await (hasName ? AskAsync<JoinGroupResponse>(ApiKey.JoinGroup, request, _leaving.Token) : AskForNameAsync(request)).ConfigureAwait(false);
+        using var joined =
+            await (hasName ? AskAsync<JoinGroupResponse>(ApiKey.JoinGroup, request, _leaving.Token) : AskForNameAsync(request)).ConfigureAwait(false);
         if (!Accept(joined.Message.ErrorCode, joined.Message.MemberId))
         {
             return null;
         }
 
         _place = new GroupPlace(joined.Message.MemberId, joined.Message.GenerationId);
-        // A static member that comes back as the leader finds the shares as it left them, and only has to watch the topics again.
+        // A static member that returns as the leader must skip the assignment, which is unchanged. It still computes one, to watch the topics again.
         var leads = joined.Message.Leader == joined.Message.MemberId;
         var shares = leads ? await _leader.ShareOutAsync(joined.Message, _leaving.Token).ConfigureAwait(false) : [];
         if (!leads)
@@ -201,18 +207,23 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
         return Accept(synced.Message.ErrorCode, _place.MemberId) ? GroupMessages.PartitionsOf(synced.Message.Assignment) : null;
     }
 
-    /// <summary>Joins without a name. The group gives one, and waits for its bearer from then on: a consumer that is closed meanwhile has to know it to say goodbye.</summary>
+    /// <summary>
+    /// Joins without a member id. The group issues an id and then waits for that member, so a consumer that closes meanwhile still needs
+    /// the response to leave.
+    /// </summary>
     private async Task<Wire.Answer<JoinGroupResponse>> AskForNameAsync(JoinGroupRequest request)
     {
         _leaving.Token.ThrowIfCancellationRequested();
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
-        await using var leaving = _leaving.Token.Register(() => giveUp.CancelAfter(coordinator.IsFound ? GroupCoordinator.AnswerWithin : TimeSpan.Zero)).ConfigureAwait(false);
+        await using var leaving = _leaving.Token.Register(
+            () => giveUp.CancelAfter(coordinator.IsFound ? GroupCoordinator.AnswerWithin : TimeSpan.Zero)).ConfigureAwait(false);
         return await AskAsync<JoinGroupResponse>(ApiKey.JoinGroup, request, giveUp.Token).ConfigureAwait(false);
     }
 
     private Task<Wire.Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, CancellationToken cancellation)
         where T : IResponseMessage =>
-        coordinator.AskPatientlyAsync<T>(key, request, options.MaxPollInterval + cluster.Options.RequestTimeout, options.HeartbeatInterval, cancellation);
+        coordinator.AskPatientlyAsync<T>(
+            key, request, options.MaxPollInterval + cluster.Options.RequestTimeout, options.HeartbeatInterval, cancellation);
 
     /// <returns>False when the member has to join again at once.</returns>
     /// <exception cref="ClientException">It cannot join.</exception>
@@ -243,7 +254,7 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
         var (reads, readAt) = (pulse.Reads, cluster.Options.Time.GetTimestamp());
         var pause = options.HeartbeatInterval;
         var retry = cluster.Options.RetryBackoffMax < pause ? cluster.Options.RetryBackoffMax : pause;
-        // Whatever fails, the session goes on only with heartbeats.
+        // Retry after every error, because the session expires without heartbeats.
         return SupervisedLoop.GoesOn(Retry).Pausing(retry, retry, cluster.Options.Time).RunAsync(RepeatAsync, stopping);
 
         void Retry(Exception error, TimeSpan _)
@@ -270,9 +281,16 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
                     return;
                 }
 
-                var request = new HeartbeatRequest { GroupId = coordinator.Group, GenerationId = place.Generation, MemberId = place.MemberId, GroupInstanceId = options.InstanceId };
+                var request = new HeartbeatRequest
+                {
+                    GroupId = coordinator.Group,
+                    GenerationId = place.Generation,
+                    MemberId = place.MemberId,
+                    GroupInstanceId = options.InstanceId
+                };
                 var patience = cluster.Options.RequestTimeout < LongestHeartbeat ? cluster.Options.RequestTimeout : LongestHeartbeat;
-                using var answer = await coordinator.AskAsync<HeartbeatResponse>(ConnectionUse.Group, ApiKey.Heartbeat, request, stopping, patience).ConfigureAwait(false);
+                using var answer = await coordinator.AskAsync<HeartbeatResponse>(
+                    ConnectionUse.Group, ApiKey.Heartbeat, request, stopping, patience).ConfigureAwait(false);
                 if (!IsAlive(answer.Message.ErrorCode))
                 {
                     Lose();
@@ -291,7 +309,7 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
             case ErrorCode.None:
                 return true;
             case ErrorCode.RebalanceInProgress:
-                // Heartbeats go on until the reader has come to the end of its record, and joins.
+                // Heartbeats continue until the reader has finished its current record and joins.
                 _mustJoin = true;
                 news();
                 return true;
@@ -305,7 +323,7 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
         }
     }
 
-    /// <summary>Others may read its partitions already.</summary>
+    /// <summary>Marks the member as removed from the group. Other members may already read its partitions.</summary>
     private void Lose()
     {
         _place = GroupPlace.None;
@@ -314,7 +332,8 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
     }
 
     private void Fence() => _fenced = new ClientException(
-        ErrorCode.FencedInstanceId, $"Another consumer has taken the place of '{options.InstanceId}' in the group '{coordinator.Group}'. Two that live at once need two names.");
+        ErrorCode.FencedInstanceId,
+        $"Another consumer has taken the place of '{options.InstanceId}' in the group '{coordinator.Group}'. Two that live at once need two names.");
 
     private async Task StopHeartbeatsAsync()
     {
@@ -333,6 +352,7 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
     [LoggerMessage(Level = LogLevel.Debug, Message = "Group {Group}: {Reason}")]
     private static partial void Retried(ILogger logger, string group, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Group {Group}: no record was asked for within {MaxPollInterval}, so this member leaves until the next one is")]
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "Group {Group}: no record was asked for within {MaxPollInterval}, so this member leaves until the next one is")]
     private static partial void TooSlow(ILogger logger, string group, TimeSpan maxPollInterval);
 }

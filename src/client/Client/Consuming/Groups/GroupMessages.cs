@@ -5,25 +5,34 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>What members of a consumer group tell each other through their coordinator: an int16 version, then the message. Written in the versions of the Java client.</summary>
+/// <summary>
+/// Encodes the subscriptions and assignments that members exchange through the coordinator: an int16 version, then the message. Uses the same
+/// versions as the Java client.
+/// </summary>
 internal static class GroupMessages
 {
     public const string ProtocolType = "consumer";
     private const short Version = 3;
 
     /// <param name="owned">What the member reads still.</param>
-    public static byte[] Subscription(IEnumerable<string> topics, byte[]? userData, IEnumerable<TopicPartition> owned, int generation, string? rack) => Encode(new ConsumerProtocolSubscription
-    {
-        Topics = [.. topics.Order(StringComparer.Ordinal)],
-        UserData = userData,
-        OwnedPartitions =
-        [
-            .. owned.GroupBy(partition => partition.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal)
-                .Select(topic => new ConsumerProtocolSubscription.TopicPartition { Topic = topic.Key, Partitions = [.. topic.Select(partition => partition.Partition).Order()] }),
-        ],
-        GenerationId = generation,
-        RackId = rack,
-    });
+    public static byte[] Subscription(
+        IEnumerable<string> topics, byte[]? userData, IEnumerable<TopicPartition> owned, int generation, string? rack) =>
+        Encode(new ConsumerProtocolSubscription
+        {
+            Topics = [.. topics.Order(StringComparer.Ordinal)],
+            UserData = userData,
+            OwnedPartitions =
+            [
+                .. owned.GroupBy(partition => partition.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal)
+                    .Select(topic => new ConsumerProtocolSubscription.TopicPartition
+                    {
+                        Topic = topic.Key,
+                        Partitions = [.. topic.Select(partition => partition.Partition).Order()]
+                    }),
+            ],
+            GenerationId = generation,
+            RackId = rack,
+        });
 
     /// <exception cref="InvalidDataException">Another member sent something else.</exception>
     public static MemberSubscription SubscriptionOf(string memberId, string? instanceId, ReadOnlyMemory<byte> subscription)
@@ -35,7 +44,10 @@ internal static class GroupMessages
                 InstanceId = instanceId,
                 Rack = read.RackId,
                 UserData = read.UserData,
-                Owned = [.. read.OwnedPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))],
+                Owned =
+                [
+                    .. read.OwnedPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
+                ],
                 Generation = read.GenerationId,
             }
             : throw new InvalidDataException("A member's subscription cannot be read.");
@@ -46,7 +58,11 @@ internal static class GroupMessages
         AssignedPartitions =
         [
             .. partitions.GroupBy(partition => partition.Topic)
-                .Select(topic => new ConsumerProtocolAssignment.TopicPartition { Topic = topic.Key, Partitions = [.. topic.Select(partition => partition.Partition)] }),
+                .Select(topic => new ConsumerProtocolAssignment.TopicPartition
+                {
+                    Topic = topic.Key,
+                    Partitions = [.. topic.Select(partition => partition.Partition)]
+                }),
         ],
     });
 
@@ -72,7 +88,9 @@ internal static class GroupMessages
     }
 
     private static short VersionOf(ReadOnlyMemory<byte> bytes) =>
-        bytes.Length >= sizeof(short) ? BinaryPrimitives.ReadInt16BigEndian(bytes.Span) : throw new InvalidDataException("A message of the group is too short.");
+        bytes.Length >= sizeof(short)
+            ? BinaryPrimitives.ReadInt16BigEndian(bytes.Span)
+            : throw new InvalidDataException("A message of the group is too short.");
 
     private static byte[] Encode(IMessage message)
     {

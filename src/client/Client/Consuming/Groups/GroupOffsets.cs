@@ -3,16 +3,16 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Keeps in a group how far it has read.</summary>
-/// <param name="place">Who commits: this consumer's place in the group, as it is when a request is sent.</param>
+/// <summary>Commits and fetches a group's offsets.</summary>
+/// <param name="place">Returns this consumer's member id and generation. Called each time a request is sent.</param>
 internal sealed class GroupOffsets(ClusterLink cluster, GroupCoordinator coordinator, ConsumerOptions options, Func<GroupPlace> place)
 {
     /// <summary>From this version on a request may name several groups, and has another shape for it.</summary>
     private const short ManyGroups = 8;
 
-    /// <summary>What a group said.</summary>
+    /// <summary>The result of an offset fetch.</summary>
     /// <param name="Offsets">Without partitions for which it has committed nothing.</param>
-    /// <param name="Topics">Those that it was asked for: not those that seemed to be deleted.</param>
+    /// <param name="Topics">The topics whose offsets were requested. Topics that seemed deleted are left out.</param>
     public sealed record Found(Dictionary<TopicPartition, CommittedOffset> Offsets, IReadOnlyCollection<string> Topics);
 
     /// <exception cref="ClientException">The group does not answer, or refuses.</exception>
@@ -22,17 +22,19 @@ internal sealed class GroupOffsets(ClusterLink cluster, GroupCoordinator coordin
             async () =>
             {
                 var topics = await TopicsOfAsync(partitions, cancellation).ConfigureAwait(false);
-                var offsets = topics.Count == 0 ? [] : await AskAsync([.. partitions.Where(partition => topics.ContainsKey(partition.Topic))], topics, cancellation).ConfigureAwait(false);
+                var offsets = topics.Count == 0 ? [] : await AskAsync(
+                    [.. partitions.Where(partition => topics.ContainsKey(partition.Topic))], topics, cancellation).ConfigureAwait(false);
                 return new Found(offsets, topics.Keys);
             },
             cancellation).ConfigureAwait(false);
     }
 
-    /// <returns>What was committed: without topics that are deleted, or were created again meanwhile and begin anew.</returns>
+    /// <returns>The offsets that were committed. Topics that were deleted, or deleted and created again, are left out.</returns>
     /// <param name="hasPatience">Whether to try again until <see cref="ClientOptions.CallTimeout"/>.</param>
-    /// <exception cref="CommitFailedException">This member has lost its place, and others may read the same records.</exception>
+    /// <exception cref="CommitFailedException">This member was removed from the group, and other members may read the same records.</exception>
     /// <exception cref="ClientException">The group does not answer, or refuses.</exception>
-    public async Task<Dictionary<TopicPartition, CommittedOffset>> CommitAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, bool hasPatience, CancellationToken cancellation)
+    public async Task<Dictionary<TopicPartition, CommittedOffset>> CommitAsync(
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, bool hasPatience, CancellationToken cancellation)
     {
         var ids = new Dictionary<string, Guid>();
         return await (hasPatience ? coordinator.RetryAsync(CommitOnceAsync, cancellation) : CommitOnceAsync()).ConfigureAwait(false);
@@ -70,11 +72,12 @@ internal sealed class GroupOffsets(ClusterLink cluster, GroupCoordinator coordin
         return topics;
     }
 
-    private async Task<Dictionary<TopicPartition, CommittedOffset>> AskAsync(IReadOnlyCollection<TopicPartition> partitions, Dictionary<string, Guid> topics, CancellationToken cancellation)
+    private async Task<Dictionary<TopicPartition, CommittedOffset>> AskAsync(
+        IReadOnlyCollection<TopicPartition> partitions, Dictionary<string, Guid> topics, CancellationToken cancellation)
     {
         var request = new OffsetFetchRequest
         {
-            // A transaction that is committed may not have reached the group yet. With the offsets from before it, its records would be processed twice.
+            // A committed transaction may not have reached the group coordinator yet. With the older offsets, its records would be processed twice.
             RequireStable = true,
             Groups =
             [
@@ -96,7 +99,8 @@ internal sealed class GroupOffsets(ClusterLink cluster, GroupCoordinator coordin
             throw new NotSupportedException("The broker is older than Kafka 3.0, whose groups this client does not serve.");
         }
 
-        using var answer = await coordinator.AskAsync<OffsetFetchResponse>(ConnectionUse.Group, ApiKey.OffsetFetch, request, cancellation).ConfigureAwait(false);
+        using var answer = await coordinator.AskAsync<OffsetFetchResponse>(
+            ConnectionUse.Group, ApiKey.OffsetFetch, request, cancellation).ConfigureAwait(false);
         var found = answer.Message.Groups.Single();
         Check(found.ErrorCode, "asked for");
         var offsets = new Dictionary<TopicPartition, CommittedOffset>();
@@ -108,7 +112,8 @@ internal sealed class GroupOffsets(ClusterLink cluster, GroupCoordinator coordin
                 Check(partition.ErrorCode, "asked for");
                 if (partition.CommittedOffset >= 0)
                 {
-                    offsets[new TopicPartition(name, partition.PartitionIndex)] = new CommittedOffset(partition.CommittedOffset, partition.Metadata ?? "", partition.CommittedLeaderEpoch);
+                    offsets[new TopicPartition(name, partition.PartitionIndex)] = new CommittedOffset(
+                        partition.CommittedOffset, partition.Metadata ?? "", partition.CommittedLeaderEpoch);
                 }
             }
         }
@@ -116,7 +121,8 @@ internal sealed class GroupOffsets(ClusterLink cluster, GroupCoordinator coordin
         return offsets;
     }
 
-    private async Task SendAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, Dictionary<string, Guid> topics, CancellationToken cancellation)
+    private async Task SendAsync(
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, Dictionary<string, Guid> topics, CancellationToken cancellation)
     {
         var (member, generation) = place();
         var request = new OffsetCommitRequest
@@ -136,17 +142,19 @@ internal sealed class GroupOffsets(ClusterLink cluster, GroupCoordinator coordin
                     [
                         .. topic.Select(one => new OffsetCommitRequest.OffsetCommitRequestPartition
                         {
-                            PartitionIndex = one.Key.Partition, CommittedOffset = one.Value.Offset, CommittedLeaderEpoch = one.Value.LeaderEpoch, CommittedMetadata = one.Value.Metadata ?? "",
+                            PartitionIndex = one.Key.Partition, CommittedOffset = one.Value.Offset, CommittedLeaderEpoch = one.Value.LeaderEpoch,
+                            CommittedMetadata = one.Value.Metadata ?? "",
                         }),
                     ],
                 }),
             ],
         };
-        using var answer = await coordinator.AskAsync<OffsetCommitResponse>(ConnectionUse.Group, ApiKey.OffsetCommit, request, cancellation).ConfigureAwait(false);
+        using var answer = await coordinator.AskAsync<OffsetCommitResponse>(
+            ConnectionUse.Group, ApiKey.OffsetCommit, request, cancellation).ConfigureAwait(false);
         var partitions = answer.Message.Topics.SelectMany(topic => topic.Partitions).ToList();
         if (partitions.Exists(partition => partition.ErrorCode is ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition))
         {
-            // The next attempt leaves out what is deleted.
+            // Refresh the metadata, so that the next attempt leaves out deleted topics.
             await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
         }
 
@@ -158,9 +166,11 @@ internal sealed class GroupOffsets(ClusterLink cluster, GroupCoordinator coordin
 
     private void Check(ErrorCode code, string what)
     {
-        if (code is ErrorCode.RebalanceInProgress or ErrorCode.IllegalGeneration or ErrorCode.UnknownMemberId or ErrorCode.FencedInstanceId or ErrorCode.StaleMemberEpoch or ErrorCode.FencedMemberEpoch)
+        if (code is ErrorCode.RebalanceInProgress or ErrorCode.IllegalGeneration or ErrorCode.UnknownMemberId or ErrorCode.FencedInstanceId
+            or ErrorCode.StaleMemberEpoch or ErrorCode.FencedMemberEpoch)
         {
-            throw new CommitFailedException(code, $"Offsets of the group '{coordinator.Group}' are not {what}, because this consumer's place in it is no longer valid: {code}.");
+            throw new CommitFailedException(
+                code, $"Offsets of the group '{coordinator.Group}' are not {what}, because this consumer's place in it is no longer valid: {code}.");
         }
 
         if (code != ErrorCode.None)

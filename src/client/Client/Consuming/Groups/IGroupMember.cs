@@ -2,30 +2,32 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>A consumer's place in its group, by the protocol of either kind of group.</summary>
+/// <summary>A consumer's membership in its group, for either rebalance protocol.</summary>
 internal interface IGroupMember
 {
     GroupPlace Place { get; }
 
-    /// <summary>Whether the partitions that stay are read on during a rebalance.</summary>
+    /// <summary>Whether the member continues to read the partitions that it keeps during a rebalance.</summary>
     bool IsCooperative { get; }
 
-    /// <summary>Whether the group shares its partitions out again, or this member has lost its place.</summary>
+    /// <summary>Whether the group is rebalancing, or this member was removed from it.</summary>
     bool MustJoin { get; }
 
-    /// <summary>Whether it has lost its place, and others may read its partitions already.</summary>
+    /// <summary>Whether the member was removed from the group. Other members may already read its partitions.</summary>
     bool IsLost { get; }
 
-    /// <summary>Takes part in the sharing out, for as long as that takes.</summary>
+    /// <summary>Takes part in a rebalance, however long it takes.</summary>
     /// <param name="owned">What this member still reads.</param>
-    /// <returns>What it is to read from now on; null when it has lost its place meanwhile, and has to give up what it owns before it joins again.</returns>
+    /// <returns>
+    /// The new assignment. Null if the member was removed from the group meanwhile: it must then revoke all partitions before it joins again.
+    /// </returns>
     /// <exception cref="ClientException">The group refuses this member.</exception>
     Task<IReadOnlyCollection<TopicPartition>?> JoinAsync(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned);
 
-    /// <summary>Has the group share out again, where a member may ask for it.</summary>
+    /// <summary>Triggers a rebalance, if the protocol lets members do so.</summary>
     void Rejoin();
 
-    /// <summary>The reader has done what <see cref="JoinAsync"/> said.</summary>
+    /// <summary>Call it when the reader has applied the assignment from <see cref="JoinAsync"/>.</summary>
     /// <param name="owned">What it reads now.</param>
     void Applied(IReadOnlyCollection<TopicPartition> owned, bool hasGivenUp);
 

@@ -4,10 +4,10 @@ using Milena.Wire;
 
 namespace Milena.Client;
 
-/// <summary>One partition of a topic, by both of its names.</summary>
+/// <summary>A partition, identified by both topic id and topic name.</summary>
 internal readonly record struct SharedPartition(Guid TopicId, TopicPartition Partition);
 
-/// <summary>What one answer gave this consumer of one partition: whole batches, and which of their records are its own.</summary>
+/// <summary>One partition's data in a share fetch response: whole batches, and the offset ranges in them that this consumer has acquired.</summary>
 internal sealed class AcquiredRecords
 {
     private readonly ShareLane _lane;
@@ -16,24 +16,26 @@ internal sealed class AcquiredRecords
     private int _range;
     private long _next;
 
-    /// <param name="lastsUntil">The timestamp at which the broker gives the records to others.</param>
-    public AcquiredRecords(ShareLane lane, SharedPartition partition, ShareFetchResponse.PartitionData data, long lastsUntil, bool checkCrcs, Action release)
+    /// <param name="lastsUntil">The timestamp at which the acquisition locks expire, and the broker gives the records to other consumers.</param>
+    public AcquiredRecords(
+        ShareLane lane, SharedPartition partition, ShareFetchResponse.PartitionData data, long lastsUntil, bool checkCrcs, Action release)
     {
         (_lane, Partition, _ranges, _lastsUntil, Session) = (lane, partition, data.AcquiredRecords, lastsUntil, lane.Session);
         _next = _ranges[0].FirstOffset;
-        Records = new FetchedRecords(PartitionPosition.At(partition.Partition, new CommittedOffset(_next)), data.Records.Memory, _next, aborted: null, checkCrcs, release);
+        Records = new FetchedRecords(
+            PartitionPosition.At(partition.Partition, new CommittedOffset(_next)), data.Records.Memory, _next, aborted: null, checkCrcs, release);
     }
 
     public SharedPartition Partition { get; }
 
     public FetchedRecords Records { get; }
 
-    /// <summary>The session in which they were given: with its end they have gone back to the group.</summary>
+    /// <summary>The share session in which the records were acquired. When it ends, they return to the group.</summary>
     public int Session { get; }
 
     public bool IsOver(TimeProvider time) => Session != _lane.Session || time.GetTimestamp() >= _lastsUntil;
 
-    /// <summary>Whether a record is this consumer's, and how often it was delivered. Offsets that were passed over have no record.</summary>
+    /// <summary>Whether this consumer has acquired a record, and its delivery count. Acknowledges skipped acquired offsets as gaps.</summary>
     public bool IsOwn(long offset, out int deliveryCount)
     {
         deliveryCount = 0;
@@ -57,21 +59,21 @@ internal sealed class AcquiredRecords
 
     public Task<ErrorCode> RenewAsync(long offset) => _lane.RenewAsync(this, offset);
 
-    /// <summary>All records are read.</summary>
+    /// <summary>Call it when all records have been read.</summary>
     public void Leave()
     {
         IsOwn(long.MaxValue, out _);
         Drop();
     }
 
-    /// <summary>The rest is not read, and goes back to the group by itself.</summary>
+    /// <summary>Abandons the unread records. They return to the group when their locks expire.</summary>
     public void Drop()
     {
         Records.Release();
         _lane.Left();
     }
 
-    /// <summary>The broker is to know that there is nothing, or it would deliver it again and again.</summary>
+    /// <summary>Acknowledges offsets without records as gaps. Otherwise the broker would deliver them again and again.</summary>
     private void PassOver(long to)
     {
         if (_next < to)

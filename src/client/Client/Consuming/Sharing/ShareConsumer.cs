@@ -3,10 +3,14 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Reads topics as a member of a share group (KIP-932): each record goes to one of the members, whatever partition it is in, and comes back until one accepts it.</summary>
+/// <summary>
+/// Reads topics as a member of a share group (KIP-932). Each record goes to one member, regardless of its partition, and is delivered
+/// again until it is accepted.
+/// </summary>
 /// <remarks>
-/// One reader at a time; all else may be called from any thread. Records count as accepted when the next ones are asked for, unless <see cref="Acknowledge"/> said otherwise, or
-/// <see cref="ShareConsumerOptions.AcceptsByItself"/> is off. A consumer that takes too long for a record loses it to another one.
+/// Only one caller may read records at a time; all other methods are thread-safe. Records count as accepted when the next ones are asked for, unless
+/// <see cref="Acknowledge"/> said otherwise, or <see cref="ShareConsumerOptions.AcceptsByItself"/> is off. A consumer that takes too long for a
+/// record loses it to another one.
 /// </remarks>
 public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKey, TValue>>, IAsyncDisposable
 {
@@ -15,7 +19,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     private readonly RecordDecoder<TKey, TValue> _decoder;
     private readonly RecordFunc<ConsumedRecord<TKey, TValue>?> _read;
 
-    /// <summary>The records that the application has not answered for.</summary>
+    /// <summary>The records that the application has not acknowledged.</summary>
     private readonly ConcurrentDictionary<(TopicPartition Partition, long Offset), AcquiredRecords> _inHand = new();
     private AcquiredRecords? _current;
     private Task? _preparing;
@@ -25,7 +29,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
 
     internal ShareConsumer(ClusterLink cluster, string group, ShareConsumerOptions options, ISerde<TKey> keys, ISerde<TValue> values)
     {
-        (_reader, _options, _decoder, _read) = (new ShareReader(cluster, group, options), options, new RecordDecoder<TKey, TValue>(keys, values), Read);
+        (_reader, _options, _decoder, _read) =
+            (new ShareReader(cluster, group, options), options, new RecordDecoder<TKey, TValue>(keys, values), Read);
     }
 
     /// <summary>The partitions that this consumer reads now. Others may read them too.</summary>
@@ -35,7 +40,9 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     public void Subscribe(IReadOnlyCollection<string> topics) => _reader.Subscribe(topics);
 
     /// <summary>The next record.</summary>
-    /// <exception cref="UnreadableRecordException">A record is damaged, or its key or value is not what the serde expects. It goes back to the group, and reading can go on.</exception>
+    /// <exception cref="UnreadableRecordException">
+    /// A record is damaged, or its key or value is not what the serde expects. It goes back to the group, and reading can continue.
+    /// </exception>
     /// <exception cref="ClientException">The group refuses this consumer.</exception>
     public async ValueTask<ConsumedRecord<TKey, TValue>> NextAsync(CancellationToken cancellation = default)
     {
@@ -52,7 +59,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         }
     }
 
-    /// <summary>All records that lie ready, up to <see cref="ShareConsumerOptions.MaxBatchRecords"/>; waits for the first.</summary>
+    /// <summary>All records that are ready, up to <see cref="ShareConsumerOptions.MaxBatchRecords"/>; waits for the first.</summary>
     /// <inheritdoc cref="NextAsync" path="/exception"/>
     public async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextBatchAsync(CancellationToken cancellation = default)
     {
@@ -66,7 +73,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         }
         catch (UnreadableRecordException e)
         {
-            // First what could be read: thrown now, it would take away records that count as accepted with the next call.
+            // Return the records read so far, and throw in the next call. Throwing now would lose them, because the next call accepts them.
             _unreadable = e;
         }
         catch (Exception e) when (Causes.IsLackOfMemory(e))
@@ -77,7 +84,9 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         return batch;
     }
 
-    /// <summary>Every record, until <paramref name="cancellationToken"/> is cancelled, which ends the loop with an <see cref="OperationCanceledException"/>.</summary>
+    /// <summary>
+    /// Every record, until <paramref name="cancellationToken"/> is cancelled, which ends the loop with an <see cref="OperationCanceledException"/>.
+    /// </summary>
     public async IAsyncEnumerator<ConsumedRecord<TKey, TValue>> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {
         while (true)
@@ -86,8 +95,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         }
     }
 
-    /// <summary>Says what has become of a record. The broker hears of it with the next request, or with <see cref="CommitAsync"/>.</summary>
-    /// <exception cref="InvalidOperationException">The application has answered for the record already.</exception>
+    /// <summary>Acknowledges a record. The acknowledgement is sent with the next request, or by <see cref="CommitAsync"/>.</summary>
+    /// <exception cref="InvalidOperationException">The record was already acknowledged.</exception>
     public void Acknowledge(ConsumedRecord<TKey, TValue> record, Acknowledgement how = Acknowledgement.Accept)
     {
         if (!_inHand.TryRemove((record.TopicPartition, record.Offset), out var from))
@@ -99,7 +108,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     }
 
     /// <summary>Asks for more time for a record: the group's <c>share.record.lock.duration.ms</c>, from now on.</summary>
-    /// <exception cref="InvalidOperationException">The application has answered for the record already.</exception>
+    /// <exception cref="InvalidOperationException">The record was already acknowledged.</exception>
     /// <exception cref="ClientException">The record has gone to another consumer, or the group allows no renewal.</exception>
     public async Task RenewAsync(ConsumedRecord<TKey, TValue> record, CancellationToken cancellation = default)
     {
@@ -111,7 +120,10 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         ThrowIfRefused(await from.RenewAsync(record.Offset).WaitAsync(cancellation).ConfigureAwait(false));
     }
 
-    /// <summary>Completes when the brokers have taken all answers so far, those for the records in hand included unless <see cref="ShareConsumerOptions.AcceptsByItself"/> is off.</summary>
+    /// <summary>
+    /// Completes when the brokers have received all acknowledgements so far. First accepts the returned records, unless
+    /// <see cref="ShareConsumerOptions.AcceptsByItself"/> is off.
+    /// </summary>
     /// <exception cref="CommitFailedException">Some records had gone back to the group already. Others get them too.</exception>
     public async Task CommitAsync(CancellationToken cancellation = default)
     {
@@ -119,8 +131,10 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         ThrowIfRefused(await _reader.FlushAsync(cancellation).ConfigureAwait(false));
     }
 
-    /// <summary>Tells the brokers the last answers, and gives all other records back to the group.</summary>
-    /// <remarks>Records in hand do not count as accepted, because their processing may have failed: a reader that is done with them asks for more, or commits.</remarks>
+    /// <summary>Sends the remaining acknowledgements, and releases all other records to the group.</summary>
+    /// <remarks>
+    /// The records returned last do not count as accepted, because their processing may have failed. To accept them, read again or commit.
+    /// </remarks>
     public ValueTask DisposeAsync() => _reader.DisposeAsync();
 
     private static InvalidOperationException NotInHand(ConsumedRecord<TKey, TValue> record) =>
@@ -130,7 +144,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     {
         if (error != ErrorCode.None)
         {
-            throw new CommitFailedException(error, $"Some records have gone back to the share group, because this consumer took too long or its connection was lost: {error}.");
+            throw new CommitFailedException(
+                error, $"Some records have gone back to the share group, because this consumer took too long or its connection was lost: {error}.");
         }
     }
 
@@ -182,7 +197,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
             {
                 if (e.Code == ErrorCode.CorruptMessage)
                 {
-                    // The rest of the answer goes back when its time is over: it may have been damaged on the way.
+                    // The batch may have been damaged in transit. The remaining records return to the group when their locks expire.
                     _current = null;
                     current.Drop();
                 }
@@ -201,5 +216,6 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
 
     /// <returns>Null for a record that is another consumer's.</returns>
     private ConsumedRecord<TKey, TValue>? Read(in RecordBatchHeader header, in RecordView record, long offset) =>
-        _current!.IsOwn(offset, out var deliveryCount) ? _decoder.Read(_current.Partition.Partition, header, record, offset, out _preparing) is { } read ? read with { DeliveryCount = deliveryCount } : null : null;
+        _current!.IsOwn(offset, out var deliveryCount) ? _decoder.Read(_current.Partition.Partition, header, record, offset,
+            out _preparing) is { } read ? read with { DeliveryCount = deliveryCount } : null : null;
 }

@@ -4,12 +4,13 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>A share consumer's way to one broker: fetches records there, and takes the consumer's answers with it. One request is under way at a time.</summary>
+/// <summary>A share consumer's session with one broker: fetches records and sends acknowledgements. At most one request is in flight.</summary>
 /// <param name="take">Gets what was fetched.</param>
-/// <param name="moved">A partition has another leader.</param>
-/// <param name="failed">The broker refuses for good.</param>
+/// <param name="moved">Called when a partition's leader may have changed.</param>
+/// <param name="failed">Called on a permanent error.</param>
 internal sealed partial class ShareLane(
-    ClusterLink cluster, string group, string member, int broker, ShareConsumerOptions options, int lane, Action<AcquiredRecords> take, Action moved, Action<Exception> failed,
+    ClusterLink cluster, string group, string member, int broker, ShareConsumerOptions options, int lane, Action<AcquiredRecords> take,
+    Action moved, Action<Exception> failed,
     CancellationToken stopping)
 {
     public const sbyte Gap = 0;
@@ -18,7 +19,9 @@ internal sealed partial class ShareLane(
     private const int FirstEpoch = 0;
     private const int LastEpoch = -1;
 
-    /// <summary>While the application reads one answer, the next one is fetched; the time that it has for them runs.</summary>
+    /// <summary>
+    /// The next response is fetched while the application reads one. More are not prefetched, because their acquisition locks would run meanwhile.
+    /// </summary>
     private const int MostWaiting = 2;
 
     private readonly Lock _gate = new();
@@ -33,7 +36,7 @@ internal sealed partial class ShareLane(
     private int _session;
     private Task _running = Task.CompletedTask;
 
-    /// <summary>Answers that go out together.</summary>
+    /// <summary>Acknowledgements that are sent in one request.</summary>
     private sealed class Answers
     {
         public Dictionary<SharedPartition, SortedDictionary<long, (long Last, sbyte Type)>> Of { get; } = [];
@@ -44,7 +47,7 @@ internal sealed partial class ShareLane(
         public bool HasRenewals { get; set; }
     }
 
-    /// <summary>Counts the sessions: what was given in an earlier one is no longer this consumer's.</summary>
+    /// <summary>Counts the share sessions. Records acquired in an earlier session no longer belong to this consumer.</summary>
     public int Session => Volatile.Read(ref _session);
 
     /// <summary>Fetches these partitions from now on.</summary>
@@ -92,7 +95,7 @@ internal sealed partial class ShareLane(
         return from.Session == Session ? FlushAsync() : Task.FromResult(ErrorCode.InvalidRecordState);
     }
 
-    /// <summary>Completes when the broker has taken all answers that were given so far.</summary>
+    /// <summary>Completes when the broker has received all acknowledgements made so far.</summary>
     public async Task<ErrorCode> FlushAsync()
     {
         Task<ErrorCode>? sent, next;
@@ -108,7 +111,7 @@ internal sealed partial class ShareLane(
         return error == ErrorCode.None ? later : error;
     }
 
-    /// <summary>The application has read an answer to its end.</summary>
+    /// <summary>Call it when the application has finished with one partition's fetched records.</summary>
     public void Left()
     {
         lock (_gate)
@@ -119,7 +122,9 @@ internal sealed partial class ShareLane(
         _due.Release();
     }
 
-    /// <summary>Gives the last answers, and what is not answered for back to the group. To be called when <c>stopping</c> is cancelled.</summary>
+    /// <summary>
+    /// Sends the last acknowledgements and closes the session, which releases all other records. Call it after <c>stopping</c> is cancelled.
+    /// </summary>
     public async Task CloseAsync(CancellationToken cancellation)
     {
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -131,8 +136,10 @@ internal sealed partial class ShareLane(
         var last = Take();
         try
         {
-            var request = new ShareAcknowledgeRequest { GroupId = group, MemberId = member, ShareSessionEpoch = LastEpoch, Topics = ToAcknowledge(last) };
-            using var answer = await cluster.AskAsync<ShareAcknowledgeResponse>(broker, ConnectionUse.Fetching, ApiKey.ShareAcknowledge, request, cancellation, lane: lane).ConfigureAwait(false);
+            var request =
+                new ShareAcknowledgeRequest { GroupId = group, MemberId = member, ShareSessionEpoch = LastEpoch, Topics = ToAcknowledge(last) };
+            using var answer = await cluster.AskAsync<ShareAcknowledgeResponse>(
+                broker, ConnectionUse.Fetching, ApiKey.ShareAcknowledge, request, cancellation, lane: lane).ConfigureAwait(false);
             last.Taken.TrySetResult(ErrorOf(answer.Message));
         }
         catch (Exception e) when (Errors.IsLostConnection(e) || e is OperationCanceledException or ObjectDisposedException)
@@ -181,7 +188,8 @@ internal sealed partial class ShareLane(
                 Lost(_logger, group, broker, e.Message);
                 Restart(answers, ErrorCode.NetworkException);
                 moved();
-                await Task.Delay(cluster.Backoff.After(++attempt), cluster.Options.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(cluster.Backoff.After(++attempt), cluster.Options.Time, stopping)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception e)
             {
@@ -221,24 +229,35 @@ internal sealed partial class ShareLane(
             BatchSize = options.MaxBatchRecords,
             Topics =
             [
-                .. wanted.Except(_known).Union(answers.Of.Keys).GroupBy(partition => partition.TopicId).Select(topic => new ShareFetchRequest.FetchTopic
+                .. wanted.Except(_known).Union(answers.Of.Keys).GroupBy(partition => partition.TopicId)
+                .Select(topic => new ShareFetchRequest.FetchTopic
                 {
                     TopicId = topic.Key,
                     Partitions = [.. topic.Select(partition => new ShareFetchRequest.FetchPartition
                     {
                         PartitionIndex = partition.Partition.Partition,
-                        AcknowledgementBatches = [.. BatchesOf(answers, partition).Select(batch => new ShareFetchRequest.AcknowledgementBatch { FirstOffset = batch.First, LastOffset = batch.Last, AcknowledgeTypes = [batch.Type] })],
+                        AcknowledgementBatches = [.. BatchesOf(answers, partition).Select(batch => new ShareFetchRequest.AcknowledgementBatch
+                        {
+                            FirstOffset = batch.First,
+                            LastOffset = batch.Last,
+                            AcknowledgeTypes = [batch.Type]
+                        })],
                     })],
                 }),
             ],
             ForgottenTopicsData =
             [
                 .. _known.Union(answers.Of.Keys).Except(wanted).GroupBy(partition => partition.TopicId)
-                    .Select(topic => new ShareFetchRequest.ForgottenTopic { TopicId = topic.Key, Partitions = [.. topic.Select(partition => partition.Partition.Partition)] }),
+                    .Select(topic => new ShareFetchRequest.ForgottenTopic
+                    {
+                        TopicId = topic.Key,
+                        Partitions = [.. topic.Select(partition => partition.Partition.Partition)]
+                    }),
             ],
         };
         var answer = new SharedFetchAnswer(await cluster.AskAsync<ShareFetchResponse>(
-            broker, ConnectionUse.Fetching, ApiKey.ShareFetch, request, stopping, cluster.Options.RequestTimeout + options.MaxWait, lane).ConfigureAwait(false));
+            broker, ConnectionUse.Fetching, ApiKey.ShareFetch, request, stopping, cluster.Options.RequestTimeout + options.MaxWait,
+            lane).ConfigureAwait(false));
         try
         {
             if (!IsGood(answer.Message.ErrorCode, answer.Message.ErrorMessage, answers))
@@ -289,8 +308,16 @@ internal sealed partial class ShareLane(
 
     private async Task AcknowledgeAsync(Answers answers)
     {
-        var request = new ShareAcknowledgeRequest { GroupId = group, MemberId = member, ShareSessionEpoch = _epoch, IsRenewAck = answers.HasRenewals, Topics = ToAcknowledge(answers) };
-        using var answer = await cluster.AskAsync<ShareAcknowledgeResponse>(broker, ConnectionUse.Fetching, ApiKey.ShareAcknowledge, request, stopping, lane: lane).ConfigureAwait(false);
+        var request = new ShareAcknowledgeRequest
+        {
+            GroupId = group,
+            MemberId = member,
+            ShareSessionEpoch = _epoch,
+            IsRenewAck = answers.HasRenewals,
+            Topics = ToAcknowledge(answers)
+        };
+        using var answer = await cluster.AskAsync<ShareAcknowledgeResponse>(
+            broker, ConnectionUse.Fetching, ApiKey.ShareAcknowledge, request, stopping, lane: lane).ConfigureAwait(false);
         if (IsGood(answer.Message.ErrorCode, answer.Message.ErrorMessage, answers))
         {
             _epoch = _epoch == int.MaxValue ? 1 : _epoch + 1;
@@ -298,7 +325,7 @@ internal sealed partial class ShareLane(
         }
     }
 
-    /// <returns>False where the session is begun anew.</returns>
+    /// <returns>False if the session is begun again.</returns>
     private bool IsGood(ErrorCode code, string? message, Answers answers)
     {
         switch (code)
@@ -323,7 +350,7 @@ internal sealed partial class ShareLane(
         answers.Taken.TrySetResult(error);
     }
 
-    /// <summary>What this consumer has of the broker goes back to the group.</summary>
+    /// <summary>Abandons the share session. The records acquired in it return to the group.</summary>
     private void Restart(Answers? answers, ErrorCode reason)
     {
         Answers later;
@@ -340,7 +367,8 @@ internal sealed partial class ShareLane(
 
     private static ErrorCode ErrorOf(ShareAcknowledgeResponse answer) => answer.ErrorCode != ErrorCode.None
         ? answer.ErrorCode
-        : answer.Responses.SelectMany(topic => topic.Partitions).Select(partition => partition.ErrorCode).FirstOrDefault(error => error != ErrorCode.None);
+        : answer.Responses.SelectMany(topic => topic.Partitions).Select(partition => partition.ErrorCode)
+            .FirstOrDefault(error => error != ErrorCode.None);
 
     private static List<ShareAcknowledgeRequest.AcknowledgeTopic> ToAcknowledge(Answers answers) =>
     [
@@ -350,12 +378,17 @@ internal sealed partial class ShareLane(
             Partitions = [.. topic.Select(partition => new ShareAcknowledgeRequest.AcknowledgePartition
             {
                 PartitionIndex = partition.Partition.Partition,
-                AcknowledgementBatches = [.. BatchesOf(answers, partition).Select(batch => new ShareAcknowledgeRequest.AcknowledgementBatch { FirstOffset = batch.First, LastOffset = batch.Last, AcknowledgeTypes = [batch.Type] })],
+                AcknowledgementBatches = [.. BatchesOf(answers, partition).Select(batch => new ShareAcknowledgeRequest.AcknowledgementBatch
+                {
+                    FirstOffset = batch.First,
+                    LastOffset = batch.Last,
+                    AcknowledgeTypes = [batch.Type]
+                })],
             })],
         }),
     ];
 
-    /// <summary>Neighbours with the same answer go as one.</summary>
+    /// <summary>Merges adjacent ranges that have the same acknowledgement type.</summary>
     private static List<(long First, long Last, sbyte Type)> BatchesOf(Answers answers, SharedPartition partition)
     {
         var batches = new List<(long First, long Last, sbyte Type)>();
@@ -377,6 +410,7 @@ internal sealed partial class ShareLane(
     [LoggerMessage(Level = LogLevel.Debug, Message = "Share group {Group}: broker {Broker} is asked anew: {Reason}")]
     private static partial void Lost(ILogger logger, string group, int broker, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Share group {Group}: broker {Broker} did not take all acknowledgements ({Code}). The records are delivered again")]
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "Share group {Group}: broker {Broker} did not take all acknowledgements ({Code}). The records are delivered again")]
     private static partial void Refused(ILogger logger, string group, int broker, ErrorCode code);
 }

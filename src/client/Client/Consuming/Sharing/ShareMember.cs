@@ -4,11 +4,12 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>This consumer's place in a share group (KIP-932). The coordinator tells it in the answers to its heartbeats which partitions to read.</summary>
-/// <param name="assigned">Is told the partitions whenever they change.</param>
-/// <param name="failed">Is told what the group refuses for good.</param>
+/// <summary>Membership in a share group (KIP-932). The coordinator sends the assignment in heartbeat responses.</summary>
+/// <param name="assigned">Called with the assignment whenever it changes.</param>
+/// <param name="failed">Called on a permanent error.</param>
 internal sealed partial class ShareMember(
-    ClusterLink cluster, GroupCoordinator coordinator, string id, string? rack, Action<IReadOnlyCollection<SharedPartition>> assigned, Action<Exception> failed)
+    ClusterLink cluster, GroupCoordinator coordinator, string id, string? rack, Action<IReadOnlyCollection<SharedPartition>> assigned,
+    Action<Exception> failed)
 {
     private const int Joining = 0;
     private const int Leaving = -1;
@@ -19,7 +20,7 @@ internal sealed partial class ShareMember(
     private volatile IReadOnlyCollection<string> _topics = [];
     private int _epoch;
 
-    /// <summary>Whether the group may have this member. It does from the first heartbeat on, whose answer need not have come.</summary>
+    /// <summary>Whether the group may know this member. True from the first heartbeat on, even if its response has not arrived.</summary>
     private bool _mayBelong;
     private Task _heartbeats = Task.CompletedTask;
 
@@ -52,11 +53,13 @@ internal sealed partial class ShareMember(
                 patience.CancelAfter(GroupCoordinator.AnswerWithin);
             }
 
-            using var answer = await coordinator.AskAsync<ShareGroupHeartbeatResponse>(ConnectionUse.Group, ApiKey.ShareGroupHeartbeat, request, patience.Token).ConfigureAwait(false);
+            using var answer = await coordinator.AskAsync<ShareGroupHeartbeatResponse>(
+                ConnectionUse.Group, ApiKey.ShareGroupHeartbeat, request, patience.Token).ConfigureAwait(false);
         }
-        catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException or OperationCanceledException or ObjectDisposedException or NotSupportedException)
+        catch (Exception e) when (Errors.IsLostConnection(e)
+            || e is ClientException or OperationCanceledException or ObjectDisposedException or NotSupportedException)
         {
-            // The group notices by itself.
+            // The group removes this member when its session expires.
             Retried(_logger, coordinator.Group, e.Message);
         }
     }
@@ -80,7 +83,8 @@ internal sealed partial class ShareMember(
                     RackId = _epoch == Joining ? rack : null,
                     SubscribedTopicNames = _epoch == Joining || !ReferenceEquals(told, topics) ? [.. topics] : null,
                 };
-                using var answer = await coordinator.AskAsync<ShareGroupHeartbeatResponse>(ConnectionUse.Group, ApiKey.ShareGroupHeartbeat, request, stopping).ConfigureAwait(false);
+                using var answer = await coordinator.AskAsync<ShareGroupHeartbeatResponse>(
+                    ConnectionUse.Group, ApiKey.ShareGroupHeartbeat, request, stopping).ConfigureAwait(false);
                 var response = answer.Message;
                 if (response.ErrorCode is ErrorCode.FencedMemberEpoch or ErrorCode.UnknownMemberId)
                 {
@@ -91,13 +95,14 @@ internal sealed partial class ShareMember(
 
                 if (response.ErrorCode != ErrorCode.None)
                 {
-                    throw new ClientException(response.ErrorCode, $"The share group '{coordinator.Group}' refuses this member: {response.ErrorMessage ?? response.ErrorCode.ToString()}");
+                    throw new ClientException(response.ErrorCode,
+                        $"The share group '{coordinator.Group}' refuses this member: {response.ErrorMessage ?? response.ErrorCode.ToString()}");
                 }
 
                 (_epoch, told, attempt, every) = (response.MemberEpoch, topics, 0, TimeSpan.FromMilliseconds(response.HeartbeatIntervalMs));
                 if (response.Assignment is { } assignment && !await TryTakeAsync(assignment, stopping).ConfigureAwait(false))
                 {
-                    // A member that joins again is told everything.
+                    // Join again, because the coordinator then sends the full assignment.
                     (_epoch, every) = (Joining, cluster.Options.RetryBackoffMax);
                 }
             }
@@ -114,7 +119,7 @@ internal sealed partial class ShareMember(
 
     private void Fail(Exception error)
     {
-        // A cluster without share groups would refuse the goodbye in the same way.
+        // Do not try to leave if the cluster has no share groups: that request would fail in the same way.
         _mayBelong = error is not NotSupportedException;
         failed(error is NotSupportedException ? new NotSupportedException("This cluster does not serve share groups (KIP-932).", error) : error);
     }
@@ -128,7 +133,8 @@ internal sealed partial class ShareMember(
             if (assignment.TopicPartitions.TrueForAll(topic => names.ContainsKey(topic.TopicId)))
             {
                 var partitions = assignment.TopicPartitions
-                    .SelectMany(topic => topic.Partitions.Select(partition => new SharedPartition(topic.TopicId, new TopicPartition(names[topic.TopicId], partition)))).ToList();
+                    .SelectMany(topic => topic.Partitions.Select(
+                        partition => new SharedPartition(topic.TopicId, new TopicPartition(names[topic.TopicId], partition)))).ToList();
                 Assigned(_logger, coordinator.Group, _epoch, string.Join(", ", partitions.Select(one => one.Partition)));
                 assigned(partitions);
                 return true;

@@ -3,7 +3,9 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>What a share consumer does besides reading records: it is a member of its group, and fetches from the leaders of its partitions.</summary>
+/// <summary>
+/// What a share consumer does besides reading records: it is a member of its group, and fetches from the leaders of its partitions.
+/// </summary>
 internal sealed class ShareReader : IAsyncDisposable
 {
     private readonly ClusterLink _cluster;
@@ -50,7 +52,7 @@ internal sealed class ShareReader : IAsyncDisposable
         _member.Subscribe([.. topics]);
     }
 
-    /// <summary>The next records that are still this consumer's; null where there are none now.</summary>
+    /// <summary>The next records that are still this consumer's; null if there are none now.</summary>
     public AcquiredRecords? Take()
     {
         while (_ready.TryDequeue(out var records))
@@ -77,7 +79,7 @@ internal sealed class ShareReader : IAsyncDisposable
         await _news.WaitAsync(cancellation).ConfigureAwait(false);
     }
 
-    /// <returns>The first error that a broker has told.</returns>
+    /// <returns>The first error that a broker reported.</returns>
     public async Task<ErrorCode> FlushAsync(CancellationToken cancellation)
     {
         var errors = await Task.WhenAll(Lanes().Select(lane => lane.FlushAsync())).WaitAsync(cancellation).ConfigureAwait(false);
@@ -123,13 +125,14 @@ internal sealed class ShareReader : IAsyncDisposable
         Distribute();
     }
 
-    /// <summary>Has each partition fetched from its leader.</summary>
+    /// <summary>Gives each partition to the lane of its leader.</summary>
     private void Distribute()
     {
         var view = _cluster.View;
         lock (_gate)
         {
-            var leaders = _partitions.ToLookup(partition => view.Topics.GetValueOrDefault(partition.Partition.Topic)?.Find(partition.Partition.Partition)?.Leader ?? -1);
+            var leaders = _partitions.ToLookup(
+                partition => view.Topics.GetValueOrDefault(partition.Partition.Topic)?.Find(partition.Partition.Partition)?.Leader ?? -1);
             foreach (var broker in leaders.Select(leader => leader.Key).Union(_lanes.Keys).Where(broker => broker >= 0).ToList())
             {
                 if (!_lanes.TryGetValue(broker, out var lane))
@@ -148,7 +151,7 @@ internal sealed class ShareReader : IAsyncDisposable
         }
     }
 
-    /// <summary>Asks for newer metadata, once at a time.</summary>
+    /// <summary>Starts a metadata refresh, unless one is running.</summary>
     private void Moved()
     {
         lock (_gate)
@@ -169,7 +172,7 @@ internal sealed class ShareReader : IAsyncDisposable
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException)
         {
-            // Without an answer the leaders are asked where they were, and say if they are no longer that.
+            // Continue with the old leaders. A broker that is no longer the leader reports an error, which causes another refresh.
         }
 
         lock (_gate)

@@ -13,13 +13,19 @@ public sealed class Transaction : IAsyncDisposable
 
     internal Transaction(Producer producer, TransactionalId id) => (_producer, _id) = (producer, id);
 
-    /// <summary>Commits with the transaction how far a consumer has read: the records that it was given count as processed once, together with what was made from them.</summary>
+    /// <summary>
+    /// Adds a consumer's positions to the transaction. The records that it has returned then count as processed atomically with the
+    /// output made from them.
+    /// </summary>
     /// <remarks>
-    /// The consumer must not commit by itself: its <see cref="ConsumerOptions.AutoCommitInterval"/> is zero. It gives partitions up when it is asked for records, and their positions with them. A
-    /// transaction over several such calls that has records of such a partition is refused here. To keep it, commit it in <see cref="RebalanceCallbacks.Revoked"/>, and begin another one there.
+    /// Auto-commit must be off: set <see cref="ConsumerOptions.AutoCommitInterval"/> to zero. A read call may revoke partitions, and their positions
+    /// are then lost. So this call fails if the transaction spans several read calls and has records of a revoked partition. To avoid that, commit
+    /// the transaction in <see cref="RebalanceCallbacks.Revoked"/>, and begin the next one there.
     /// </remarks>
     /// <exception cref="InvalidOperationException">The consumer has no group, or the transaction has ended.</exception>
-    /// <exception cref="ClientException">The group refuses, because its partitions were given to other members for example. The transaction can only be aborted.</exception>
+    /// <exception cref="ClientException">
+    /// The group refuses, because its partitions were given to other members for example. The transaction can only be aborted.
+    /// </exception>
     public Task AddPositionsAsync<TKey, TValue>(Consumer<TKey, TValue> consumer, CancellationToken cancellation = default)
     {
         _id.Check(this);
@@ -27,11 +33,17 @@ public sealed class Transaction : IAsyncDisposable
             : consumer.AddToTransactionAsync(_id, this, _begun, cancellation);
     }
 
-    /// <summary>As above, for an application that keeps account itself of what it has processed: records that wait in it are read, and not processed.</summary>
-    /// <param name="positions">For each partition the next offset to process. The consumer reads all of them still.</param>
+    /// <summary>
+    /// Adds given positions to the transaction. For applications that track their progress themselves, because they buffer records that
+    /// are not processed yet.
+    /// </summary>
+    /// <param name="positions">The next offset to process in each partition. The consumer must still own all these partitions.</param>
     /// <exception cref="InvalidOperationException">The consumer has no group, or the transaction has ended.</exception>
-    /// <exception cref="ClientException">The group refuses, or has given a partition to another member. The transaction can only be aborted.</exception>
-    public Task AddPositionsAsync<TKey, TValue>(Consumer<TKey, TValue> consumer, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions, CancellationToken cancellation = default)
+    /// <exception cref="ClientException">
+    /// The group refuses, or has given a partition to another member. The transaction can only be aborted.
+    /// </exception>
+    public Task AddPositionsAsync<TKey, TValue>(
+        Consumer<TKey, TValue> consumer, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions, CancellationToken cancellation = default)
     {
         _id.Check(this);
         return consumer.AddToTransactionAsync(_id, this, positions, cancellation);
@@ -42,15 +54,16 @@ public sealed class Transaction : IAsyncDisposable
     /// <param name="offsets">For each partition the next one to read.</param>
     /// <exception cref="InvalidOperationException">The transaction has ended.</exception>
     /// <exception cref="ClientException">The group refuses. The transaction can only be aborted.</exception>
-    public Task AddOffsetsAsync(ConsumerGroupMetadata group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation = default) =>
+    public Task AddOffsetsAsync(
+        ConsumerGroupMetadata group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation = default) =>
         offsets.Count == 0 ? Task.CompletedTask : _id.AddOffsetsAsync(this, group, offsets, cancellation);
 
     /// <summary>Waits until all records are written, and makes them visible. From this call on the transaction takes no more of them.</summary>
     /// <remarks>A call that is cancelled or gets no answer may have committed. Call it again, or <see cref="AbortAsync"/>, to find out.</remarks>
     /// <exception cref="InvalidOperationException">The transaction has ended.</exception>
     /// <exception cref="ClientException">
-    /// A record was not written: the transaction can only be aborted. Where <see cref="ClientException.IsRetriable"/> is true the coordinator did not answer in time, and the same call may
-    /// be made again.
+    /// A record was not written: the transaction can only be aborted. Where <see cref="ClientException.IsRetriable"/> is true the coordinator did not
+    /// answer in time, and the same call may be made again.
     /// </exception>
     public async Task CommitAsync(CancellationToken cancellation = default)
     {
@@ -72,7 +85,10 @@ public sealed class Transaction : IAsyncDisposable
         await _id.EndAsync(this, commit: false, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Aborts the transaction if it has not ended. What fails then is left to the coordinator, which aborts it after its time-out or for the next producer of the same id.</summary>
+    /// <summary>
+    /// Aborts the transaction if it has not ended. If that fails, the coordinator aborts it after its timeout, or when the next
+    /// producer takes the same id.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         if (_id.IsOpen(this))

@@ -18,10 +18,14 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     private (long Id, short Epoch)? _identity;
     private Transaction? _open;
 
-    /// <summary>Whether the end of a transaction could not be told, so that the next one begins with taking the id over.</summary>
+    /// <summary>
+    /// Whether the coordinator could not be informed of a transaction's end. The next transaction then initializes the producer id again.
+    /// </summary>
     private bool _isUncertain;
 
-    /// <summary>The ends that were asked for the open transaction: true for a commit. A call that was given up may have had its effect.</summary>
+    /// <summary>
+    /// The outcomes that were requested for the open transaction (true for commit). A request without a response may still have taken effect.
+    /// </summary>
     private readonly HashSet<bool> _endsAsked = [];
 
     /// <summary>Why the open transaction can only be aborted.</summary>
@@ -31,14 +35,14 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     private ClientException? _lost;
     private bool _hasContent;
 
-    /// <summary>Whether the open transaction takes nothing more.</summary>
+    /// <summary>Whether the open transaction accepts no more records or offsets.</summary>
     private bool _isEnding;
     private volatile bool _isDropping;
 
     /// <summary>Whether what is not written yet is to be dropped: its transaction is being aborted, or has ended.</summary>
     public bool IsDropping => _isDropping;
 
-    /// <summary>The producer id and epoch of the open transaction; null where none is open.</summary>
+    /// <summary>The producer id and epoch of the open transaction; null if none is open.</summary>
     public (long Id, short Epoch)? Identity
     {
         get
@@ -50,7 +54,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         }
     }
 
-    /// <summary>Null where none is open.</summary>
+    /// <summary>Null if none is open.</summary>
     public Transaction? Open
     {
         get
@@ -89,7 +93,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             // A call that overlapped with the end of the last transaction may have left a record, which is no part of this one.
             _isDropping = true;
             await producer.DropAllAsync(cancellation).ConfigureAwait(false);
-            // Before anything can be sent: what leaves with the last transaction's epoch is refused.
+            // Restart the sequences before anything can be sent, because brokers reject batches with the previous transaction's epoch.
             producer.EndSequences();
             _endsAsked.Clear();
             lock (_lock)
@@ -114,7 +118,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             ThrowIfLost();
             if (_open is null)
             {
-                throw new InvalidOperationException($"A producer with a transactional id sends within transactions only: begin one with {nameof(Producer.BeginTransactionAsync)}.");
+                throw new InvalidOperationException(
+                    $"A producer with a transactional id sends within transactions only: begin one with {nameof(Producer.BeginTransactionAsync)}.");
             }
 
             if (_isEnding)
@@ -127,7 +132,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         }
     }
 
-    /// <summary>Something of the open transaction was not written, whether or not its caller looks at that.</summary>
+    /// <summary>Marks the open transaction as failed because a record or offset was not written, even if the caller ignores that error.</summary>
     public void Fail(Exception reason)
     {
         var failure = reason as ClientException ?? new ClientException(ErrorCode.TransactionAbortable, reason.Message, reason);
@@ -170,7 +175,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         }
     }
 
-    /// <summary>Gives a transaction up whose end could not be told.</summary>
+    /// <summary>Abandons a transaction whose end could not be sent to the coordinator.</summary>
     public void Forget(Transaction transaction, ClientException reason)
     {
         lock (_lock)
@@ -180,14 +185,17 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                 return;
             }
 
-            // The next one takes the id over again, which aborts what is left; the coordinator refuses if another producer has it meanwhile.
+            // The next transaction initializes the producer id again, which aborts this one. The coordinator refuses if another
+            // producer has the id by then.
             (_open, _isUncertain) = (null, true);
         }
 
         NotAborted(_logger, name, reason.Message);
     }
 
-    public async Task AddOffsetsAsync(Transaction transaction, ConsumerGroupMetadata group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
+    public async Task AddOffsetsAsync(
+        Transaction transaction, ConsumerGroupMetadata group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        CancellationToken cancellation)
     {
         try
         {
@@ -200,9 +208,11 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         }
     }
 
-    /// <summary>As above, and leaves the transaction as it is where the group refuses.</summary>
-    /// <param name="place">Of the member, as it is when a request is sent.</param>
-    public async Task SendOffsetsAsync(Transaction transaction, Func<ConsumerGroupMetadata> place, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
+    /// <summary>Sends offsets for the transaction. A refusal by the group does not mark the transaction as failed.</summary>
+    /// <param name="place">Returns the member's group metadata. Called each time a request is sent.</param>
+    public async Task SendOffsetsAsync(
+        Transaction transaction, Func<ConsumerGroupMetadata> place, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        CancellationToken cancellation)
     {
         Check(transaction);
         Join();
@@ -212,14 +222,17 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             async () =>
             {
                 var request = RequestOf(place(), identity, offsets);
-                using var answer = await coordinator.AskAsync<TxnOffsetCommitResponse>(ConnectionUse.Group, ApiKey.TxnOffsetCommit, request, cancellation).ConfigureAwait(false);
-                var refused = answer.Message.Topics.SelectMany(topic => topic.Partitions).FirstOrDefault(partition => partition.ErrorCode != ErrorCode.None);
-                return refused is null ? true : throw new ClientException(refused.ErrorCode, $"The group '{coordinator.Group}' takes no offsets from the transaction: {refused.ErrorCode}.");
+                using var answer = await coordinator.AskAsync<TxnOffsetCommitResponse>(
+                    ConnectionUse.Group, ApiKey.TxnOffsetCommit, request, cancellation).ConfigureAwait(false);
+                var refused = answer.Message.Topics.SelectMany(topic => topic.Partitions)
+                    .FirstOrDefault(partition => partition.ErrorCode != ErrorCode.None);
+                return refused is null ? true : throw new ClientException(
+                    refused.ErrorCode, $"The group '{coordinator.Group}' takes no offsets from the transaction: {refused.ErrorCode}.");
             },
             cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Tells the coordinator how the transaction ends. All its records are written or have failed.</summary>
+    /// <summary>Commits or aborts the transaction at the coordinator. All its records must have been written or have failed.</summary>
     public async Task EndAsync(Transaction transaction, bool commit, CancellationToken cancellation)
     {
         await _turn.WaitAsync(cancellation).ConfigureAwait(false);
@@ -239,7 +252,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                 (hasContent, identity) = (_hasContent, _identity!.Value);
             }
 
-            // What the coordinator has not heard of it need not end.
+            // An empty transaction is unknown to the coordinator, so it needs no EndTxn request.
             var (next, isCommitted) = hasContent ? await SettleAsync(identity, commit, cancellation).ConfigureAwait(false) : (identity, commit);
             lock (_lock)
             {
@@ -269,7 +282,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
 
     public void Dispose() => _turn.Dispose();
 
-    private static TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic TopicOf(IGrouping<string, KeyValuePair<TopicPartition, CommittedOffset>> topic) => new()
+    private static TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic TopicOf(
+        IGrouping<string, KeyValuePair<TopicPartition, CommittedOffset>> topic) => new()
     {
         Name = topic.Key,
         Partitions =
@@ -285,10 +299,12 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     };
 
     /// <summary>Another producer has the transactional id now, or the coordinator has forgotten it.</summary>
-    private static bool IsTakenOver(ErrorCode code) => code is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch or ErrorCode.InvalidProducerIdMapping or ErrorCode.InvalidTxnState
+    private static bool IsTakenOver(ErrorCode code) =>
+        code is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch or ErrorCode.InvalidProducerIdMapping or ErrorCode.InvalidTxnState
         or ErrorCode.TransactionalIdAuthorizationFailed;
 
-    private TxnOffsetCommitRequest RequestOf(ConsumerGroupMetadata group, (long Id, short Epoch) identity, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets) => new()
+    private TxnOffsetCommitRequest RequestOf(
+        ConsumerGroupMetadata group, (long Id, short Epoch) identity, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets) => new()
     {
         TransactionalId = name,
         GroupId = group.Group,
@@ -302,23 +318,36 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
 
     private async Task<(long Id, short Epoch)> TakeOverAsync(CancellationToken cancellation)
     {
-        var features = new ApiVersionsRequest { ClientSoftwareName = "milena", ClientSoftwareVersion = typeof(TransactionalId).Assembly.GetName().Version!.ToString(3) };
+        var features = new ApiVersionsRequest
+        {
+            ClientSoftwareName = "milena",
+            ClientSoftwareVersion = typeof(TransactionalId).Assembly.GetName().Version!.ToString(3)
+        };
         using (var answer = await cluster.AskAnyAsync<ApiVersionsResponse>(ApiKey.ApiVersions, features, cancellation).ConfigureAwait(false))
         {
             if (answer.Message.FinalizedFeatures.Find(feature => feature.Name == Feature) is not { MaxVersionLevel: >= WithEpochs })
             {
-                throw new ClientException(ErrorCode.UnsupportedVersion, $"Transactions of this client need a cluster with {Feature} {WithEpochs} or higher: Milena, or Apache Kafka from 4.0 on.");
+                throw new ClientException(ErrorCode.UnsupportedVersion,
+                    $"Transactions of this client need a cluster with {Feature} {WithEpochs} or higher: Milena, or Apache Kafka from 4.0 on.");
             }
         }
 
         return await _coordinator.RetryAsync(
             async () =>
             {
-                var request = new InitProducerIdRequest { TransactionalId = name, TransactionTimeoutMs = (int)timeout.TotalMilliseconds, ProducerId = _identity?.Id ?? -1, ProducerEpoch = _identity?.Epoch ?? -1 };
-                using var answer = await _coordinator.AskAsync<InitProducerIdResponse>(ConnectionUse.Group, ApiKey.InitProducerId, request, cancellation).ConfigureAwait(false);
+                var request = new InitProducerIdRequest
+                {
+                    TransactionalId = name,
+                    TransactionTimeoutMs = (int)timeout.TotalMilliseconds,
+                    ProducerId = _identity?.Id ?? -1,
+                    ProducerEpoch = _identity?.Epoch ?? -1
+                };
+                using var answer = await _coordinator.AskAsync<InitProducerIdResponse>(
+                    ConnectionUse.Group, ApiKey.InitProducerId, request, cancellation).ConfigureAwait(false);
                 return answer.Message.ErrorCode == ErrorCode.None
                     ? (answer.Message.ProducerId, answer.Message.ProducerEpoch)
-                    : throw new ClientException(answer.Message.ErrorCode, $"The transactional id '{name}' cannot be used: {answer.Message.ErrorCode}.");
+                    : throw new ClientException(
+                        answer.Message.ErrorCode, $"The transactional id '{name}' cannot be used: {answer.Message.ErrorCode}.");
             },
             cancellation).ConfigureAwait(false);
     }
@@ -334,7 +363,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         }
         catch (ClientException e) when (IsTakenOver(e.Code) && _endsAsked.Contains(!commit))
         {
-            // The coordinator refuses in the same way when it has carried out the other end. It then answers that request again.
+            // The coordinator gives the same error if it has executed the earlier request with the opposite outcome. Repeating that
+            // request then succeeds.
             return (await TellEndAsync(identity, !commit, cancellation).ConfigureAwait(false), !commit);
         }
     }
@@ -346,10 +376,12 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         return _coordinator.RetryAsync(
             async () =>
             {
-                using var answer = await _coordinator.AskAsync<EndTxnResponse>(ConnectionUse.Group, ApiKey.EndTxn, request, cancellation).ConfigureAwait(false);
+                using var answer = await _coordinator.AskAsync<EndTxnResponse>(
+                    ConnectionUse.Group, ApiKey.EndTxn, request, cancellation).ConfigureAwait(false);
                 return answer.Message.ErrorCode == ErrorCode.None
                     ? (answer.Message.ProducerId, answer.Message.ProducerEpoch)
-                    : throw new ClientException(answer.Message.ErrorCode, $"The transaction of '{name}' cannot be {(commit ? "committed" : "aborted")}: {answer.Message.ErrorCode}.");
+                    : throw new ClientException(answer.Message.ErrorCode,
+                        $"The transaction of '{name}' cannot be {(commit ? "committed" : "aborted")}: {answer.Message.ErrorCode}.");
             },
             cancellation);
     }
@@ -366,7 +398,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     {
         if (_failure is { } failure)
         {
-            // Not with a code that promises success to another attempt.
+            // Use a code that is not retriable, even if the original error was.
             throw new ClientException(ErrorCode.TransactionAbortable, $"The transaction of '{name}' can only be aborted: {failure.Message}", failure);
         }
     }
