@@ -4,13 +4,15 @@ using RocksDbSharp;
 
 namespace Milena.Streams.Disk;
 
-/// <summary>Keeps state that outgrows the memory in RocksDB. In a folder that was given, the state also stays over restarts.</summary>
+/// <summary>Keeps state that does not fit into memory in RocksDB. If a folder is given, the state also survives restarts.</summary>
 public sealed partial class RocksDisk : IStateDisk
 {
     private readonly string _folder;
 
-    /// <summary>Deletes what processes have left in the folder that were killed.</summary>
-    /// <param name="folder">Gets a folder for each store that needs one. Several processes may share it. Null for one in the system's temporary folder.</param>
+    /// <summary>Deletes the databases that killed processes have left in the folder.</summary>
+    /// <param name="folder">
+    /// Gets a folder for each store that needs one. Several processes may share it. Null for one in the system's temporary folder.
+    /// </param>
     public RocksDisk(string? folder = null)
     {
         Folder = folder;
@@ -35,10 +37,12 @@ public sealed partial class RocksDisk : IStateDisk
 
     private string PathOf(string name) => Path.Combine(_folder, $"{name}-{Environment.ProcessId}-{Guid.NewGuid():N}");
 
-    /// <summary>Leaves those alone that a process has open: a database has a lock, which the system takes from a process that ends.</summary>
+    /// <summary>
+    /// Deletes a database unless a process has it open. An open database is locked, and the operating system releases the lock when the process ends.
+    /// </summary>
     private static void DeleteAbandoned(string path)
     {
-        // Written when the lock is taken. Without it, a process may be about to open it.
+        // RocksDB writes CURRENT after it has taken the lock. If the file is missing, a process may be about to open this database.
         if (!File.Exists(Path.Combine(path, "CURRENT")))
         {
             return;
@@ -55,18 +59,20 @@ public sealed partial class RocksDisk : IStateDisk
 
     private sealed class Map : IDiskMap
     {
-        /// <summary>Stores come here because the memory is full: by default, RocksDB would take 64 MB of it for each.</summary>
+        /// <summary>A small write buffer, because stores use the disk only when memory is full. RocksDB's default is 64 MB per store.</summary>
         private const ulong WriteBufferBytes = 8 << 20;
 
         private readonly string _path;
         private readonly RocksDb _database;
 
-        /// <summary>Enumerations of readers, which must not outlive the database: it would take the process with it. Also the lock for both.</summary>
+        /// <summary>
+        /// The open iterators. They must be disposed before the database, or the process crashes. Also the lock for the iterators and the database.
+        /// </summary>
         private readonly HashSet<Iterator> _scans = [];
         private readonly WriteOptions _unlogged = new WriteOptions().DisableWal(1);
         private bool _isClosed;
 
-        /// <param name="kept">The files to go on with; null for none.</param>
+        /// <param name="kept">The files to continue with; null for none.</param>
         public Map(string path, string? kept)
         {
             _path = path;
@@ -78,7 +84,7 @@ public sealed partial class RocksDisk : IStateDisk
             }
 
             var options = new DbOptions().SetCreateIfMissing(kept is null).SetWriteBufferSize(WriteBufferBytes).SetBlockBasedTableFactory(table);
-            // Its files are deleted then, unless they were flushed to be kept.
+            // Do not flush on close: the files are deleted anyway, unless Keep has already flushed them.
             Native.Instance.rocksdb_options_set_avoid_flush_during_shutdown(options.Handle, 1);
             _database = RocksDb.Open(options, path);
         }
@@ -137,7 +143,7 @@ public sealed partial class RocksDisk : IStateDisk
             }
             catch (DirectoryNotFoundException)
             {
-                // It was kept, or a process that has just started takes it for abandoned.
+                // Keep has moved the folder, or a starting process has deleted it as abandoned.
             }
         }
 
@@ -203,7 +209,8 @@ public sealed partial class RocksDisk : IStateDisk
         {
             if (_isClosed)
             {
-                throw new StreamsException("The task whose state is read here has ended. Ask again: another task, perhaps of another instance, has the state now.");
+                throw new StreamsException(
+                    "The task whose state is read here has ended. Ask again: another task, perhaps of another instance, has the state now.");
             }
         }
     }

@@ -4,7 +4,9 @@ using Milena.Model;
 
 namespace Milena.Streams.Testing;
 
-/// <summary>Runs a topology within a test. A record that is sent has gone all its ways when the call returns. Each topic has one partition.</summary>
+/// <summary>
+/// Runs a topology in a test, without a cluster. A record is fully processed when the call that sends it returns. Each topic has one partition.
+/// </summary>
 public sealed class TopologyTestDriver : IDisposable
 {
     /// <summary>How long a call of a service may take, by the real clock.</summary>
@@ -29,10 +31,12 @@ public sealed class TopologyTestDriver : IDisposable
         var dropped = new DroppedRecords(NullLogger.Instance);
         var globalContext = new TaskContext(applicationId, new TaskId(-1, 0), _output, _clock, new Dictionary<string, IStateStore>(), dropped);
         _global = new StreamTask(topology, parts.Where(part => part.IsGlobal).SelectMany(part => part.Nodes), globalContext, errors);
-        var context = new TaskContext(applicationId, new TaskId(0, 0), _output, _clock, _global.Stores.ToDictionary(store => store.Key, store => (IStateStore)store.Value), dropped);
+        var context = new TaskContext(applicationId, new TaskId(0, 0), _output, _clock,
+            _global.Stores.ToDictionary(store => store.Key, store => (IStateStore)store.Value), dropped);
         _task = new StreamTask(topology, parts.Where(part => !part.IsGlobal).SelectMany(part => part.Nodes), context, errors);
         var names = topology.NamesFor(applicationId);
-        InternalTopics = [.. topology.InternalTopics.Keys.Select(names.Of), .. topology.Stores.Values.Where(store => store is { IsLogged: true, IsGlobal: false }).Select(store => names.ChangelogOf(store.Name))];
+        InternalTopics = [.. topology.InternalTopics.Keys.Select(names.Of),
+            .. topology.Stores.Values.Where(store => store is { IsLogged: true, IsGlobal: false }).Select(store => names.ChangelogOf(store.Name))];
         _global.Open();
         _task.Open();
         Run();
@@ -43,10 +47,10 @@ public sealed class TopologyTestDriver : IDisposable
 
     public DateTimeOffset Now => _clock.GetUtcNow();
 
-    /// <summary>The topics that the application makes for itself on a cluster: those through which records go whose keys have changed, and those that keep its stores.</summary>
+    /// <summary>The topics that the application would create on a cluster: repartition topics and changelogs.</summary>
     public IReadOnlyList<string> InternalTopics { get; }
 
-    /// <summary>How many records went no further, by reason: too late for their window, or without a key that was needed.</summary>
+    /// <summary>The number of dropped records by reason, such as a closed window or a missing key.</summary>
     public IReadOnlyDictionary<string, long> Dropped => _task.Context.DroppedCounts;
 
     /// <summary>Sends a record to a topic that the topology reads.</summary>
@@ -54,19 +58,21 @@ public sealed class TopologyTestDriver : IDisposable
     /// <exception cref="ArgumentException">No source reads the topic.</exception>
     /// <exception cref="StreamsException">The record cannot be processed.</exception>
     public void Send<TKey, TValue>(
-        string topic, TKey? key, TValue? value, DateTimeOffset? timestamp = null, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null, ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
+        string topic, TKey? key, TValue? value, DateTimeOffset? timestamp = null, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
+        ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
     {
         if (!_task.Reads(topic) && !_global.Reads(topic))
         {
             throw new ArgumentException($"The topology does not read the topic '{topic}'.", nameof(topic));
         }
 
-        _output.Send(topic, null, new Record<TKey, TValue>(key, value, timestamp ?? Now, headers), keys ?? _serdes.For<TKey>(), values ?? _serdes.For<TValue>());
+        _output.Send(topic, null, new Record<TKey, TValue>(key, value, timestamp ?? Now, headers), keys ?? _serdes.For<TKey>(),
+            values ?? _serdes.For<TValue>());
         Bring(_output.Written.Dequeue());
         Run();
     }
 
-    /// <summary>The next record that the topology has written to a topic; null where there is none.</summary>
+    /// <summary>The next record that the topology has written to a topic; null if there is none.</summary>
     public Record<TKey, TValue>? Read<TKey, TValue>(string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
     {
         if (!_written.TryGetValue(topic, out var written) || !written.TryDequeue(out var record))
@@ -74,8 +80,12 @@ public sealed class TopologyTestDriver : IDisposable
             return null;
         }
 
-        var key = record.Key is null ? default : new Maybe<TKey>(new SerdeBytes<TKey>(keys ?? _serdes.For<TKey>(), topic, isKey: true).Read(record.Key, record.Headers));
-        var value = record.Value is null ? default : new Maybe<TValue>(new SerdeBytes<TValue>(values ?? _serdes.For<TValue>(), topic, isKey: false).Read(record.Value, record.Headers));
+        var key = record.Key is null
+            ? default
+            : new Maybe<TKey>(new SerdeBytes<TKey>(keys ?? _serdes.For<TKey>(), topic, isKey: true).Read(record.Key, record.Headers));
+        var value = record.Value is null
+            ? default
+            : new Maybe<TValue>(new SerdeBytes<TValue>(values ?? _serdes.For<TValue>(), topic, isKey: false).Read(record.Value, record.Headers));
         return new Record<TKey, TValue>(key, value, record.TimestampMs, record.Headers);
     }
 
@@ -117,7 +127,7 @@ public sealed class TopologyTestDriver : IDisposable
         _global.Close();
     }
 
-    /// <summary>Processes all that waits, and what comes of it.</summary>
+    /// <summary>Processes all waiting records, and the records that result from them.</summary>
     private void Run()
     {
         while (true)
@@ -154,7 +164,8 @@ public sealed class TopologyTestDriver : IDisposable
         var partition = new TopicPartition(record.Topic, 0);
         _offsets[record.Topic] = _offsets.GetValueOrDefault(record.Topic, -1) + 1;
         var brought = new ConsumedRecord<byte[], byte[]>(
-            record.Topic, 0, _offsets[record.Topic], DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Key, record.Value, record.Headers);
+            record.Topic, 0, _offsets[record.Topic], DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Key,
+            record.Value, record.Headers);
         foreach (var task in new[] { _global, _task }.Where(task => task.Reads(record.Topic)))
         {
             task.Read(partition);

@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>A record on its way through a topology. Headers travel with it to all that is made of it.</summary>
+/// <summary>A record in a topology. Its headers are passed on to all records that are derived from it.</summary>
 public readonly struct Record<TKey, TValue>
 {
     internal readonly Maybe<TKey> MaybeKey;
@@ -56,7 +56,7 @@ internal static class Maybe
     public static Maybe<T> Of<T>(T? value) => value is null ? default : new Maybe<T>(value);
 }
 
-/// <summary>A value with the time that it is of, or none.</summary>
+/// <summary>A value with its timestamp, or none.</summary>
 internal readonly struct Stamped<T>(Maybe<T> maybe, long timestampMs)
 {
     public readonly Maybe<T> Maybe = maybe;
@@ -67,9 +67,9 @@ internal readonly struct Stamped<T>(Maybe<T> maybe, long timestampMs)
     public T Value => Maybe.Value;
 }
 
-/// <summary>What a table tells of one key.</summary>
-/// <param name="old">The value before; none too where nothing downstream has asked for it.</param>
-/// <param name="isLatest">False when a versioned table hears of an older time than it knows.</param>
+/// <summary>A change of one key in a table.</summary>
+/// <param name="old">The old value. Also none if no downstream step needs it.</param>
+/// <param name="isLatest">False if a versioned table already has a later value for the key.</param>
 internal readonly struct Change<T>(Maybe<T> @new, Maybe<T> old, bool isLatest = true)
 {
     public readonly Maybe<T> New = @new;

@@ -6,22 +6,22 @@ public sealed record AsyncCalls
     /// <summary>How many calls run at once in each task.</summary>
     public int Limit { get; init; } = 16;
 
-    /// <summary>How many records may wait for their results. While there are as many, the task takes no others.</summary>
+    /// <summary>How many records may wait for their results. At this limit, the task takes no more records.</summary>
     public int MaxPending { get; init; } = 256;
 
-    /// <summary>How often a call that fails is tried again, before its record is one that failed.</summary>
+    /// <summary>How often a failed call is retried before its record counts as failed.</summary>
     public int Retries { get; init; } = 3;
 
-    /// <summary>How long the first try after a failure waits. Each further one waits twice as long as the one before.</summary>
+    /// <summary>The wait before the first retry. It doubles with each further retry.</summary>
     public TimeSpan BackOff { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The longest that a try waits.</summary>
+    /// <summary>The longest wait before a retry.</summary>
     public TimeSpan MaxBackOff { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long a call may take before it counts as failed; null for as long as it likes.</summary>
+    /// <summary>How long a call may take before it counts as failed; null for no limit.</summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>Whether another try may help; null for always.</summary>
+    /// <summary>Decides whether an error is retried; null to retry all errors.</summary>
     public Func<Exception, bool>? RetryIf { get; init; }
 
     internal void Check()

@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>One of several streams that are added up together.</summary>
+/// <summary>One of the streams of a cogroup.</summary>
 internal abstract class CoGroupMember<TKey, TResult>
 {
     public abstract ISerde<TKey> Keys { get; }
@@ -13,7 +13,8 @@ internal abstract class CoGroupMember<TKey, TResult>
     public abstract Func<Node> CreateStep(ICoGroupSteps<TKey, TResult> steps);
 }
 
-internal sealed class CoGroupMember<TKey, TValue, TResult>(KGroupedStream<TKey, TValue> group, Func<TKey, TValue, TResult, TResult> add) : CoGroupMember<TKey, TResult>
+internal sealed class CoGroupMember<TKey, TValue, TResult>(KGroupedStream<TKey, TValue> group, Func<TKey, TValue, TResult, TResult> add)
+    : CoGroupMember<TKey, TResult>
 {
     public override ISerde<TKey> Keys => group.SerdesInUse.Keys;
 
@@ -22,7 +23,7 @@ internal sealed class CoGroupMember<TKey, TValue, TResult>(KGroupedStream<TKey, 
     public override Func<Node> CreateStep(ICoGroupSteps<TKey, TResult> steps) => () => steps.Create(add);
 }
 
-/// <summary>Makes the steps that add the records of each stream up.</summary>
+/// <summary>Creates the aggregation step for each stream of a cogroup.</summary>
 internal interface ICoGroupSteps<TKey, TResult>
 {
     Node Create<TValue>(Func<TKey, TValue, TResult, TResult> add);
@@ -33,7 +34,8 @@ internal sealed class CoGroupSteps<TKey, TResult>(StoredView<TKey, TResult> view
     public Node Create<TValue>(Func<TKey, TValue, TResult, TResult> add) => new StreamAggregate<TKey, TValue, TResult>(view, store, initial, add);
 }
 
-internal sealed class WindowedCoGroupSteps<TKey, TResult>(WindowedView<TKey, TResult> view, string store, Func<TResult> initial, Windows windows) : ICoGroupSteps<TKey, TResult>
+internal sealed class WindowedCoGroupSteps<TKey, TResult>(WindowedView<TKey, TResult> view, string store, Func<TResult> initial, Windows windows)
+    : ICoGroupSteps<TKey, TResult>
 {
     public Node Create<TValue>(Func<TKey, TValue, TResult, TResult> add) =>
         windows.CreateStep(new WindowedAggregation<TKey, TValue, TResult>(view, store, EmitStrategy.OnWindowUpdate, (key, value, before) =>
@@ -43,7 +45,8 @@ internal sealed class WindowedCoGroupSteps<TKey, TResult>(WindowedView<TKey, TRe
         }));
 }
 
-internal sealed class SessionCoGroupSteps<TKey, TResult>(SessionView<TKey, TResult> view, string store, Func<TResult> initial, Func<TKey, TResult, TResult, TResult> merge, SessionWindows windows)
+internal sealed class SessionCoGroupSteps<TKey, TResult>(
+    SessionView<TKey, TResult> view, string store, Func<TResult> initial, Func<TKey, TResult, TResult, TResult> merge, SessionWindows windows)
     : ICoGroupSteps<TKey, TResult>
 {
     public Node Create<TValue>(Func<TKey, TValue, TResult, TResult> add) =>

@@ -2,7 +2,9 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Records of several streams with equal keys together: <c>clicks.CoGroup(addClick).CoGroup(views, addView).Aggregate(() => new Visit())</c>.</summary>
+/// <summary>
+/// Several streams that are aggregated together by key: <c>clicks.CoGroup(addClick).CoGroup(views, addView).Aggregate(() => new Visit())</c>.
+/// </summary>
 public sealed class CoGroupedKStream<TKey, TResult>
 {
     private readonly StreamsBuilder _builder;
@@ -11,7 +13,7 @@ public sealed class CoGroupedKStream<TKey, TResult>
     internal CoGroupedKStream(StreamsBuilder builder) => _builder = builder;
 
     /// <summary>Takes the records of one more stream.</summary>
-    /// <param name="add">Gets the key, the record's value, and what there is so far.</param>
+    /// <param name="add">Gets the key, the record's value, and the current aggregate.</param>
     /// <returns>This object.</returns>
     public CoGroupedKStream<TKey, TResult> CoGroup<TValue>(KGroupedStream<TKey, TValue> group, Func<TKey, TValue, TResult, TResult> add)
     {
@@ -19,14 +21,15 @@ public sealed class CoGroupedKStream<TKey, TResult>
         return this;
     }
 
-    /// <summary>Adds the records of each key up.</summary>
-    /// <param name="initial">What a key begins with.</param>
+    /// <summary>Aggregates the records of each key.</summary>
+    /// <param name="initial">The initial aggregate of a key.</param>
     public KTable<TKey, TResult> Aggregate(Func<TResult> initial, Materialized<TKey, TResult>? store = null, string? name = null)
     {
         var storeName = StoreNameOf(store);
         var (keys, values) = SerdesOf(store);
         var view = new StoredView<TKey, TResult>(storeName);
-        return Build(Stores.KeyValue(storeName, keys, values, store), new CoGroupSteps<TKey, TResult>(view, storeName, initial), view, keys, values, name);
+        return Build(
+            Stores.KeyValue(storeName, keys, values, store), new CoGroupSteps<TKey, TResult>(view, storeName, initial), view, keys, values, name);
     }
 
     /// <summary>Divides the records of each key by their times.</summary>
@@ -37,19 +40,23 @@ public sealed class CoGroupedKStream<TKey, TResult>
 
     internal string StoreNameOf(Materialized<TKey, TResult>? store) => store?.Name ?? _builder.NewStoreName("COGROUPKSTREAM-AGGREGATE-");
 
-    internal (ISerde<TKey> Keys, ISerde<TResult> Values) SerdesOf(Materialized<TKey, TResult>? store) => (store?.Keys ?? _members[0].Keys, store?.Values ?? _builder.Serdes.For<TResult>());
+    internal (ISerde<TKey> Keys, ISerde<TResult> Values) SerdesOf(Materialized<TKey, TResult>? store) =>
+        (store?.Keys ?? _members[0].Keys, store?.Values ?? _builder.Serdes.For<TResult>());
 
     internal KTable<TTableKey, TResult> Build<TTableKey>(
-        StoreDefinition store, ICoGroupSteps<TKey, TResult> steps, TableView<TTableKey, TResult> view, ISerde<TTableKey> keys, ISerde<TResult> values, string? name)
+        StoreDefinition store, ICoGroupSteps<TKey, TResult> steps, TableView<TTableKey, TResult> view, ISerde<TTableKey> keys,
+        ISerde<TResult> values, string? name)
     {
         var parents = _members.Select(member => member.Connect(store.Name)).ToList();
         var sources = parents.SelectMany(parent => parent.Sources).Aggregate(parents[0].Sources, (all, source) => all.Add(source));
         _builder.Topology.Copartition(sources);
         var nodes = _members.Select((member, i) => _builder.Topology.Add(
-            new ProcessorDefinition(_builder.NameOf(name is null ? null : $"{name}-cogroup-agg-{i}", "COGROUPKSTREAM-AGGREGATE-"), member.CreateStep(steps)), parents[i].Node)).ToList();
+            new ProcessorDefinition(_builder.NameOf(name is null ? null : $"{name}-cogroup-agg-{i}", "COGROUPKSTREAM-AGGREGATE-"),
+                member.CreateStep(steps)), parents[i].Node)).ToList();
         _builder.Topology.AddStore(store, nodes);
         var merge = _builder.Topology.Add(
-            new ProcessorDefinition(_builder.NameOf(name is null ? null : name + "-cogroup-merge", "COGROUPKSTREAM-MERGE-"), () => new PassThrough<TTableKey, Change<TResult>>()), nodes);
+            new ProcessorDefinition(_builder.NameOf(name is null ? null : name + "-cogroup-merge", "COGROUPKSTREAM-MERGE-"),
+                () => new PassThrough<TTableKey, Change<TResult>>()), nodes);
         return new KTable<TTableKey, TResult>(_builder, merge, view, keys, values, sources);
     }
 }

@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>The last value of each key of a topic, whole in each instance of the application.</summary>
+/// <summary>The last value of each key of a topic. Each instance of the application has a full copy.</summary>
 public sealed class GlobalKTable<TKey, TValue>
 {
     internal GlobalKTable(string store) => Store = store;

@@ -2,7 +2,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Records of a stream with equal keys together.</summary>
+/// <summary>A stream that is grouped by key.</summary>
 public sealed partial class KGroupedStream<TKey, TValue>
 {
     private readonly StreamsBuilder _builder;
@@ -25,10 +25,11 @@ public sealed partial class KGroupedStream<TKey, TValue>
         return Aggregate(() => 0L, static (_, _, count) => count + 1, store, name);
     }
 
-    /// <summary>Adds the records of each key up.</summary>
-    /// <param name="initial">What a key begins with.</param>
-    /// <param name="add">Gets the key, the record's value, and what there is so far.</param>
-    public KTable<TKey, TResult> Aggregate<TResult>(Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Materialized<TKey, TResult>? store = null, string? name = null)
+    /// <summary>Aggregates the records of each key.</summary>
+    /// <param name="initial">The initial aggregate of a key.</param>
+    /// <param name="add">Gets the key, the record's value, and the current aggregate.</param>
+    public KTable<TKey, TResult> Aggregate<TResult>(
+        Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Materialized<TKey, TResult>? store = null, string? name = null)
     {
         var storeName = store?.Name ?? _builder.NewStoreName("KSTREAM-AGGREGATE-");
         var view = new StoredView<TKey, TResult>(storeName, store?.History is not null);
@@ -64,7 +65,9 @@ public sealed partial class KGroupedStream<TKey, TValue>
         return new KTable<TNewKey, TResult>(_builder, node, view, keys, values, sources);
     }
 
-    /// <summary>Kafka Streams uses a number up where a count has options and no name, and names of later steps have to agree.</summary>
+    /// <summary>
+    /// Kafka Streams consumes a name index for a count that has store options but no name. Do the same, so that later generated names match.
+    /// </summary>
     internal void BurnNameOf<TNewKey>(Materialized<TNewKey, long>? store)
     {
         if (store is { Name: null })

@@ -18,21 +18,25 @@ public sealed class KGroupedTable<TKey, TValue>
     public KTable<TKey, long> Count(Materialized<TKey, long>? store = null, string? name = null) =>
         Aggregate(() => 0L, static (_, _, count) => count + 1, static (_, _, count) => count - 1, store, name);
 
-    /// <summary>Adds the entries of each group up.</summary>
-    /// <param name="add">Gets the group's key, the value of an entry that came, and what there is so far.</param>
-    /// <param name="remove">As <paramref name="add"/>, for an entry that went.</param>
+    /// <summary>Aggregates the entries of each group.</summary>
+    /// <param name="add">Gets the group's key, the value that was added to the group, and the current aggregate.</param>
+    /// <param name="remove">Like <paramref name="add"/>, for a value that was removed from the group.</param>
     public KTable<TKey, TResult> Aggregate<TResult>(
-        Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Func<TKey, TValue, TResult, TResult> remove, Materialized<TKey, TResult>? store = null, string? name = null) =>
+        Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Func<TKey, TValue, TResult, TResult> remove,
+        Materialized<TKey, TResult>? store = null, string? name = null) =>
         Build("KTABLE-AGGREGATE-", (key, value, before) => add(key, value, before.Has ? before.Value : initial()), remove, store, name, null);
 
     /// <summary>Combines the entries of each group, beginning with the first.</summary>
-    /// <param name="add">Gets what there is so far, and the value of an entry that came.</param>
-    /// <param name="remove">As <paramref name="add"/>, for an entry that went.</param>
-    public KTable<TKey, TValue> Reduce(Func<TValue, TValue, TValue> add, Func<TValue, TValue, TValue> remove, Materialized<TKey, TValue>? store = null, string? name = null) =>
-        Build("KTABLE-REDUCE-", (_, value, before) => before.Has ? add(before.Value, value) : value, (_, value, before) => remove(before, value), store, name, _values);
+    /// <param name="add">Gets the current aggregate, and the value that was added to the group.</param>
+    /// <param name="remove">Like <paramref name="add"/>, for a value that was removed from the group.</param>
+    public KTable<TKey, TValue> Reduce(
+        Func<TValue, TValue, TValue> add, Func<TValue, TValue, TValue> remove, Materialized<TKey, TValue>? store = null, string? name = null) =>
+        Build("KTABLE-REDUCE-", (_, value, before) => before.Has ? add(before.Value, value) : value, (_, value, before) => remove(before, value),
+            store, name, _values);
 
     private KTable<TKey, TResult> Build<TResult>(
-        string prefix, Func<TKey, TValue, Maybe<TResult>, TResult> add, Func<TKey, TValue, TResult, TResult> remove, Materialized<TKey, TResult>? store, string? name, ISerde<TResult>? values)
+        string prefix, Func<TKey, TValue, Maybe<TResult>, TResult> add, Func<TKey, TValue, TResult, TResult> remove,
+        Materialized<TKey, TResult>? store, string? name, ISerde<TResult>? values)
     {
         var storeName = store?.Name ?? _builder.NewStoreName("KTABLE-AGGREGATE-");
         var sink = _builder.NameOf(name is null ? null : name + "-sink", "KSTREAM-SINK-");
@@ -44,7 +48,8 @@ public sealed class KGroupedTable<TKey, TValue>
         var again = _builder.Topology.Add(new SourceDefinition<TKey, Change<TValue>>(source, [topic], null, _keys, changes, null));
         var view = new StoredView<TKey, TResult>(storeName);
         var node = _builder.Topology.Add(
-            new ProcessorDefinition(_builder.NameOf(name, prefix), () => new TableAggregate<TKey, TValue, TResult>(view, storeName, add, remove)), again);
+            new ProcessorDefinition(_builder.NameOf(name, prefix), () => new TableAggregate<TKey, TValue, TResult>(view, storeName, add, remove)),
+            again);
         _builder.Topology.AddStore(Stores.KeyValue(storeName, _keys, values ?? _builder.Serdes.For<TResult>(), store), node);
         return new KTable<TKey, TResult>(_builder, node, view, store?.Keys ?? _keys, store?.Values ?? values, [again.Name]);
     }

@@ -3,27 +3,33 @@ namespace Milena.Streams;
 /// <content>Calls of services.</content>
 public sealed partial class KStream<TKey, TValue>
 {
-    /// <summary>Gives each record the value that a service answers with.</summary>
-    /// <param name="map">It is called on any thread, for several records at once, but never for two of the same key: they keep their order.</param>
-    /// <param name="calls">How many run at once, and what becomes of those that fail; null for the defaults.</param>
+    /// <summary>Maps each value with an asynchronous call, such as a request to a service.</summary>
+    /// <param name="map">
+    /// Runs on any thread and for several records at once, but never for two records with the same key, so these keep their order.
+    /// </param>
+    /// <param name="calls">Concurrency and retry options; null for the defaults.</param>
     /// <remarks>
-    /// A record is committed when its call and those of all records before it have ended; after a failure of the application, calls may be made again. What steps before this one
-    /// have let go of by then, such as a join's record that found no partner, comes again only if it has gone through a topic: <see cref="Repartition"/>.
+    /// A record is committed when its call and the calls of all earlier records have ended. After a failure of the application, calls may be
+    /// repeated. A record that an earlier step has already released from its state, such as an unmatched record of a join, is processed again only if
+    /// it has passed through a topic: see <see cref="Repartition"/>.
     /// </remarks>
-    public KStream<TKey, TNewValue> MapValuesAsync<TNewValue>(Func<TValue, CancellationToken, Task<TNewValue>> map, AsyncCalls? calls = null, string? name = null) =>
+    public KStream<TKey, TNewValue> MapValuesAsync<TNewValue>(
+        Func<TValue, CancellationToken, Task<TNewValue>> map, AsyncCalls? calls = null, string? name = null) =>
         MapValuesAsync((_, value, cancellation) => map(value, cancellation), calls, name);
 
     /// <inheritdoc cref="MapValuesAsync{TNewValue}(Func{TValue, CancellationToken, Task{TNewValue}}, AsyncCalls, string)"/>
-    public KStream<TKey, TNewValue> MapValuesAsync<TNewValue>(Func<TKey, TValue, CancellationToken, Task<TNewValue>> map, AsyncCalls? calls = null, string? name = null) =>
+    public KStream<TKey, TNewValue> MapValuesAsync<TNewValue>(
+        Func<TKey, TValue, CancellationToken, Task<TNewValue>> map, AsyncCalls? calls = null, string? name = null) =>
         new(
             _builder,
-            Call(async (record, cancellation) => record.With(Maybe.Of(await map(record.Key, record.Value, cancellation).ConfigureAwait(false))), calls, name),
+            Call(async (record, cancellation) => record.With(Maybe.Of(await map(record.Key, record.Value, cancellation).ConfigureAwait(false))),
+                calls, name),
             _keys,
             null,
             _sources,
             _isRekeyed);
 
-    /// <summary>Gives each record the key and value that a service answers with. Those with equal keys before the call keep their order.</summary>
+    /// <summary>Maps each key and value with an asynchronous call. Records that had equal keys before the call keep their order.</summary>
     /// <inheritdoc cref="MapValuesAsync{TNewValue}(Func{TValue, CancellationToken, Task{TNewValue}}, AsyncCalls, string)" path="/*[not(self::summary)]"/>
     public KStream<TNewKey, TNewValue> SelectAsync<TNewKey, TNewValue>(
         Func<TKey, TValue, CancellationToken, Task<(TNewKey Key, TNewValue Value)>> map, AsyncCalls? calls = null, string? name = null)
@@ -37,7 +43,8 @@ public sealed partial class KStream<TKey, TValue>
         return new KStream<TNewKey, TNewValue>(_builder, Call(CallAsync, calls, name), null, null, _sources, isRekeyed: true);
     }
 
-    private NodeDefinition Call<TNewKey, TNewValue>(Func<Record<TKey, TValue>, CancellationToken, Task<Record<TNewKey, TNewValue>>> call, AsyncCalls? calls, string? name)
+    private NodeDefinition Call<TNewKey, TNewValue>(
+        Func<Record<TKey, TValue>, CancellationToken, Task<Record<TNewKey, TNewValue>>> call, AsyncCalls? calls, string? name)
     {
         var options = calls ?? new AsyncCalls();
         options.Check();

@@ -5,44 +5,57 @@ namespace Milena.Streams;
 /// <content>Joins with other streams.</content>
 public sealed partial class KStream<TKey, TValue>
 {
-    /// <summary>Where the records of a stream with new keys go so that joins find them; null while no join has asked.</summary>
+    /// <summary>The repartitioned stream that the joins of this stream share; null until a join needs it.</summary>
     private ForJoins? _forJoins;
 
     /// <summary>Pairs of records of both streams with equal keys and about the same time.</summary>
-    /// <param name="name">Begins the names of the steps, and of the topics through which records go whose keys have changed.</param>
+    /// <param name="name">The prefix for the names of the steps and repartition topics.</param>
     public KStream<TKey, TResult> Join<TOther, TResult>(
-        KStream<TKey, TOther> other, Func<TValue, TOther, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null, string? name = null) =>
+        KStream<TKey, TOther> other, Func<TValue, TOther, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null,
+        string? name = null) =>
         JoinStream(other, (_, value, partner) => join(value, partner), windows, JoinKind.Inner, stores, name);
 
     /// <inheritdoc cref="Join{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther}, string)"/>
     public KStream<TKey, TResult> Join<TOther, TResult>(
-        KStream<TKey, TOther> other, Func<TKey, TValue, TOther, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null, string? name = null) =>
+        KStream<TKey, TOther> other, Func<TKey, TValue, TOther, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null,
+        string? name = null) =>
         JoinStream(other, join, windows, JoinKind.Inner, stores, name);
 
-    /// <summary>As <see cref="Join{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther}, string)"/>, with the records of
-    /// this stream too that get no partner. They come when none can come any more, with the other value's default.</summary>
+    /// <summary>
+    /// As
+    /// <see cref="Join{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther}, string)"/>,
+    /// but also emits unmatched records of this stream. They are emitted when their window has closed, with the other value's default.
+    /// </summary>
     public KStream<TKey, TResult> LeftJoin<TOther, TResult>(
-        KStream<TKey, TOther> other, Func<TValue, TOther?, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null, string? name = null) =>
+        KStream<TKey, TOther> other, Func<TValue, TOther?, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null,
+        string? name = null) =>
         JoinStream(other, (_, value, partner) => join(value, partner), windows, JoinKind.Left, stores, name);
 
     /// <inheritdoc cref="LeftJoin{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther}, string)"/>
     public KStream<TKey, TResult> LeftJoin<TOther, TResult>(
-        KStream<TKey, TOther> other, Func<TKey, TValue, TOther?, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null, string? name = null) =>
+        KStream<TKey, TOther> other, Func<TKey, TValue, TOther?, TResult> join, JoinWindows windows,
+        StreamJoined<TKey, TValue, TOther>? stores = null, string? name = null) =>
         JoinStream(other, join, windows, JoinKind.Left, stores, name);
 
-    /// <summary>As <see cref="Join{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther}, string)"/>, with the records of
-    /// both streams too that get no partner. They come when none can come any more, with the other value's default.</summary>
+    /// <summary>
+    /// As
+    /// <see cref="Join{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther}, string)"/>,
+    /// but also emits unmatched records of both streams. They are emitted when their window has closed, with the other value's default.
+    /// </summary>
     public KStream<TKey, TResult> OuterJoin<TOther, TResult>(
-        KStream<TKey, TOther> other, Func<TValue?, TOther?, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null, string? name = null) =>
+        KStream<TKey, TOther> other, Func<TValue?, TOther?, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null,
+        string? name = null) =>
         JoinStream(other, (_, value, partner) => join(value, partner), windows, JoinKind.Outer, stores, name);
 
     /// <inheritdoc cref="OuterJoin{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther}, string)"/>
     public KStream<TKey, TResult> OuterJoin<TOther, TResult>(
-        KStream<TKey, TOther> other, Func<TKey, TValue?, TOther?, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null, string? name = null) =>
+        KStream<TKey, TOther> other, Func<TKey, TValue?, TOther?, TResult> join, JoinWindows windows,
+        StreamJoined<TKey, TValue, TOther>? stores = null, string? name = null) =>
         JoinStream(other, join, windows, JoinKind.Outer, stores, name);
 
     private KStream<TKey, TResult> JoinStream<TOther, TResult>(
-        KStream<TKey, TOther> other, Func<TKey, TValue, TOther, TResult> join, JoinWindows windows, JoinKind kind, StreamJoined<TKey, TValue, TOther>? options, string? name)
+        KStream<TKey, TOther> other, Func<TKey, TValue, TOther, TResult> join, JoinWindows windows, JoinKind kind,
+        StreamJoined<TKey, TValue, TOther>? options, string? name)
     {
         var (keys, values, otherValues) = (options?.Keys ?? Keys, options?.Values ?? Values, options?.OtherValues ?? other.Values);
         var (isLeft, isOuter) = (kind != JoinKind.Inner, kind == JoinKind.Outer);
@@ -55,25 +68,31 @@ public sealed partial class KStream<TKey, TValue>
         var thisWindow = _builder.NameOf(name is null ? null : name + "-this-windowed", "KSTREAM-WINDOWED-");
         var otherWindow = _builder.NameOf(name is null ? null : name + "-other-windowed", "KSTREAM-WINDOWED-");
         var number = _builder.NewName("");
-        var (thisMadeUp, otherMadeUp) = ((isOuter ? "KSTREAM-OUTERTHIS-" : "KSTREAM-JOINTHIS-") + number, _builder.NewName(isLeft ? "KSTREAM-OUTEROTHER-" : "KSTREAM-JOINOTHER-"));
+        var (thisMadeUp, otherMadeUp) = ((isOuter ? "KSTREAM-OUTERTHIS-" : "KSTREAM-JOINTHIS-") + number, _builder.NewName(isLeft
+            ? "KSTREAM-OUTEROTHER-"
+            : "KSTREAM-JOINOTHER-"));
         var merge = _builder.NameOf(name is null ? null : name + "-merge", "KSTREAM-MERGE-");
         var storeName = options?.StoreName;
         var thisStore = (storeName is null ? thisMadeUp : storeName + thisSuffix) + "-store";
         var otherStore = (storeName is null ? otherMadeUp : storeName + otherSuffix) + "-store";
-        var unmatched = !isLeft || windows.TellsAtOnce ? null : (storeName is null ? "KSTREAM-OUTERSHARED-" + number : storeName + (isOuter ? "-outer-shared-join" : "-left-shared-join")) + "-store";
+        var unmatched = !isLeft || windows.TellsAtOnce
+            ? null
+            : (storeName is null ? "KSTREAM-OUTERSHARED-" + number : storeName + (isOuter ? "-outer-shared-join" : "-left-shared-join")) + "-store";
 
         var thisKept = left.Add(thisWindow, () => new JoinWindow<TKey, TValue>(thisStore));
         var otherKept = right.Add(otherWindow, () => new JoinWindow<TKey, TOther>(otherStore));
         var thisSide = _builder.Topology.Add(
             new ProcessorDefinition(
                 name is null ? thisMadeUp : name + thisSuffix,
-                () => new StreamJoinSide<TKey, TValue, TOther, TResult>(otherStore, unmatched, windows, isThis: true, standsAlone: isLeft, values, otherValues, join)),
+                () => new StreamJoinSide<TKey, TValue, TOther, TResult>(
+                    otherStore, unmatched, windows, isThis: true, standsAlone: isLeft, values, otherValues, join)),
             thisKept);
         var otherSide = _builder.Topology.Add(
             new ProcessorDefinition(
                 name is null ? otherMadeUp : name + otherSuffix,
                 () => new StreamJoinSide<TKey, TOther, TValue, TResult>(
-                    thisStore, unmatched, windows, isThis: false, standsAlone: isOuter, otherValues, values, (key, partner, value) => join(key, value, partner))),
+                    thisStore, unmatched, windows, isThis: false, standsAlone: isOuter, otherValues, values,
+                    (key, partner, value) => join(key, value, partner))),
             otherKept);
         var merged = _builder.Topology.Add(new ProcessorDefinition(merge, () => new PassThrough<TKey, TResult>()), thisSide, otherSide);
 
@@ -87,7 +106,7 @@ public sealed partial class KStream<TKey, TValue>
         return new KStream<TKey, TResult>(_builder, merged, keys, null, sources, isRekeyed: false);
     }
 
-    /// <summary>The records with equal keys in one partition. Several joins share one topic, unless they name theirs.</summary>
+    /// <summary>Repartitions the stream by key if its keys have changed. Joins without a name share one repartition topic.</summary>
     /// <param name="keepsKeyless">Whether the join takes records without a key too.</param>
     private KStream<TKey, TValue> ByKey(string? name, ISerde<TKey> keys, ISerde<TValue> values, bool keepsKeyless)
     {
@@ -98,7 +117,7 @@ public sealed partial class KStream<TKey, TValue>
 
         if (name is null && _forJoins is not null)
         {
-            // Kafka Streams uses the numbers of another way through a topic up, and names of later steps have to agree.
+            // Kafka Streams consumes three name indexes for another repartition here. Do the same, so that later generated names match.
             _ = (_builder.NewName(""), _builder.NewName(""), _builder.NewName(""));
             _forJoins.KeepsKeyless |= keepsKeyless;
             return _forJoins.Stream;

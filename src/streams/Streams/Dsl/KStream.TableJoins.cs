@@ -6,15 +6,19 @@ namespace Milena.Streams;
 public sealed partial class KStream<TKey, TValue>
 {
     /// <summary>The records whose key the table has.</summary>
-    /// <param name="name">Names the step, and the topic through which records go whose keys have changed.</param>
-    /// <param name="grace">How long records wait for late changes of the table, by the time of records. The table has to keep its history; null has them not wait.</param>
-    /// <exception cref="ArgumentException">Records are to wait, and the table keeps no history.</exception>
-    public KStream<TKey, TResult> Join<TOther, TResult>(KTable<TKey, TOther> table, Func<TValue, TOther, TResult> join, string? name = null, TimeSpan? grace = null) =>
+    /// <param name="name">Names the step and the repartition topic.</param>
+    /// <param name="grace">
+    /// How long records wait for late table updates, in stream time; null for no wait. Requires a table that keeps its history.
+    /// </param>
+    /// <exception cref="ArgumentException">A grace period is given, but the table keeps no history.</exception>
+    public KStream<TKey, TResult> Join<TOther, TResult>(
+        KTable<TKey, TOther> table, Func<TValue, TOther, TResult> join, string? name = null, TimeSpan? grace = null) =>
         JoinTable(table, (_, value, other) => join(value, other), isLeft: false, name, grace);
 
     /// <summary>All records, with the table's value or its type's default.</summary>
     /// <inheritdoc cref="Join{TOther, TResult}(KTable{TKey, TOther}, Func{TValue, TOther, TResult}, string, TimeSpan?)" path="/*[not(self::summary)]"/>
-    public KStream<TKey, TResult> LeftJoin<TOther, TResult>(KTable<TKey, TOther> table, Func<TValue, TOther?, TResult> join, string? name = null, TimeSpan? grace = null) =>
+    public KStream<TKey, TResult> LeftJoin<TOther, TResult>(
+        KTable<TKey, TOther> table, Func<TValue, TOther?, TResult> join, string? name = null, TimeSpan? grace = null) =>
         JoinTable(table, (_, value, other) => join(value, other), isLeft: true, name, grace);
 
     /// <summary>The records for which the table has an entry.</summary>
@@ -29,11 +33,14 @@ public sealed partial class KStream<TKey, TValue>
         GlobalKTable<TTableKey, TOther> table, Func<TKey, TValue, TTableKey> keyOf, Func<TValue, TOther?, TResult> join, string? name = null) =>
         JoinGlobal(table, keyOf, join, isLeft: true, name);
 
-    private KStream<TKey, TResult> JoinTable<TOther, TResult>(KTable<TKey, TOther> table, Func<TKey, TValue, TOther, TResult> join, bool isLeft, string? name, TimeSpan? grace)
+    private KStream<TKey, TResult> JoinTable<TOther, TResult>(
+        KTable<TKey, TOther> table, Func<TKey, TValue, TOther, TResult> join, bool isLeft, string? name, TimeSpan? grace)
     {
         if (grace is not null && !table.View.IsVersioned)
         {
-            throw new ArgumentException("Records can wait for late changes only of a table that keeps its history: give its store one with Materialized.History.", nameof(grace));
+            throw new ArgumentException(
+                "Records can wait for late changes only of a table that keeps its history: give its store one with Materialized.History.",
+                nameof(grace));
         }
 
         ArgumentOutOfRangeException.ThrowIfLessThan(grace ?? default, TimeSpan.Zero, nameof(grace));
@@ -43,7 +50,8 @@ public sealed partial class KStream<TKey, TValue>
         var step = _builder.NameOf(name, isLeft ? "KSTREAM-LEFTJOIN-" : "KSTREAM-JOIN-");
         var (buffer, graceMs) = (grace is null ? null : step + "-Buffer", (long)(grace ?? default).TotalMilliseconds);
         var node = from.Add(
-            step, () => new StreamTableJoin<TKey, TValue, TKey, TOther, TResult>(table.View.CreateGetter(), static record => record.MaybeKey, join, isLeft, buffer, graceMs));
+            step, () => new StreamTableJoin<TKey, TValue, TKey, TOther, TResult>(table.View.CreateGetter(), static record => record.MaybeKey,
+                join, isLeft, buffer, graceMs));
         if (buffer is not null)
         {
             _builder.Topology.AddStore(JoinStores.Buffer(buffer, from.Keys, from.Values), node);
@@ -56,7 +64,7 @@ public sealed partial class KStream<TKey, TValue>
     private KStream<TKey, TResult> JoinGlobal<TTableKey, TOther, TResult>(
         GlobalKTable<TTableKey, TOther> table, Func<TKey, TValue, TTableKey> keyOf, Func<TValue, TOther, TResult> join, bool isLeft, string? name)
     {
-        // Kafka Streams names both kinds alike.
+        // Kafka Streams uses the LEFTJOIN prefix for inner joins with global tables too.
         var node = Add(
             _builder.NameOf(name, "KSTREAM-LEFTJOIN-"),
             () => new StreamTableJoin<TKey, TValue, TTableKey, TOther, TResult>(

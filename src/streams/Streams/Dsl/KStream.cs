@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Records one after the other, each by itself.</summary>
+/// <summary>A stream of independent records.</summary>
 public sealed partial class KStream<TKey, TValue>
 {
     private readonly StreamsBuilder _builder;
@@ -12,10 +12,11 @@ public sealed partial class KStream<TKey, TValue>
     private readonly ISerde<TValue>? _values;
     private readonly ImmutableHashSet<string> _sources;
 
-    /// <summary>Whether keys may have changed since the records were read, so that equal ones lie in several partitions.</summary>
+    /// <summary>Whether keys may have changed since the records were read, so that equal keys may be in different partitions.</summary>
     private readonly bool _isRekeyed;
 
-    internal KStream(StreamsBuilder builder, NodeDefinition node, ISerde<TKey>? keys, ISerde<TValue>? values, ImmutableHashSet<string> sources, bool isRekeyed) =>
+    internal KStream(
+        StreamsBuilder builder, NodeDefinition node, ISerde<TKey>? keys, ISerde<TValue>? values, ImmutableHashSet<string> sources, bool isRekeyed) =>
         (_builder, _node, _keys, _values, _sources, _isRekeyed) = (builder, node, keys, values, sources, isRekeyed);
 
     private ISerde<TKey> Keys => _keys ?? _builder.Serdes.For<TKey>();
@@ -30,11 +31,11 @@ public sealed partial class KStream<TKey, TValue>
     public KStream<TKey, TValue> FilterNot(Func<TKey, TValue, bool> predicate, string? name = null) =>
         Same(_builder.NameOf(name, "KSTREAM-FILTER-"), () => new Filter<TKey, TValue>(predicate, keeps: false));
 
-    /// <summary>Calls something for each record, which goes on.</summary>
+    /// <summary>Calls an action for each record, and passes the record on.</summary>
     public KStream<TKey, TValue> Peek(Action<TKey, TValue> action, string? name = null) =>
         Same(_builder.NameOf(name, "KSTREAM-PEEK-"), () => new Peek<TKey, TValue>(action));
 
-    /// <summary>Calls something for each record, and ends there.</summary>
+    /// <summary>Calls an action for each record, and ends the stream.</summary>
     public void ForEach(Action<TKey, TValue> action, string? name = null) =>
         Add(_builder.NameOf(name, "KSTREAM-FOREACH-"), () => new ForEach<TKey, TValue>(action));
 
@@ -45,32 +46,41 @@ public sealed partial class KStream<TKey, TValue>
         Add(_builder.NameOf(name, "KSTREAM-PRINTER-"), () => new ForEach<TKey, TValue>((key, value) => to.WriteLine($"[{prefix}]: {key}, {value}")));
     }
 
-    public KStream<TKey, TNewValue> MapValues<TNewValue>(Func<TValue, TNewValue> map, string? name = null) => MapValues((_, value) => map(value), name);
+    public KStream<TKey, TNewValue> MapValues<TNewValue>(Func<TValue, TNewValue> map, string? name = null) =>
+        MapValues((_, value) => map(value), name);
 
     public KStream<TKey, TNewValue> MapValues<TNewValue>(Func<TKey, TValue, TNewValue> map, string? name = null) =>
-        new(_builder, Add(_builder.NameOf(name, "KSTREAM-MAPVALUES-"), () => new MapValues<TKey, TValue, TNewValue>(map)), _keys, null, _sources, _isRekeyed);
+        new(_builder, Add(_builder.NameOf(name, "KSTREAM-MAPVALUES-"), () => new MapValues<TKey, TValue, TNewValue>(map)), _keys, null,
+            _sources, _isRekeyed);
 
-    /// <summary>Gives records other keys. What groups or joins them next sends them to the partitions of these keys first.</summary>
+    /// <summary>Changes the keys of the records. A following grouping or join repartitions them first.</summary>
     public KStream<TNewKey, TValue> SelectKey<TNewKey>(Func<TKey, TValue, TNewKey> select, string? name = null) =>
-        new(_builder, Add(_builder.NameOf(name, "KSTREAM-KEY-SELECT-"), () => new SelectKey<TKey, TValue, TNewKey>(select)), null, _values, _sources, isRekeyed: true);
+        new(_builder, Add(_builder.NameOf(name, "KSTREAM-KEY-SELECT-"), () => new SelectKey<TKey, TValue, TNewKey>(select)), null, _values,
+            _sources, isRekeyed: true);
 
     public KStream<TNewKey, TNewValue> Map<TNewKey, TNewValue>(Func<TKey, TValue, (TNewKey Key, TNewValue Value)> map, string? name = null) =>
-        new(_builder, Add(_builder.NameOf(name, "KSTREAM-MAP-"), () => new Map<TKey, TValue, TNewKey, TNewValue>(map)), null, null, _sources, isRekeyed: true);
+        new(_builder, Add(_builder.NameOf(name, "KSTREAM-MAP-"), () => new Map<TKey, TValue, TNewKey, TNewValue>(map)), null, null,
+            _sources, isRekeyed: true);
 
-    /// <summary>Makes any number of records of each.</summary>
-    public KStream<TNewKey, TNewValue> FlatMap<TNewKey, TNewValue>(Func<TKey, TValue, IEnumerable<(TNewKey Key, TNewValue Value)>> map, string? name = null) =>
-        new(_builder, Add(_builder.NameOf(name, "KSTREAM-FLATMAP-"), () => new FlatMap<TKey, TValue, TNewKey, TNewValue>(map)), null, null, _sources, isRekeyed: true);
+    /// <summary>Maps each record to any number of records.</summary>
+    public KStream<TNewKey, TNewValue> FlatMap<TNewKey, TNewValue>(
+        Func<TKey, TValue, IEnumerable<(TNewKey Key, TNewValue Value)>> map, string? name = null) =>
+        new(_builder, Add(_builder.NameOf(name, "KSTREAM-FLATMAP-"), () => new FlatMap<TKey, TValue, TNewKey, TNewValue>(map)), null,
+            null, _sources, isRekeyed: true);
 
-    public KStream<TKey, TNewValue> FlatMapValues<TNewValue>(Func<TValue, IEnumerable<TNewValue>> map, string? name = null) => FlatMapValues((_, value) => map(value), name);
+    public KStream<TKey, TNewValue> FlatMapValues<TNewValue>(Func<TValue, IEnumerable<TNewValue>> map, string? name = null) =>
+        FlatMapValues((_, value) => map(value), name);
 
     public KStream<TKey, TNewValue> FlatMapValues<TNewValue>(Func<TKey, TValue, IEnumerable<TNewValue>> map, string? name = null) =>
-        new(_builder, Add(_builder.NameOf(name, "KSTREAM-FLATMAPVALUES-"), () => new FlatMapValues<TKey, TValue, TNewValue>(map)), _keys, null, _sources, _isRekeyed);
+        new(_builder, Add(_builder.NameOf(name, "KSTREAM-FLATMAPVALUES-"), () => new FlatMapValues<TKey, TValue, TNewValue>(map)), _keys,
+            null, _sources, _isRekeyed);
 
     /// <summary>The records of both streams.</summary>
     public KStream<TKey, TValue> Merge(KStream<TKey, TValue> other, string? name = null) =>
         new(
             _builder,
-            _builder.Topology.Add(new ProcessorDefinition(_builder.NameOf(name, "KSTREAM-MERGE-"), () => new PassThrough<TKey, TValue>()), _node, other._node),
+            _builder.Topology.Add(
+                new ProcessorDefinition(_builder.NameOf(name, "KSTREAM-MERGE-"), () => new PassThrough<TKey, TValue>()), _node, other._node),
             null,
             null,
             _sources.Union(other._sources),
@@ -84,7 +94,7 @@ public sealed partial class KStream<TKey, TValue>
         return new BranchedKStream<TKey, TValue>(conditions, (suffix, condition) =>
         {
             conditions.Add(condition);
-            // Kafka Streams uses a number up here, and names of later steps have to agree.
+            // Kafka Streams consumes a name index here. Do the same, so that later generated names match.
             _builder.NewName("");
             var branch = _builder.Topology.Add(new ProcessorDefinition(splitter.Name + suffix, () => new PassThrough<TKey, TValue>()), splitter);
             return new KStream<TKey, TValue>(_builder, branch, _keys, _values, _sources, _isRekeyed);
@@ -92,16 +102,24 @@ public sealed partial class KStream<TKey, TValue>
     }
 
     /// <summary>Writes the records to a topic.</summary>
-    public void To(string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, StreamPartitioner<TKey, TValue>? partitioner = null, string? name = null) =>
-        _builder.Topology.Add(new SinkDefinition<TKey, TValue>(_builder.NameOf(name, "KSTREAM-SINK-"), topic, null, keys ?? Keys, values ?? Values, partitioner), _node);
+    public void To(
+        string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, StreamPartitioner<TKey, TValue>? partitioner = null,
+        string? name = null) =>
+        _builder.Topology.Add(new SinkDefinition<TKey, TValue>(_builder.NameOf(name, "KSTREAM-SINK-"), topic, null, keys ?? Keys,
+            values ?? Values, partitioner), _node);
 
     /// <summary>Writes each record to the topic that <paramref name="topicOf"/> names.</summary>
-    public void To(Func<Record<TKey, TValue>, string> topicOf, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, StreamPartitioner<TKey, TValue>? partitioner = null, string? name = null) =>
-        _builder.Topology.Add(new SinkDefinition<TKey, TValue>(_builder.NameOf(name, "KSTREAM-SINK-"), null, topicOf, keys ?? Keys, values ?? Values, partitioner), _node);
+    public void To(
+        Func<Record<TKey, TValue>, string> topicOf, ISerde<TKey>? keys = null, ISerde<TValue>? values = null,
+        StreamPartitioner<TKey, TValue>? partitioner = null, string? name = null) =>
+        _builder.Topology.Add(new SinkDefinition<TKey, TValue>(_builder.NameOf(name, "KSTREAM-SINK-"), null, topicOf, keys ?? Keys,
+            values ?? Values, partitioner), _node);
 
-    /// <summary>Sends the records through a topic of the application's own, so that equal keys come to one task.</summary>
-    /// <param name="partitions">Null for as many as the topics have that the records come from.</param>
-    public KStream<TKey, TValue> Repartition(int? partitions = null, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, StreamPartitioner<TKey, TValue>? partitioner = null, string? name = null) =>
+    /// <summary>Sends the records through a repartition topic, so that equal keys reach the same task.</summary>
+    /// <param name="partitions">Null for the partition count of the source topics.</param>
+    public KStream<TKey, TValue> Repartition(
+        int? partitions = null, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, StreamPartitioner<TKey, TValue>? partitioner = null,
+        string? name = null) =>
         SendThrough(name ?? _builder.NewName("KSTREAM-REPARTITION-"), keys ?? Keys, values ?? Values, partitions, partitioner);
 
     /// <summary>The last value of each key.</summary>
@@ -114,20 +132,22 @@ public sealed partial class KStream<TKey, TValue>
         return _builder.AddTable(tableName, from._node, storeName, store, keys, values, from._sources);
     }
 
-    /// <summary>Puts records with equal keys together, to be added up.</summary>
-    /// <param name="name">Names the topic through which records go whose keys have changed.</param>
+    /// <summary>Groups the records by key, for an aggregation.</summary>
+    /// <param name="name">Names the repartition topic, which is needed if the keys have changed.</param>
     public KGroupedStream<TKey, TValue> GroupByKey(ISerde<TKey>? keys = null, ISerde<TValue>? values = null, string? name = null) =>
         new(_builder, this, keys ?? _keys, values ?? _values, name);
 
-    /// <summary>Gives records other keys, and puts those with equal ones together.</summary>
-    /// <param name="name">Names the step, and the topic through which the records go.</param>
-    public KGroupedStream<TNewKey, TValue> GroupBy<TNewKey>(Func<TKey, TValue, TNewKey> select, ISerde<TNewKey>? keys = null, ISerde<TValue>? values = null, string? name = null) =>
+    /// <summary>Groups the records by a new key.</summary>
+    /// <param name="name">Names the step and the repartition topic.</param>
+    public KGroupedStream<TNewKey, TValue> GroupBy<TNewKey>(
+        Func<TKey, TValue, TNewKey> select, ISerde<TNewKey>? keys = null, ISerde<TValue>? values = null, string? name = null) =>
         new(_builder, SelectKey(select, name), keys, values ?? _values, name);
 
     /// <summary>Gives the records to a processor, which may keep state and write whatever it likes.</summary>
-    /// <param name="create">Makes one for each task.</param>
+    /// <param name="create">Creates one processor for each task.</param>
     /// <param name="stores">The names of the stores that it uses.</param>
-    public KStream<TNewKey, TNewValue> Process<TNewKey, TNewValue>(Func<Processor<TKey, TValue, TNewKey, TNewValue>> create, IReadOnlyList<string>? stores = null, string? name = null)
+    public KStream<TNewKey, TNewValue> Process<TNewKey, TNewValue>(
+        Func<Processor<TKey, TValue, TNewKey, TNewValue>> create, IReadOnlyList<string>? stores = null, string? name = null)
     {
         var node = Add(name ?? _builder.NewName("KSTREAM-PROCESSOR-"), () => new ProcessorNode<TKey, TValue, TNewKey, TNewValue>(create()));
         _builder.Topology.Connect([node], stores ?? []);
@@ -135,7 +155,8 @@ public sealed partial class KStream<TKey, TValue>
     }
 
     /// <summary>As <see cref="Process"/>, for a processor that leaves keys as they are.</summary>
-    public KStream<TKey, TNewValue> ProcessValues<TNewValue>(Func<Processor<TKey, TValue, TKey, TNewValue>> create, IReadOnlyList<string>? stores = null, string? name = null)
+    public KStream<TKey, TNewValue> ProcessValues<TNewValue>(
+        Func<Processor<TKey, TValue, TKey, TNewValue>> create, IReadOnlyList<string>? stores = null, string? name = null)
     {
         var node = Add(name ?? _builder.NewName("KSTREAM-PROCESSVALUES-"), () => new ProcessorNode<TKey, TValue, TKey, TNewValue>(create()));
         _builder.Topology.Connect([node], stores ?? []);
@@ -152,12 +173,13 @@ public sealed partial class KStream<TKey, TValue>
 
     private KStream<TKey, TValue> Same(string name, Func<Node> create) => new(_builder, Add(name, create), _keys, _values, _sources, _isRekeyed);
 
-    /// <param name="keepsKeyless">Whether what follows takes records without a key too.</param>
+    /// <param name="keepsKeyless">Whether the following steps also accept records without a key.</param>
     private KStream<TKey, TValue> SendThrough(
-        string prefix, ISerde<TKey> keys, ISerde<TValue> values, int? partitions = null, StreamPartitioner<TKey, TValue>? partitioner = null, Func<bool>? keepsKeyless = null)
+        string prefix, ISerde<TKey> keys, ISerde<TValue> values, int? partitions = null, StreamPartitioner<TKey, TValue>? partitioner = null,
+        Func<bool>? keepsKeyless = null)
     {
         var topic = prefix.EndsWith("-repartition", StringComparison.Ordinal) ? prefix : prefix + "-repartition";
-        // Numbers are used up also where the names follow from that of the topic.
+        // Consume the name indexes even if the steps are named after the topic.
         var (sink, filter, source) = (_builder.NewName("KSTREAM-SINK-"), _builder.NewName("KSTREAM-FILTER-"), _builder.NewName("KSTREAM-SOURCE-"));
         if (!IsMadeUp(prefix))
         {
@@ -172,5 +194,6 @@ public sealed partial class KStream<TKey, TValue>
     }
 
     /// <summary>Whether a name has the form <c>KSTREAM-…-0000000001</c>.</summary>
-    private static bool IsMadeUp(string name) => name.StartsWith("KSTREAM", StringComparison.Ordinal) && name.Length > 17 && name[^11] == '-' && name.AsSpan(name.Length - 10).IndexOfAnyExceptInRange('0', '9') < 0;
+    private static bool IsMadeUp(string name) => name.StartsWith("KSTREAM", StringComparison.Ordinal) && name.Length > 17 && name[^11] == '-'
+        && name.AsSpan(name.Length - 10).IndexOfAnyExceptInRange('0', '9') < 0;
 }

@@ -6,35 +6,40 @@ namespace Milena.Streams;
 /// <content>Joins with tables that have other keys.</content>
 public sealed partial class KTable<TKey, TValue>
 {
-    /// <summary>The entries that refer to one of another table, each with that one's value.</summary>
-    /// <param name="foreignKey">The other table's key for an entry; null where it refers to none.</param>
-    /// <param name="name">Begins the names of the steps and of the topics through which both tables tell each other of changes.</param>
+    /// <summary>A foreign-key join: joins each entry with the entry of another table that it refers to.</summary>
+    /// <param name="foreignKey">The other table's key for an entry; null if it refers to none.</param>
+    /// <param name="name">The prefix for the names of the steps, and of the subscription and response topics.</param>
     public KTable<TKey, TResult> Join<TOtherKey, TOther, TResult>(
-        KTable<TOtherKey, TOther> other, Func<TValue, TOtherKey?> foreignKey, Func<TValue, TOther, TResult> join, Materialized<TKey, TResult>? store = null, string? name = null) =>
+        KTable<TOtherKey, TOther> other, Func<TValue, TOtherKey?> foreignKey, Func<TValue, TOther, TResult> join,
+        Materialized<TKey, TResult>? store = null, string? name = null) =>
         JoinForeign(other, (_, value) => foreignKey(value), join, isLeft: false, store, name);
 
     /// <inheritdoc cref="Join{TOtherKey, TOther, TResult}(KTable{TOtherKey, TOther}, Func{TValue, TOtherKey}, Func{TValue, TOther, TResult}, Materialized{TKey, TResult}, string)"/>
     public KTable<TKey, TResult> Join<TOtherKey, TOther, TResult>(
-        KTable<TOtherKey, TOther> other, Func<TKey, TValue, TOtherKey?> foreignKey, Func<TValue, TOther, TResult> join, Materialized<TKey, TResult>? store = null, string? name = null) =>
+        KTable<TOtherKey, TOther> other, Func<TKey, TValue, TOtherKey?> foreignKey, Func<TValue, TOther, TResult> join,
+        Materialized<TKey, TResult>? store = null, string? name = null) =>
         JoinForeign(other, foreignKey, join, isLeft: false, store, name);
 
     /// <summary>All entries, with the value of the entry of another table that they refer to, or its type's default.</summary>
     /// <inheritdoc cref="Join{TOtherKey, TOther, TResult}(KTable{TOtherKey, TOther}, Func{TValue, TOtherKey}, Func{TValue, TOther, TResult}, Materialized{TKey, TResult}, string)" path="/param"/>
     public KTable<TKey, TResult> LeftJoin<TOtherKey, TOther, TResult>(
-        KTable<TOtherKey, TOther> other, Func<TValue, TOtherKey?> foreignKey, Func<TValue, TOther?, TResult> join, Materialized<TKey, TResult>? store = null, string? name = null) =>
+        KTable<TOtherKey, TOther> other, Func<TValue, TOtherKey?> foreignKey, Func<TValue, TOther?, TResult> join,
+        Materialized<TKey, TResult>? store = null, string? name = null) =>
         JoinForeign(other, (_, value) => foreignKey(value), join, isLeft: true, store, name);
 
     /// <inheritdoc cref="LeftJoin{TOtherKey, TOther, TResult}(KTable{TOtherKey, TOther}, Func{TValue, TOtherKey}, Func{TValue, TOther, TResult}, Materialized{TKey, TResult}, string)"/>
     public KTable<TKey, TResult> LeftJoin<TOtherKey, TOther, TResult>(
-        KTable<TOtherKey, TOther> other, Func<TKey, TValue, TOtherKey?> foreignKey, Func<TValue, TOther?, TResult> join, Materialized<TKey, TResult>? store = null, string? name = null) =>
+        KTable<TOtherKey, TOther> other, Func<TKey, TValue, TOtherKey?> foreignKey, Func<TValue, TOther?, TResult> join,
+        Materialized<TKey, TResult>? store = null, string? name = null) =>
         JoinForeign(other, foreignKey, join, isLeft: true, store, name);
 
     /// <remarks>
-    /// An entry tells the other table's task which key it refers to. That task remembers it, and answers with the value, now and whenever it changes. So each topic in between has the
-    /// keys of the table that it leads to.
+    /// Each entry sends a subscription with its foreign key to the other table's task. That task stores it, and responds with the value at once and
+    /// after each change. So each of the two internal topics is keyed like the table that reads it.
     /// </remarks>
     private KTable<TKey, TResult> JoinForeign<TOtherKey, TOther, TResult>(
-        KTable<TOtherKey, TOther> other, Func<TKey, TValue, TOtherKey?> foreignKey, Func<TValue, TOther, TResult> join, bool isLeft, Materialized<TKey, TResult>? store, string? name)
+        KTable<TOtherKey, TOther> other, Func<TKey, TValue, TOtherKey?> foreignKey, Func<TValue, TOther, TResult> join, bool isLeft,
+        Materialized<TKey, TResult>? store, string? name)
     {
         const string Prefix = "KTABLE-FK-JOIN-";
         string NameOf(string suffix, string madeUp) => _builder.NameOf(name is null ? null : name + suffix, madeUp);
@@ -60,20 +65,25 @@ public sealed partial class KTable<TKey, TValue>
         var send = Add(
             NameOf("-subscription-registration-processor", Prefix + "SUBSCRIPTION-REGISTRATION-"),
             () => new ForeignKeySend<TKey, TValue, TOtherKey>(foreignKey, serdes, isLeft, senders));
-        topology.Add(new SinkDefinition<TOtherKey, Subscription<TKey>>(NameOf("-subscription-registration-sink", "KTABLE-SINK-"), topic, null, otherKeys, subscriptions, null), send);
+        topology.Add(new SinkDefinition<TOtherKey, Subscription<TKey>>(NameOf("-subscription-registration-sink", "KTABLE-SINK-"), topic,
+            null, otherKeys, subscriptions, null), send);
         var received = topology.Add(
-            new SourceDefinition<TOtherKey, Subscription<TKey>>(NameOf("-subscription-registration-source", "KTABLE-SOURCE-"), [topic], null, otherKeys, subscriptions, null));
+            new SourceDefinition<TOtherKey, Subscription<TKey>>(
+                NameOf("-subscription-registration-source", "KTABLE-SOURCE-"), [topic], null, otherKeys, subscriptions, null));
         topology.Copartition(other._sources.Add(received.Name));
 
         var subscriberStore = NameOf("-subscription-store", Prefix + "SUBSCRIPTION-STATE-STORE-");
         Subscribers<TKey, TOtherKey> CreateSubscribers() => new(subscriberStore, serdes.CreateKeys(), serdes.CreateOtherKeys());
         var remember = topology.Add(
-            new ProcessorDefinition(NameOf("-subscription-receive", Prefix + "SUBSCRIPTION-PROCESSOR-"), () => new ForeignKeyReceive<TKey, TOtherKey>(CreateSubscribers())), received);
+            new ProcessorDefinition(NameOf("-subscription-receive", Prefix + "SUBSCRIPTION-PROCESSOR-"),
+                () => new ForeignKeyReceive<TKey, TOtherKey>(CreateSubscribers())), received);
         var answer = topology.Add(
             new ProcessorDefinition(
-                NameOf("-subscription-join-foreign", Prefix + "SUBSCRIPTION-PROCESSOR-"), () => new ForeignKeyAnswer<TKey, TOtherKey, TOther>(other.View.CreateGetter())),
+                NameOf("-subscription-join-foreign", Prefix + "SUBSCRIPTION-PROCESSOR-"),
+                () => new ForeignKeyAnswer<TKey, TOtherKey, TOther>(other.View.CreateGetter())),
             remember);
-        var tell = other.Add(NameOf("-foreign-join-subscription", Prefix + "SUBSCRIPTION-PROCESSOR-"), () => new ForeignKeyChange<TKey, TOtherKey, TOther>(CreateSubscribers()));
+        var tell = other.Add(NameOf("-foreign-join-subscription", Prefix + "SUBSCRIPTION-PROCESSOR-"),
+            () => new ForeignKeyChange<TKey, TOtherKey, TOther>(CreateSubscribers()));
         topology.AddStore(JoinStores.Subscribers(subscriberStore, subscriptions), remember, tell);
         topology.Connect([answer], other.View.Stores);
 
@@ -86,7 +96,8 @@ public sealed partial class KTable<TKey, TValue>
             answer,
             tell);
         var answered = topology.Add(
-            new SourceDefinition<TKey, SubscriptionAnswer<TOther>>(NameOf("-subscription-response-source", "KTABLE-SOURCE-"), [answerTopic], null, keys, answers, null));
+            new SourceDefinition<TKey, SubscriptionAnswer<TOther>>(
+                NameOf("-subscription-response-source", "KTABLE-SOURCE-"), [answerTopic], null, keys, answers, null));
         var sources = _sources.Add(answered.Name);
         topology.Copartition(sources);
         var result = topology.Add(
@@ -97,6 +108,7 @@ public sealed partial class KTable<TKey, TValue>
         topology.Connect([result], View.Stores);
 
         var table = NameOf("-result", Prefix + "OUTPUT-");
-        return _builder.AddTable(table, result, store?.Name ?? _builder.NewStoreName(Prefix + "OUTPUT-"), store, keys, store?.Values ?? _builder.Serdes.For<TResult>(), sources);
+        return _builder.AddTable(table, result, store?.Name ?? _builder.NewStoreName(Prefix + "OUTPUT-"), store, keys,
+            store?.Values ?? _builder.Serdes.For<TResult>(), sources);
     }
 }

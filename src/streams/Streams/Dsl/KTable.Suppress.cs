@@ -3,25 +3,29 @@ namespace Milena.Streams;
 /// <content>Holding changes back.</content>
 public sealed partial class KTable<TKey, TValue>
 {
-    /// <summary>Holds changes back, so that only the last of each key goes on: after some time, or when its window closes.</summary>
-    /// <exception cref="StreamsException">It is to wait for windows, and the table has none.</exception>
+    /// <summary>Holds back updates, and emits only the last one of each key: after a time limit, or when its window closes.</summary>
+    /// <exception cref="StreamsException">The suppression waits for windows to close, but the table has no windows.</exception>
     public KTable<TKey, TValue> Suppress(Suppressed suppressed, string? name = null)
     {
         var wait = suppressed.Limit ?? WindowsCloseAfter();
-        // No numbers are used up where there is a name, unlike those of other steps.
+        // Unlike other steps, a named suppression consumes no name indexes.
         var nodeName = name ?? _builder.NewName("KTABLE-SUPPRESS-");
         var store = name is null ? _builder.NewStoreName("KTABLE-SUPPRESS-") : name + "-store";
-        var config = suppressed.Buffer with { WhenFull = suppressed.Buffer.WhenFull ?? (suppressed.UntilClose ? BufferFullStrategy.ShutDown : BufferFullStrategy.EmitEarly) };
+        var config = suppressed.Buffer with
+        {
+            WhenFull = suppressed.Buffer.WhenFull ?? (suppressed.UntilClose ? BufferFullStrategy.ShutDown : BufferFullStrategy.EmitEarly)
+        };
         View.TellOldValues(evenIfStored: true);
         var node = Add(nodeName, () => new Suppress<TKey, TValue>(store, suppressed, config, Milliseconds.Of(wait)));
         var (keys, values) = (_keys ?? _builder.Serdes.For<TKey>(), _values ?? _builder.Serdes.For<TValue>());
         _builder.Topology.AddStore(
-            new StoreDefinition<SuppressBuffer<TKey, TValue>>(store, (buffer, context, changelog) => new SuppressBuffer<TKey, TValue>(buffer, new MemoryBuffer(), keys, values, context, changelog))
-            {
-                IsLogged = config.IsLogged,
-                AwaitsWindows = suppressed.UntilClose,
-                TopicSettings = config.TopicSettings,
-            },
+            new StoreDefinition<SuppressBuffer<TKey, TValue>>(
+                store, (buffer, context, changelog) => new SuppressBuffer<TKey, TValue>(buffer, new MemoryBuffer(), keys, values, context, changelog))
+                {
+                    IsLogged = config.IsLogged,
+                    AwaitsWindows = suppressed.UntilClose,
+                    TopicSettings = config.TopicSettings,
+                },
             node);
         return new KTable<TKey, TValue>(_builder, node, new SuppressedView<TKey, TValue>(View, store), _keys, _values, _sources);
     }

@@ -12,7 +12,9 @@ public sealed partial class KTable<TKey, TValue>
     private readonly ISerde<TValue>? _values;
     private readonly ImmutableHashSet<string> _sources;
 
-    internal KTable(StreamsBuilder builder, NodeDefinition node, TableView<TKey, TValue> view, ISerde<TKey>? keys, ISerde<TValue>? values, ImmutableHashSet<string> sources) =>
+    internal KTable(
+        StreamsBuilder builder, NodeDefinition node, TableView<TKey, TValue> view, ISerde<TKey>? keys, ISerde<TValue>? values,
+        ImmutableHashSet<string> sources) =>
         (_builder, _node, View, _keys, _values, _sources) = (builder, node, view, keys, values, sources);
 
     internal TableView<TKey, TValue> View { get; }
@@ -20,62 +22,74 @@ public sealed partial class KTable<TKey, TValue>
     internal ImmutableHashSet<string> Sources => _sources;
 
     /// <summary>The entries for which the condition holds.</summary>
-    public KTable<TKey, TValue> Filter(Func<TKey, TValue, bool> predicate, Materialized<TKey, TValue>? store = null, string? name = null) => Filter(predicate, keeps: true, store, name);
+    public KTable<TKey, TValue> Filter(Func<TKey, TValue, bool> predicate, Materialized<TKey, TValue>? store = null, string? name = null) =>
+        Filter(predicate, keeps: true, store, name);
 
     /// <summary>The entries for which the condition does not hold.</summary>
-    public KTable<TKey, TValue> FilterNot(Func<TKey, TValue, bool> predicate, Materialized<TKey, TValue>? store = null, string? name = null) => Filter(predicate, keeps: false, store, name);
+    public KTable<TKey, TValue> FilterNot(Func<TKey, TValue, bool> predicate, Materialized<TKey, TValue>? store = null, string? name = null) =>
+        Filter(predicate, keeps: false, store, name);
 
-    public KTable<TKey, TNewValue> MapValues<TNewValue>(Func<TValue, TNewValue> map, Materialized<TKey, TNewValue>? store = null, string? name = null) =>
+    public KTable<TKey, TNewValue> MapValues<TNewValue>(
+        Func<TValue, TNewValue> map, Materialized<TKey, TNewValue>? store = null, string? name = null) =>
         MapValues((_, value) => map(value), store, name);
 
-    public KTable<TKey, TNewValue> MapValues<TNewValue>(Func<TKey, TValue, TNewValue> map, Materialized<TKey, TNewValue>? store = null, string? name = null) =>
+    public KTable<TKey, TNewValue> MapValues<TNewValue>(
+        Func<TKey, TValue, TNewValue> map, Materialized<TKey, TNewValue>? store = null, string? name = null) =>
         Derive("KTABLE-MAPVALUES-", (key, value) => Maybe.Of(map(key, value)), store, name, leavesOutNothings: false, null);
 
-    /// <summary>Its changes as records. One without a value says that the entry is gone.</summary>
+    /// <summary>The table's changes as a stream. A record without a value is a deletion.</summary>
     public KStream<TKey, TValue> ToStream(string? name = null) =>
-        new(_builder, Add(_builder.NameOf(name, "KTABLE-TOSTREAM-"), () => new TableToStream<TKey, TValue>()), _keys, _values, _sources, isRekeyed: false);
+        new(_builder, Add(_builder.NameOf(name, "KTABLE-TOSTREAM-"), () => new TableToStream<TKey, TValue>()), _keys, _values,
+            _sources, isRekeyed: false);
 
     /// <summary>As <see cref="ToStream(string)"/>, with other keys.</summary>
     public KStream<TNewKey, TValue> ToStream<TNewKey>(Func<TKey, TValue, TNewKey> select, string? name = null) => ToStream(name).SelectKey(select);
 
-    /// <summary>Puts the entries into groups, to be added up. An entry that changes its group leaves the one before.</summary>
+    /// <summary>Groups the entries for an aggregation. An entry whose group changes is removed from its old group.</summary>
     /// <param name="select">The key and value that an entry has in its group.</param>
-    /// <param name="name">Names the step, and the topic through which the entries go.</param>
+    /// <param name="name">Names the step and the repartition topic.</param>
     public KGroupedTable<TNewKey, TNewValue> GroupBy<TNewKey, TNewValue>(
-        Func<TKey, TValue, (TNewKey Key, TNewValue Value)> select, ISerde<TNewKey>? keys = null, ISerde<TNewValue>? values = null, string? name = null)
+        Func<TKey, TValue, (TNewKey Key, TNewValue Value)> select, ISerde<TNewKey>? keys = null,
+        ISerde<TNewValue>? values = null, string? name = null)
     {
         var node = Add(_builder.NameOf(name, "KTABLE-SELECT-"), () => new TableGroup<TKey, TValue, TNewKey, TNewValue>(select));
         View.TellOldValues(evenIfStored: true);
-        return new KGroupedTable<TNewKey, TNewValue>(_builder, node, keys ?? _builder.Serdes.For<TNewKey>(), values ?? _builder.Serdes.For<TNewValue>(), name);
+        return new KGroupedTable<TNewKey, TNewValue>(
+            _builder, node, keys ?? _builder.Serdes.For<TNewKey>(), values ?? _builder.Serdes.For<TNewValue>(), name);
     }
 
     /// <summary>The entries that both tables have.</summary>
-    public KTable<TKey, TResult> Join<TOther, TResult>(KTable<TKey, TOther> other, Func<TValue, TOther, TResult> join, Materialized<TKey, TResult>? store = null, string? name = null) =>
+    public KTable<TKey, TResult> Join<TOther, TResult>(
+        KTable<TKey, TOther> other, Func<TValue, TOther, TResult> join, Materialized<TKey, TResult>? store = null, string? name = null) =>
         Join(other, join, JoinKind.Inner, store, name);
 
     /// <summary>All entries of this table, with the other's value or its type's default.</summary>
-    public KTable<TKey, TResult> LeftJoin<TOther, TResult>(KTable<TKey, TOther> other, Func<TValue, TOther?, TResult> join, Materialized<TKey, TResult>? store = null, string? name = null) =>
+    public KTable<TKey, TResult> LeftJoin<TOther, TResult>(
+        KTable<TKey, TOther> other, Func<TValue, TOther?, TResult> join, Materialized<TKey, TResult>? store = null, string? name = null) =>
         Join(other, join, JoinKind.Left, store, name);
 
     /// <summary>The entries that one of the tables has. The value that is missing is its type's default.</summary>
-    public KTable<TKey, TResult> OuterJoin<TOther, TResult>(KTable<TKey, TOther> other, Func<TValue?, TOther?, TResult> join, Materialized<TKey, TResult>? store = null, string? name = null) =>
+    public KTable<TKey, TResult> OuterJoin<TOther, TResult>(
+        KTable<TKey, TOther> other, Func<TValue?, TOther?, TResult> join, Materialized<TKey, TResult>? store = null, string? name = null) =>
         Join(other, join, JoinKind.Outer, store, name);
 
     private NodeDefinition Add(string name, Func<Node> create) => _builder.Topology.Add(new ProcessorDefinition(name, create), _node);
 
     private KTable<TKey, TValue> Filter(Func<TKey, TValue, bool> predicate, bool keeps, Materialized<TKey, TValue>? store, string? name)
     {
-        // Where the value before is at hand, an entry that never was there is not taken away.
+        // Ask for old values if they are available, so that no deletion is emitted for an entry that never passed the filter.
         View.TellOldValues(evenIfStored: false);
-        return Derive("KTABLE-FILTER-", (key, value) => predicate(key, value) == keeps ? new Maybe<TValue>(value) : default, store, name, leavesOutNothings: !View.IsVersioned, _values);
+        return Derive("KTABLE-FILTER-", (key, value) => predicate(key, value) == keeps ? new Maybe<TValue>(value) : default, store, name,
+            leavesOutNothings: !View.IsVersioned, _values);
     }
 
     private KTable<TKey, TNewValue> Derive<TNewValue>(
-        string prefix, Func<TKey, TValue, Maybe<TNewValue>> derive, Materialized<TKey, TNewValue>? store, string? name, bool leavesOutNothings, ISerde<TNewValue>? values)
+        string prefix, Func<TKey, TValue, Maybe<TNewValue>> derive, Materialized<TKey, TNewValue>? store, string? name, bool leavesOutNothings,
+        ISerde<TNewValue>? values)
     {
         if (store is { Name: null })
         {
-            // Kafka Streams uses a number up here, and names of later steps have to agree.
+            // Kafka Streams consumes a name index here. Do the same, so that later generated names match.
             _builder.NewName("");
         }
 
@@ -95,11 +109,13 @@ public sealed partial class KTable<TKey, TValue>
     {
         if (store?.Name is { } name)
         {
-            _builder.Topology.AddStore(Stores.KeyValue(name, _keys ?? _builder.Serdes.For<TKey>(), values ?? _builder.Serdes.For<TNewValue>(), store), node);
+            _builder.Topology.AddStore(
+                Stores.KeyValue(name, _keys ?? _builder.Serdes.For<TKey>(), values ?? _builder.Serdes.For<TNewValue>(), store), node);
         }
     }
 
-    private KTable<TKey, TResult> Join<TOther, TResult>(KTable<TKey, TOther> other, Func<TValue, TOther, TResult> join, JoinKind kind, Materialized<TKey, TResult>? store, string? name)
+    private KTable<TKey, TResult> Join<TOther, TResult>(
+        KTable<TKey, TOther> other, Func<TValue, TOther, TResult> join, JoinKind kind, Materialized<TKey, TResult>? store, string? name)
     {
         var storeName = store is null ? null : store.Name ?? _builder.NewStoreName("KTABLE-MERGE-");
         var merge = _builder.NameOf(name, "KTABLE-MERGE-");
@@ -121,11 +137,14 @@ public sealed partial class KTable<TKey, TValue>
             storeName);
         var thisName = _builder.NameOf(name is null ? null : name + "-join-this", "KTABLE-JOINTHIS-");
         var otherName = _builder.NameOf(name is null ? null : name + "-join-other", "KTABLE-JOINOTHER-");
-        var thisSide = Add(thisName, () => new TableJoinSide<TKey, TValue, TOther, TResult>(view, other.View.CreateGetter(), kind, isThis: true, Result));
-        var otherSide = other.Add(otherName, () => new TableJoinSide<TKey, TOther, TValue, TResult>(view, View.CreateGetter(), kind, isThis: false, (key, partner, value) => Result(key, value, partner)));
+        var thisSide = Add(
+            thisName, () => new TableJoinSide<TKey, TValue, TOther, TResult>(view, other.View.CreateGetter(), kind, isThis: true, Result));
+        var otherSide = other.Add(otherName, () => new TableJoinSide<TKey, TOther, TValue, TResult>(view, View.CreateGetter(), kind, isThis: false,
+            (key, partner, value) => Result(key, value, partner)));
         _builder.Topology.Connect([thisSide], other.View.Stores);
         _builder.Topology.Connect([otherSide], View.Stores);
-        var node = _builder.Topology.Add(new ProcessorDefinition(merge, () => new TableJoinMerge<TKey, TResult>(view, storeName)), thisSide, otherSide);
+        var node = _builder.Topology.Add(
+            new ProcessorDefinition(merge, () => new TableJoinMerge<TKey, TResult>(view, storeName)), thisSide, otherSide);
         AddStore(store is null ? null : store with { Name = storeName }, node, null);
         var sources = _sources.Union(other._sources);
         _builder.Topology.Copartition(sources);

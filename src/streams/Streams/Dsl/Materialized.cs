@@ -2,11 +2,11 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>How a table keeps its entries. A text alone is the name of the store.</summary>
-/// <remarks>Names are Kafka's; a store with a name can be queried, and keeps its topic when the topology changes.</remarks>
+/// <summary>How a table stores its entries. A string converts implicitly, and names the store.</summary>
+/// <remarks>The names are those of Kafka Streams. A named store can be queried, and keeps its changelog topic when the topology changes.</remarks>
 public sealed record Materialized<TKey, TValue>
 {
-    /// <summary>Null for a name that is made up.</summary>
+    /// <summary>Null for a generated name.</summary>
     public string? Name { get; init; }
 
     /// <summary>The format of the keys; null for that of the table.</summary>
@@ -15,17 +15,19 @@ public sealed record Materialized<TKey, TValue>
     /// <summary>The format of the values; null for that of the table.</summary>
     public ISerde<TValue>? Values { get; init; }
 
-    /// <summary>Whether a topic keeps what the store holds. Without it, a task that moves begins with an empty store.</summary>
+    /// <summary>Whether the store has a changelog topic. Without one, a task that moves starts with an empty store.</summary>
     public bool IsLogged { get; init; } = true;
 
-    /// <summary>Settings of that topic, such as <c>min.insync.replicas</c>.</summary>
+    /// <summary>Settings of the changelog topic, such as <c>min.insync.replicas</c>.</summary>
     public IReadOnlyDictionary<string, string> TopicSettings { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>How long windows are kept; null for as long as they take records. At least that.</summary>
+    /// <summary>How long windows are kept. Null for as long as they accept records, which is also the minimum.</summary>
     public TimeSpan? Retention { get; init; }
 
-    /// <summary>How long values are known that others have replaced, so that joins and queries find what held at a time; null for the latest value alone.</summary>
-    /// <remarks>Records that are older than this are left out. It is for tables without windows.</remarks>
+    /// <summary>
+    /// How long replaced values are kept, so that joins and queries can look up the value at an earlier time; null to keep only the latest value.
+    /// </summary>
+    /// <remarks>Records that are older than the history are dropped. Only for tables without windows.</remarks>
     public TimeSpan? History { get; init; }
 
     public static implicit operator Materialized<TKey, TValue>(string name) => new() { Name = name };

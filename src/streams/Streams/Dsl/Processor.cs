@@ -1,9 +1,9 @@
 namespace Milena.Streams;
 
-/// <summary>A step that is written by hand. Each task has one of its own, which only its thread uses.</summary>
+/// <summary>A custom step. Each task has its own instance, which only the task's thread uses.</summary>
 public abstract class Processor<TKeyIn, TValueIn, TKeyOut, TValueOut>
 {
-    /// <summary>From <see cref="Open"/> on.</summary>
+    /// <summary>Available from <see cref="Open"/> on.</summary>
     protected internal ProcessorContext<TKeyOut, TValueOut> Context { get; internal set; } = null!;
 
     /// <summary>Called before the first record: the place to look up stores and to schedule actions.</summary>
@@ -28,20 +28,20 @@ public sealed class ProcessorContext<TKeyOut, TValueOut>
 
     public string ApplicationId => _task.ApplicationId;
 
-    /// <summary>The topic and partition of the record in hand; null within a scheduled action.</summary>
+    /// <summary>The topic and partition of the current record; null within a scheduled action.</summary>
     public Model.TopicPartition? Partition => _task.Source?.Partition;
 
-    /// <summary>The offset of the record in hand; null within a scheduled action.</summary>
+    /// <summary>The offset of the current record; null within a scheduled action.</summary>
     public long? Offset => _task.Source?.Offset;
 
-    /// <summary>The latest time of all records of this task so far; null before the first.</summary>
+    /// <summary>The stream time: the highest timestamp of this task's records so far; null before the first record.</summary>
     public DateTimeOffset? StreamTime => _task.StreamTimeMs < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(_task.StreamTimeMs);
 
     public DateTimeOffset Now => _task.Time.GetUtcNow();
 
-    /// <summary>Gives a record to the steps behind this one.</summary>
+    /// <summary>Forwards a record to the child steps.</summary>
     /// <param name="child">The name of one of them; null for all.</param>
-    /// <exception cref="StreamsException">No step behind this one has that name.</exception>
+    /// <exception cref="StreamsException">No child step has that name.</exception>
     public void Forward(Record<TKeyOut, TValueOut> record, string? child = null) => _forward(record, child);
 
     /// <exception cref="StreamsException">The processor was added without this store, or it has other types.</exception>
@@ -56,9 +56,12 @@ public sealed class ProcessorContext<TKeyOut, TValueOut>
     /// <exception cref="StreamsException">There is no such table here.</exception>
     public IReadOnlySessionStore<TKey, TValue> SessionStore<TKey, TValue>(string name) => _task.Store<SessionStore<TKey, TValue>>(name);
 
-    /// <summary>Has something called again and again, between two records.</summary>
+    /// <summary>Schedules a periodic action (a punctuation). It runs between two records.</summary>
     /// <param name="action">Gets the time now, of the kind that was asked for.</param>
-    /// <param name="start">The time of the first call. The others follow at whole intervals from it, also when it has passed. Null for an interval from now, or the next record.</param>
+    /// <param name="start">
+    /// The time of the first call. Later calls follow at whole intervals from it, even if it is in the past. Null for one interval from now (clock
+    /// time) or for the next record (stream time).
+    /// </param>
     /// <returns>Disposing it ends the calls.</returns>
     public IDisposable Schedule(TimeSpan interval, PunctuationTime by, Action<DateTimeOffset> action, DateTimeOffset? start = null)
     {
@@ -72,7 +75,8 @@ public sealed class ProcessorContext<TKeyOut, TValueOut>
     }
 }
 
-internal sealed class ProcessorNode<TKeyIn, TValueIn, TKeyOut, TValueOut>(Processor<TKeyIn, TValueIn, TKeyOut, TValueOut> processor) : Operator<TKeyIn, TValueIn, TKeyOut, TValueOut>
+internal sealed class ProcessorNode<TKeyIn, TValueIn, TKeyOut, TValueOut>(Processor<TKeyIn, TValueIn, TKeyOut, TValueOut> processor)
+    : Operator<TKeyIn, TValueIn, TKeyOut, TValueOut>
 {
     public override void Open(TaskContext context)
     {

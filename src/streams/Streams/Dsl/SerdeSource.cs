@@ -9,7 +9,7 @@ public abstract class SerdeSource
 {
     private static readonly JsonSerializerOptions Web = new(JsonSerializerDefaults.Web);
 
-    /// <summary>Text, bytes and numbers as in <see cref="Serdes"/>, everything else as JSON.</summary>
+    /// <summary>Strings, bytes and numbers as in <see cref="Serdes"/>, everything else as JSON.</summary>
     public static SerdeSource Default { get; } = new JsonSource(Web);
 
     /// <summary>As <see cref="Default"/>, with JSON written and read as these options say.</summary>
@@ -17,7 +17,7 @@ public abstract class SerdeSource
 
     public abstract ISerde<T> For<T>();
 
-    /// <returns>Null where <see cref="Serdes"/> has none.</returns>
+    /// <returns>Null if <see cref="Serdes"/> has none.</returns>
     private protected static ISerde<T>? BuiltIn<T>() => Known<T>.Serde;
 
     private sealed class JsonSource(JsonSerializerOptions options) : SerdeSource
@@ -49,7 +49,7 @@ public abstract class SerdeSource
         }
     }
 
-    /// <summary>Null never reaches a serde, so that a type that allows it is written as one that does not.</summary>
+    /// <summary>Writes a nullable type like its underlying type. That is enough, because a serde is never called for null.</summary>
     private sealed class NullableSerde<T> : ISerde<T?>
         where T : struct
     {
@@ -68,6 +68,7 @@ public abstract class SerdeSource
             JsonSerializer.Serialize(writer, value, options);
         }
 
-        public T Read(ReadOnlySpan<byte> bytes) => JsonSerializer.Deserialize<T>(bytes, options) ?? throw new FormatException("The JSON is null, and a value was expected.");
+        public T Read(ReadOnlySpan<byte> bytes) =>
+            JsonSerializer.Deserialize<T>(bytes, options) ?? throw new FormatException("The JSON is null, and a value was expected.");
     }
 }

@@ -10,7 +10,8 @@ public sealed class SessionWindowedKStream<TKey, TValue>
     private readonly SessionWindows _windows;
     private readonly EmitStrategy _emit;
 
-    internal SessionWindowedKStream(StreamsBuilder builder, KGroupedStream<TKey, TValue> group, SessionWindows windows, EmitStrategy emit) => (_builder, _group, _windows, _emit) = (builder, group, windows, emit);
+    internal SessionWindowedKStream(StreamsBuilder builder, KGroupedStream<TKey, TValue> group, SessionWindows windows, EmitStrategy emit) =>
+        (_builder, _group, _windows, _emit) = (builder, group, windows, emit);
 
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Count"/>
     public KTable<Windowed<TKey>, long> Count(Materialized<TKey, long>? store = null, string? name = null)
@@ -19,12 +20,15 @@ public sealed class SessionWindowedKStream<TKey, TValue>
         return Aggregate(() => 0L, static (_, _, count) => count + 1, static (_, one, other) => one + other, store, name);
     }
 
-    /// <summary>Adds the records of each session up.</summary>
-    /// <param name="initial">What a session begins with.</param>
-    /// <param name="add">Gets the key, the record's value, and what there is so far.</param>
-    /// <param name="merge">Makes one result of those of two sessions that have become one. It gets the key, and the earlier one last.</param>
+    /// <summary>Aggregates the records of each session.</summary>
+    /// <param name="initial">The initial aggregate of a session.</param>
+    /// <param name="add">Gets the key, the record's value, and the current aggregate.</param>
+    /// <param name="merge">
+    /// Merges the aggregates of two sessions. Gets the key, the aggregate so far, and last the aggregate of an existing session.
+    /// </param>
     public KTable<Windowed<TKey>, TResult> Aggregate<TResult>(
-        Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Func<TKey, TResult, TResult, TResult> merge, Materialized<TKey, TResult>? store = null, string? name = null) =>
+        Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Func<TKey, TResult, TResult, TResult> merge,
+        Materialized<TKey, TResult>? store = null, string? name = null) =>
         Build(
             "KSTREAM-AGGREGATE-",
             store,
@@ -35,7 +39,8 @@ public sealed class SessionWindowedKStream<TKey, TValue>
             (key, before, session) => merge(key, before.Value, session));
 
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Reduce"/>
-    public KTable<Windowed<TKey>, TValue> Reduce(Func<TValue, TValue, TValue> combine, Materialized<TKey, TValue>? store = null, string? name = null) =>
+    public KTable<Windowed<TKey>, TValue> Reduce(
+        Func<TValue, TValue, TValue> combine, Materialized<TKey, TValue>? store = null, string? name = null) =>
         Build(
             "KSTREAM-REDUCE-",
             store,

@@ -2,10 +2,10 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>How a join of two streams keeps their records. A text alone begins the names of its stores.</summary>
+/// <summary>How a join of two streams stores their records. A string converts implicitly, and is the prefix of the store names.</summary>
 public sealed record StreamJoined<TKey, TValue, TOther>
 {
-    /// <summary>Null for names that are made up.</summary>
+    /// <summary>Null for generated names.</summary>
     public string? StoreName { get; init; }
 
     /// <summary>The format of the keys; null for that of the stream.</summary>
@@ -17,10 +17,10 @@ public sealed record StreamJoined<TKey, TValue, TOther>
     /// <summary>The format of the other stream's values; null for that of the stream.</summary>
     public ISerde<TOther>? OtherValues { get; init; }
 
-    /// <summary>Whether topics keep what the stores hold. Without it, a task that moves forgets the records that wait for partners.</summary>
+    /// <summary>Whether the stores have changelog topics. Without them, a task that moves loses the records that wait for partners.</summary>
     public bool IsLogged { get; init; } = true;
 
-    /// <summary>Settings of those topics, such as <c>min.insync.replicas</c>.</summary>
+    /// <summary>Settings of the changelog topics, such as <c>min.insync.replicas</c>.</summary>
     public IReadOnlyDictionary<string, string> TopicSettings { get; init; } = new Dictionary<string, string>();
 
     public static implicit operator StreamJoined<TKey, TValue, TOther>(string storeName) => new() { StoreName = storeName };

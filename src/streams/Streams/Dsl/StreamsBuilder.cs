@@ -4,7 +4,9 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Describes what an application does with its records, as a chain of operators. The names of steps, stores and topics are those of Kafka Streams.</summary>
+/// <summary>
+/// Describes what an application does with its records, as a chain of operators. The names of steps, stores and topics are those of Kafka Streams.
+/// </summary>
 /// <param name="serdes">Formats for keys and values for which none is named; null for <see cref="SerdeSource.Default"/>.</param>
 public sealed class StreamsBuilder(SerdeSource? serdes = null)
 {
@@ -16,38 +18,47 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
 
     /// <summary>The records of a topic.</summary>
     public KStream<TKey, TValue> Stream<TKey, TValue>(
-        string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null, OffsetReset? offsetReset = null, string? name = null) =>
+        string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null,
+        OffsetReset? offsetReset = null, string? name = null) =>
         Stream([topic], keys, values, timestamps, offsetReset, name);
 
     /// <summary>The records of several topics.</summary>
     public KStream<TKey, TValue> Stream<TKey, TValue>(
-        IReadOnlyList<string> topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null, OffsetReset? offsetReset = null, string? name = null) =>
-        Stream(topics.Count > 0 ? topics : throw new ArgumentException("A stream needs a topic.", nameof(topics)), pattern: null, keys, values, timestamps, offsetReset, name);
+        IReadOnlyList<string> topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null,
+        OffsetReset? offsetReset = null, string? name = null) =>
+        Stream(topics.Count > 0 ? topics : throw new ArgumentException("A stream needs a topic.", nameof(topics)), pattern: null, keys,
+            values, timestamps, offsetReset, name);
 
-    /// <summary>The records of all topics whose names match, those too that come later.</summary>
+    /// <summary>The records of all topics whose names match, including topics created later.</summary>
     public KStream<TKey, TValue> Stream<TKey, TValue>(
-        Regex topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null, OffsetReset? offsetReset = null, string? name = null) =>
+        Regex topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null,
+        OffsetReset? offsetReset = null, string? name = null) =>
         Stream([], topics, keys, values, timestamps, offsetReset, name);
 
     /// <summary>A topic as a table: the last value of each key.</summary>
     public KTable<TKey, TValue> Table<TKey, TValue>(
-        string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, Materialized<TKey, TValue>? store = null, TimestampExtractor<TKey, TValue>? timestamps = null, OffsetReset? offsetReset = null, string? name = null)
+        string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, Materialized<TKey, TValue>? store = null,
+        TimestampExtractor<TKey, TValue>? timestamps = null, OffsetReset? offsetReset = null, string? name = null)
     {
         var storeName = store?.Name ?? NewStoreName(topic + "-");
         keys ??= store?.Keys ?? Serdes.For<TKey>();
         values ??= store?.Values ?? Serdes.For<TValue>();
-        var source = Topology.Add(new SourceDefinition<TKey, TValue>(NameOf(name is null ? null : name + "-source", "KSTREAM-SOURCE-"), [topic], null, keys, values, timestamps) { OffsetReset = offsetReset });
+        var source = Topology.Add(new SourceDefinition<TKey, TValue>(NameOf(name is null ? null : name + "-source", "KSTREAM-SOURCE-"),
+            [topic], null, keys, values, timestamps) { OffsetReset = offsetReset });
         return AddTable(NameOf(name, "KTABLE-SOURCE-"), source, storeName, store, keys, values, [source.Name]);
     }
 
-    /// <summary>A topic as a table that each instance of the application has whole, so that it can be joined by any key.</summary>
-    public GlobalKTable<TKey, TValue> GlobalTable<TKey, TValue>(string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, Materialized<TKey, TValue>? store = null, string? name = null)
+    /// <summary>A topic as a global table. Each instance of the application has a full copy, so it can be joined by any key.</summary>
+    public GlobalKTable<TKey, TValue> GlobalTable<TKey, TValue>(
+        string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, Materialized<TKey, TValue>? store = null, string? name = null)
     {
         var storeName = store?.Name ?? NewStoreName(topic + "-");
         keys ??= store?.Keys ?? Serdes.For<TKey>();
         values ??= store?.Values ?? Serdes.For<TValue>();
-        var source = Topology.Add(new SourceDefinition<TKey, TValue>(NameOf(name is null ? null : name + "-source", "KSTREAM-SOURCE-"), [topic], null, keys, values, null) { IsGlobal = true });
-        var table = Topology.Add(new GlobalTableDefinition(NameOf(name, "KTABLE-SOURCE-"), () => new GlobalTableSource<TKey, TValue>(storeName)), source);
+        var source = Topology.Add(new SourceDefinition<TKey, TValue>(NameOf(name is null ? null : name + "-source", "KSTREAM-SOURCE-"),
+            [topic], null, keys, values, null) { IsGlobal = true });
+        var table = Topology.Add(
+            new GlobalTableDefinition(NameOf(name, "KTABLE-SOURCE-"), () => new GlobalTableSource<TKey, TValue>(storeName)), source);
         Topology.AddStore(Stores.KeyValue(storeName, keys, values, new Materialized<TKey, TValue> { IsLogged = false }, isGlobal: true), table);
         return new GlobalKTable<TKey, TValue>(storeName);
     }
@@ -66,7 +77,7 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
 
     internal string NewName(string prefix) => $"{prefix}{_names++:D10}";
 
-    /// <summary>A number is used up also for a step that has a name: so the names of those behind it stay when it gets one.</summary>
+    /// <summary>A named step consumes a name index too, so that naming a step does not change the generated names of later steps.</summary>
     internal string NameOf(string? name, string prefix)
     {
         var number = NewName(prefix);
@@ -76,10 +87,12 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
     internal string NewStoreName(string prefix) => NewName($"{prefix}STATE-STORE-");
 
     internal KTable<TKey, TValue> AddTable<TKey, TValue>(
-        string name, NodeDefinition parent, string storeName, Materialized<TKey, TValue>? store, ISerde<TKey> keys, ISerde<TValue> values, ImmutableHashSet<string> sources)
+        string name, NodeDefinition parent, string storeName, Materialized<TKey, TValue>? store, ISerde<TKey> keys, ISerde<TValue> values,
+        ImmutableHashSet<string> sources)
     {
         ProcessorDefinition table = null!;
-        var view = new SourceView<TKey, TValue>(storeName, () => Topology.AddStore(Stores.KeyValue(storeName, keys, values, store), table), store?.History is not null);
+        var view = new SourceView<TKey, TValue>(
+            storeName, () => Topology.AddStore(Stores.KeyValue(storeName, keys, values, store), table), store?.History is not null);
         table = Topology.Add(new ProcessorDefinition(name, () => new TableSource<TKey, TValue>(view)), parent);
         if (store?.Name is not null)
         {
@@ -90,7 +103,8 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
     }
 
     private KStream<TKey, TValue> Stream<TKey, TValue>(
-        IReadOnlyList<string> topics, Regex? pattern, ISerde<TKey>? keys, ISerde<TValue>? values, TimestampExtractor<TKey, TValue>? timestamps, OffsetReset? offsetReset, string? name)
+        IReadOnlyList<string> topics, Regex? pattern, ISerde<TKey>? keys, ISerde<TValue>? values, TimestampExtractor<TKey, TValue>? timestamps,
+        OffsetReset? offsetReset, string? name)
     {
         var source = Topology.AddShared(new SourceDefinition<TKey, TValue>(
             NameOf(name, "KSTREAM-SOURCE-"), topics, pattern, keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>(), timestamps)

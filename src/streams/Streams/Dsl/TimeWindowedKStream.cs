@@ -10,7 +10,8 @@ public sealed class TimeWindowedKStream<TKey, TValue>
     private readonly Windows _windows;
     private readonly EmitStrategy _emit;
 
-    internal TimeWindowedKStream(StreamsBuilder builder, KGroupedStream<TKey, TValue> group, Windows windows, EmitStrategy emit) => (_builder, _group, _windows, _emit) = (builder, group, windows, emit);
+    internal TimeWindowedKStream(StreamsBuilder builder, KGroupedStream<TKey, TValue> group, Windows windows, EmitStrategy emit) =>
+        (_builder, _group, _windows, _emit) = (builder, group, windows, emit);
 
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Count"/>
     public KTable<Windowed<TKey>, long> Count(Materialized<TKey, long>? store = null, string? name = null)
@@ -24,7 +25,8 @@ public sealed class TimeWindowedKStream<TKey, TValue>
     }
 
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Aggregate"/>
-    public KTable<Windowed<TKey>, TResult> Aggregate<TResult>(Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Materialized<TKey, TResult>? store = null, string? name = null) =>
+    public KTable<Windowed<TKey>, TResult> Aggregate<TResult>(
+        Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Materialized<TKey, TResult>? store = null, string? name = null) =>
         Build("KSTREAM-AGGREGATE-", store, name, _builder.Serdes.For<TResult>(), (key, value, before) =>
         {
             var old = before.Has ? before.Value : initial();
@@ -32,11 +34,14 @@ public sealed class TimeWindowedKStream<TKey, TValue>
         });
 
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Reduce"/>
-    public KTable<Windowed<TKey>, TValue> Reduce(Func<TValue, TValue, TValue> combine, Materialized<TKey, TValue>? store = null, string? name = null) =>
-        Build("KSTREAM-REDUCE-", store, name, _group.SerdesInUse.Values, (_, value, before) => (before.Has ? combine(before.Value, value) : value, before));
+    public KTable<Windowed<TKey>, TValue> Reduce(
+        Func<TValue, TValue, TValue> combine, Materialized<TKey, TValue>? store = null, string? name = null) =>
+        Build("KSTREAM-REDUCE-", store, name, _group.SerdesInUse.Values,
+            (_, value, before) => (before.Has ? combine(before.Value, value) : value, before));
 
     private KTable<Windowed<TKey>, TResult> Build<TResult>(
-        string prefix, Materialized<TKey, TResult>? store, string? name, ISerde<TResult> values, Func<TKey, TValue, Maybe<TResult>, (TResult, Maybe<TResult>)> add)
+        string prefix, Materialized<TKey, TResult>? store, string? name, ISerde<TResult> values,
+        Func<TKey, TValue, Maybe<TResult>, (TResult, Maybe<TResult>)> add)
     {
         var storeName = store?.Name ?? _builder.NewStoreName(prefix);
         var view = new WindowedView<TKey, TResult>(storeName);

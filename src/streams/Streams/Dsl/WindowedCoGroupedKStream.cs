@@ -8,8 +8,8 @@ public sealed class TimeWindowedCoGroupedKStream<TKey, TResult>
 
     internal TimeWindowedCoGroupedKStream(CoGroupedKStream<TKey, TResult> group, Windows windows) => (_group, _windows) = (group, windows);
 
-    /// <summary>Adds the records of each key and window up.</summary>
-    /// <param name="initial">What a window begins with.</param>
+    /// <summary>Aggregates the records of each key and window.</summary>
+    /// <param name="initial">The initial aggregate of a window.</param>
     public KTable<Windowed<TKey>, TResult> Aggregate(Func<TResult> initial, Materialized<TKey, TResult>? store = null, string? name = null)
     {
         var storeName = _group.StoreNameOf(store);
@@ -33,10 +33,13 @@ public sealed class SessionWindowedCoGroupedKStream<TKey, TResult>
 
     internal SessionWindowedCoGroupedKStream(CoGroupedKStream<TKey, TResult> group, SessionWindows windows) => (_group, _windows) = (group, windows);
 
-    /// <summary>Adds the records of each session up.</summary>
-    /// <param name="initial">What a session begins with.</param>
-    /// <param name="merge">Makes one result of those of two sessions that have become one. It gets the key, and the earlier one last.</param>
-    public KTable<Windowed<TKey>, TResult> Aggregate(Func<TResult> initial, Func<TKey, TResult, TResult, TResult> merge, Materialized<TKey, TResult>? store = null, string? name = null)
+    /// <summary>Aggregates the records of each session.</summary>
+    /// <param name="initial">The initial aggregate of a session.</param>
+    /// <param name="merge">
+    /// Merges the aggregates of two sessions. Gets the key, the aggregate so far, and last the aggregate of an existing session.
+    /// </param>
+    public KTable<Windowed<TKey>, TResult> Aggregate(
+        Func<TResult> initial, Func<TKey, TResult, TResult, TResult> merge, Materialized<TKey, TResult>? store = null, string? name = null)
     {
         var storeName = _group.StoreNameOf(store);
         var (keys, values) = _group.SerdesOf(store);

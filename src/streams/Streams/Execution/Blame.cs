@@ -3,11 +3,13 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Tells failures that a record has caused from those that would have hit any record. Only the first kind may leave a record out.</summary>
+/// <summary>
+/// Distinguishes failures that a record caused from failures that any record would have met. Only the first kind may skip a record.
+/// </summary>
 internal static class Blame
 {
     /// <summary>Whether the same work may succeed later: the memory was short, or the cluster did not answer.</summary>
-    /// <remarks>A topic that is missing does not count: a record may have named it.</remarks>
+    /// <remarks>A missing topic does not count, because a record may have chosen the topic's name.</remarks>
     public static bool IsPassing(Exception error) => Causes.IsLackOfMemory(error)
         || Causes.Any(error, static cause => cause is ClientException { IsRetriable: true, Code: not ErrorCode.UnknownTopicOrPartition });
 

@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Records that went no further: too late for their window, or without the key that a step needs.</summary>
+/// <summary>Counts dropped records, such as those that are too late for their window or lack a key that a step needs.</summary>
 internal sealed partial class DroppedRecords(ILogger logger)
 {
     private readonly ConcurrentDictionary<string, long> _counts = new();
@@ -12,7 +12,9 @@ internal sealed partial class DroppedRecords(ILogger logger)
     /// <summary>By reason.</summary>
     public IReadOnlyDictionary<string, long> Counts => _counts;
 
-    /// <summary>The first of each kind is told as a warning: one topic without keys would fill the log.</summary>
+    /// <summary>
+    /// Counts a dropped record. Only the first one per reason is logged, because a topic without keys would otherwise fill the log.
+    /// </summary>
     public void Note(string reason, (TopicPartition Partition, long Offset)? source)
     {
         if (_counts.AddOrUpdate(reason, 1, static (_, count) => count + 1) == 1)
@@ -21,6 +23,7 @@ internal sealed partial class DroppedRecords(ILogger logger)
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "A record of {Partition} at offset {Offset} is dropped: {Reason}. Further ones are only counted")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "A record of {Partition} at offset {Offset} is dropped: {Reason}. Further ones are only counted")]
     private static partial void First(ILogger logger, TopicPartition? partition, long? offset, string reason);
 }

@@ -2,30 +2,31 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>What becomes of a record that went wrong.</summary>
+/// <summary>What happens to a record that has failed.</summary>
 public enum ErrorResponse
 {
     /// <summary>The task stops, and tries again from its last commit.</summary>
     Fail,
 
-    /// <summary>The record is left out and counted, and goes to the topic of dead letters if there is one.</summary>
+    /// <summary>The record is skipped and counted, and written to the dead letter topic if there is one.</summary>
     Continue,
 }
 
-/// <summary>A record that went wrong, as it was read.</summary>
+/// <summary>A record that has failed, as it was read.</summary>
 /// <param name="Record">Its key and value as bytes.</param>
 /// <param name="Error">Why it cannot be used.</param>
 public sealed record FailedRecord(ConsumedRecord<byte[], byte[]> Record, Exception Error);
 
-/// <summary>Decides about records that cannot be read, or whose processing throws. A record that is not to blame is never left out.</summary>
-internal sealed class ErrorHandling(Func<FailedRecord, ErrorResponse> unreadable, Func<FailedRecord, ErrorResponse> unprocessed, Action<FailedRecord> deadLetter)
+/// <summary>Handles records that cannot be read, or whose processing throws. A record is never skipped for an error that it did not cause.</summary>
+internal sealed class ErrorHandling(
+    Func<FailedRecord, ErrorResponse> unreadable, Func<FailedRecord, ErrorResponse> unprocessed, Action<FailedRecord> deadLetter)
 {
     public static ErrorHandling Fails { get; } = new(_ => ErrorResponse.Fail, _ => ErrorResponse.Fail, _ => { });
 
-    /// <returns>False where the task has to stop.</returns>
+    /// <returns>False if the task has to stop.</returns>
     public bool LeaveOutUnreadable(FailedRecord failed) => LeaveOut(unreadable, failed);
 
-    /// <returns>False where the task has to stop.</returns>
+    /// <returns>False if the task has to stop.</returns>
     public bool LeaveOutUnprocessed(FailedRecord failed) => LeaveOut(unprocessed, failed);
 
     private bool LeaveOut(Func<FailedRecord, ErrorResponse> decide, FailedRecord failed)

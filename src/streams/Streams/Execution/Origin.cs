@@ -2,10 +2,12 @@ using System.Buffers.Binary;
 
 namespace Milena.Streams;
 
-/// <summary>Says in a header which task has written a record to a <see cref="TimedTopic"/>. The task that reads it takes the header off.</summary>
+/// <summary>A header that identifies the task that wrote a record to a <see cref="TimedTopic"/>. The reading task removes it.</summary>
 /// <remarks>Big-endian: the topic's number (16 bits), the writer (32), and the limit (64) where there is one.</remarks>
-/// <param name="Writer">The partition of the task.</param>
-/// <param name="LimitMs">Earlier records may follow, down to this time: the task reads such topics itself, or waits for services.</param>
+/// <param name="Writer">The partition number of the writing task.</param>
+/// <param name="LimitMs">
+/// The writer may still send earlier records, down to this time, because it reads timed topics itself or waits for service calls.
+/// </param>
 internal readonly record struct Origin(int Writer, long LimitMs)
 {
     private const string Header = "milena.from";
@@ -42,7 +44,7 @@ internal readonly record struct Origin(int Writer, long LimitMs)
     }
 }
 
-/// <summary>Marks the records that one task writes to one topic.</summary>
+/// <summary>Adds the origin header to the records that one task writes to one topic.</summary>
 internal sealed class OriginHeaders(TimedTopic topic, TaskContext context)
 {
     private readonly IReadOnlySet<int> _feeding = context.Watermarks.Feeding(topic);

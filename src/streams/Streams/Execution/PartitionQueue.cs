@@ -3,9 +3,9 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Says which time a record is of.</summary>
-/// <param name="partitionTime">The latest time of its partition so far; before 1970 when it is the first.</param>
-/// <returns>A time before 1970 has the record left out.</returns>
+/// <summary>Returns the timestamp of a record.</summary>
+/// <param name="partitionTime">The highest timestamp of the record's partition so far; before 1970 for the first record.</param>
+/// <returns>The timestamp. A time before 1970 drops the record.</returns>
 public delegate DateTimeOffset TimestampExtractor<TKey, TValue>(Record<TKey, TValue> record, DateTimeOffset partitionTime);
 
 /// <summary>Records of one partition that wait for their task.</summary>
@@ -15,13 +15,13 @@ internal abstract class PartitionQueue(TopicPartition partition)
 
     public abstract int Count { get; }
 
-    /// <summary>Null unless it is of a <see cref="TimedTopic"/>.</summary>
+    /// <summary>Null unless the partition belongs to a <see cref="TimedTopic"/>.</summary>
     public Watermark? Watermark { get; set; }
 
     /// <summary>The time of the next record.</summary>
     public abstract long HeadTimestampMs { get; }
 
-    /// <summary>The offset behind all records that the task is done with; null before the first.</summary>
+    /// <summary>The offset after the last record that the task has processed; null before the first.</summary>
     public long? DoneOffset { get; protected set; }
 
     /// <summary>The leader epoch of the last of them.</summary>
@@ -33,10 +33,10 @@ internal abstract class PartitionQueue(TopicPartition partition)
     /// <summary>The latest time of all records that came.</summary>
     protected long LatestMs { get; set; } = -1;
 
-    /// <summary>Has the partition go on at the time that it had reached in another task.</summary>
+    /// <summary>Restores the partition time that another task had reached.</summary>
     public void GoOn(long timeMs) => (DoneTimeMs, LatestMs) = (Math.Max(DoneTimeMs, timeMs), Math.Max(LatestMs, timeMs));
 
-    /// <summary>The task is not to read what lies before an offset.</summary>
+    /// <summary>Marks all offsets below this one as processed.</summary>
     public void BeginAt(long offset) => DoneOffset = offset;
 
     public abstract void Add(ConsumedRecord<byte[], byte[]> record);
@@ -46,7 +46,8 @@ internal abstract class PartitionQueue(TopicPartition partition)
 }
 
 internal sealed class PartitionQueue<TKey, TValue>(
-    Receiver<TKey, TValue> first, TopicPartition partition, ISerde<TKey> keys, ISerde<TValue> values, TimestampExtractor<TKey, TValue>? timestamps, TaskContext context, ErrorHandling errors)
+    Receiver<TKey, TValue> first, TopicPartition partition, ISerde<TKey> keys, ISerde<TValue> values, TimestampExtractor<TKey, TValue>? timestamps,
+    TaskContext context, ErrorHandling errors)
     : PartitionQueue(partition)
 {
     private readonly SerdeBytes<TKey> _keys = new(keys, partition.Topic, isKey: true);
@@ -71,12 +72,13 @@ internal sealed class PartitionQueue<TKey, TValue>(
                 headers);
             if (timestamps is not null)
             {
-                read = new Record<TKey, TValue>(read.MaybeKey, read.MaybeValue, timestamps(read, DateTimeOffset.FromUnixTimeMilliseconds(LatestMs)).ToUnixTimeMilliseconds(), read.Headers);
+                read = new Record<TKey, TValue>(read.MaybeKey, read.MaybeValue,
+                    timestamps(read, DateTimeOffset.FromUnixTimeMilliseconds(LatestMs)).ToUnixTimeMilliseconds(), read.Headers);
             }
         }
         catch (Exception e)
         {
-            // Those before it come first: its own turn decides.
+            // Queue the error, so that earlier records are processed first. It is handled when this record's turn comes.
             _waiting.Enqueue(new Waiting(new Record<TKey, TValue>(default, default, Math.Max(0, LatestMs), []), record, e, null));
             return;
         }

@@ -1,12 +1,12 @@
 namespace Milena.Streams;
 
-/// <summary>By which time a scheduled action is called.</summary>
+/// <summary>The kind of time that drives a scheduled action.</summary>
 public enum PunctuationTime
 {
-    /// <summary>That of the task's records. It stands still while none come.</summary>
+    /// <summary>Stream time: the timestamps of the task's records. It does not advance while no records arrive.</summary>
     Stream,
 
-    /// <summary>That of the clock.</summary>
+    /// <summary>Wall-clock time.</summary>
     Clock,
 }
 
@@ -15,12 +15,14 @@ internal sealed class Punctuations(TimeProvider time)
 {
     private readonly List<Entry> _entries = [];
 
-    /// <param name="start">The first time, from which the others are counted; null for an interval from now by the clock, and for 1970 by records.</param>
+    /// <param name="start">
+    /// The time from which the intervals are counted. Null for one interval from now (clock time) or for 1970 (stream time).
+    /// </param>
     public IDisposable Add(TimeSpan interval, PunctuationTime by, long streamTimeMs, Action<DateTimeOffset> action, DateTimeOffset? start = null)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(interval, TimeSpan.FromMilliseconds(1));
         var (intervalMs, nowMs) = ((long)interval.TotalMilliseconds, by == PunctuationTime.Clock ? NowMs : streamTimeMs);
-        // By the time of records, the first call is for the next record that shows a time.
+        // With stream time and no start, the first call follows the next record with a timestamp.
         var next = start?.ToUnixTimeMilliseconds() ?? (by == PunctuationTime.Clock ? nowMs + intervalMs : 0);
         if (start is not null && next < nowMs)
         {
@@ -35,14 +37,15 @@ internal sealed class Punctuations(TimeProvider time)
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <returns>Whether something was called.</returns>
-    public bool CallDue(long streamTimeMs) => _entries.Count > 0 && (CallDue(PunctuationTime.Stream, streamTimeMs) | CallDue(PunctuationTime.Clock, NowMs));
+    public bool CallDue(long streamTimeMs) =>
+        _entries.Count > 0 && (CallDue(PunctuationTime.Stream, streamTimeMs) | CallDue(PunctuationTime.Clock, NowMs));
 
     private bool CallDue(PunctuationTime by, long nowMs)
     {
         var any = false;
         foreach (var entry in _entries.Where(one => one.By == by && !one.AwaitsStart && one.NextMs - nowMs > one.IntervalMs))
         {
-            // The clock was put back, which must not silence the action for as long.
+            // The clock was set back. Move the next call back too, so that the action does not pause for that long.
             entry.NextMs = nowMs + ((entry.NextMs - nowMs - 1) % entry.IntervalMs) + 1;
         }
 

@@ -3,10 +3,12 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Calls of services that steps of one task have begun. The task goes on meanwhile, and hears of their ends between two records.</summary>
+/// <summary>
+/// The service calls that the steps of one task have started. The task continues meanwhile, and handles their results between two records.
+/// </summary>
 /// <remarks>
-/// A task that has reached the limit of a step takes no records until a call has ended: <see cref="StreamTask.Process"/> returns false, and <see cref="Ended"/> says when to call it again.
-/// Only the task's thread uses this class, except for <see cref="End"/>.
+/// A task that has reached the limit of a step takes no records until a call has ended: <see cref="StreamTask.Process"/> returns false, and
+/// <see cref="Ended"/> says when to call it again. Only the task's thread uses this class, except for <see cref="End"/>.
 /// </remarks>
 internal sealed class ServiceCalls
 {
@@ -21,16 +23,17 @@ internal sealed class ServiceCalls
     /// <summary>Whether a step can take no more records.</summary>
     public bool AreTooMany => _full.Count > 0;
 
-    /// <summary>Whether any record is not done.</summary>
+    /// <summary>Whether any record still waits for a call.</summary>
     public bool HoldAny => _held.Values.Any(offsets => offsets.Count > 0);
 
     /// <summary>
-    /// The time of the first record that is not done: what follows from it is still to come. <see cref="long.MaxValue"/> where all are.
+    /// The time of the earliest record that waits for a call, and whose results are therefore still to come;
+    /// <see cref="long.MaxValue"/> if there is none.
     /// </summary>
     public long FirstHeldMs =>
         _held.Count == 0 ? long.MaxValue : _held.Values.Min(offsets => offsets.Count > 0 ? offsets.First().Value.TimeMs : long.MaxValue);
 
-    /// <summary>Keeps the record in hand from being committed until <see cref="GoOn"/> is through with it.</summary>
+    /// <summary>Keeps the current record from being committed until <see cref="GoOn"/> has handled the result of its call.</summary>
     public Call Hold(TaskContext context)
     {
         var call = new Call(context.InHand, context.Source, context.RecordTimeMs);
@@ -47,8 +50,9 @@ internal sealed class ServiceCalls
         return call;
     }
 
-    /// <summary>The first record of a partition that is not done; null where all are.</summary>
-    public long? FirstHeld(TopicPartition partition) => _held.TryGetValue(partition, out var offsets) && offsets.Count > 0 ? offsets.First().Key : null;
+    /// <summary>The offset of the partition's first record that waits for a call; null if there is none.</summary>
+    public long? FirstHeld(TopicPartition partition) =>
+        _held.TryGetValue(partition, out var offsets) && offsets.Count > 0 ? offsets.First().Key : null;
 
     public void SetFull(Node step, bool isFull) => _ = isFull ? _full.Add(step) : _full.Remove(step);
 
@@ -60,7 +64,7 @@ internal sealed class ServiceCalls
         }
     }
 
-    /// <summary>Has the task's thread go on with what a call has brought.</summary>
+    /// <summary>Queues the continuation of a finished call for the task's thread.</summary>
     public void End(Call call, Action goOn)
     {
         lock (_ended)
@@ -73,7 +77,7 @@ internal sealed class ServiceCalls
         Ended?.Invoke();
     }
 
-    /// <summary>Goes on with all calls that have ended. What fails there is as if the record had failed in the first place.</summary>
+    /// <summary>Runs the continuations of all finished calls. An error in one is handled like a processing error of its record.</summary>
     /// <returns>Whether there were any.</returns>
     public bool GoOn(TaskContext context)
     {
@@ -103,7 +107,7 @@ internal sealed class ServiceCalls
     }
 
     /// <summary>Waits until a call has ended. Only tests do that.</summary>
-    /// <returns>False when none runs.</returns>
+    /// <returns>False if no call is running.</returns>
     /// <exception cref="TimeoutException">It takes too long.</exception>
     public bool Wait(TimeSpan limit)
     {
@@ -153,7 +157,7 @@ internal sealed class ServiceCalls
 
         public long RecordTimeMs => recordTimeMs;
 
-        /// <summary>A step that tries again takes it back.</summary>
+        /// <summary>A step that retries the call resets this to false.</summary>
         public bool IsDone { get; set; }
     }
 }

@@ -3,13 +3,13 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Runs one part of a topology for the partitions of one number. One thread at a time.</summary>
+/// <summary>Runs one part of a topology for one partition number. Not thread-safe.</summary>
 /// <remarks>It does no I/O of its own: records are brought to it, and what it writes goes to its <see cref="IOutput"/>.</remarks>
 internal sealed class StreamTask
 {
     private readonly Dictionary<TopicPartition, PartitionQueue> _queues = [];
 
-    /// <summary>The same, for a quick look at each.</summary>
+    /// <summary>The same queues as an array, for fast iteration.</summary>
     private PartitionQueue[] _inOrder = [];
     private readonly List<Node> _nodes = [];
     private readonly Dictionary<string, IManagedStore> _stores = [];
@@ -19,7 +19,7 @@ internal sealed class StreamTask
     private readonly TopicNames _names;
     private readonly ErrorHandling _errors;
 
-    /// <summary>The limit that the steps have heard of.</summary>
+    /// <summary>The watermark limit that was last passed to the steps.</summary>
     private long _limitMs = -1;
 
     /// <param name="definitions">The steps of one part.</param>
@@ -29,9 +29,12 @@ internal sealed class StreamTask
         var names = _names = topology.NamesFor(context.ApplicationId);
         var nodes = definitions.ToDictionary(definition => definition, definition => definition.Create(names));
         var isGlobal = nodes.Keys.Any(node => node is GlobalTableDefinition);
-        foreach (var store in nodes.Keys.SelectMany(node => node.Stores).Distinct().Select(name => topology.Stores[name]).Where(store => isGlobal || !store.IsGlobal))
+        foreach (var store in nodes.Keys.SelectMany(node => node.Stores).Distinct().Select(name => topology.Stores[name])
+            .Where(store => isGlobal || !store.IsGlobal))
         {
-            var changelog = store.IsLogged ? new Changelog(context.Output, names.ChangelogOf(store.Name), context.Id.Partition, context.MaxWaitingBytes) : null;
+            var changelog = store.IsLogged
+                ? new Changelog(context.Output, names.ChangelogOf(store.Name), context.Id.Partition, context.MaxWaitingBytes)
+                : null;
             if (changelog is not null)
             {
                 _changelogs.Add(changelog);
@@ -64,7 +67,7 @@ internal sealed class StreamTask
     /// <summary>The records that wait, by partition.</summary>
     public ReadOnlySpan<PartitionQueue> Queues => _inOrder;
 
-    /// <summary>Whether its stores have more to write than may wait for a commit.</summary>
+    /// <summary>Whether a store has buffered more changes than it may, so that they must be written before the next commit.</summary>
     public bool HasToWrite
     {
         get
@@ -84,7 +87,10 @@ internal sealed class StreamTask
     /// <summary>Whether changes of its stores wait to be written.</summary>
     public bool HasChanges => _changelogs.Exists(changelog => changelog.HasChanges);
 
-    /// <summary>The next offset to read of each partition of which a record was processed, with the times of the task. Where a call of a service runs, it is that of its record.</summary>
+    /// <summary>
+    /// The offsets to commit, with the task's times, for each partition with a processed record. An offset never passes a record that
+    /// waits for a service call.
+    /// </summary>
     public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> Positions
     {
         get
@@ -97,7 +103,7 @@ internal sealed class StreamTask
         }
     }
 
-    /// <summary>Called once, when the stores hold what they held before.</summary>
+    /// <summary>Called once, after the stores were restored.</summary>
     public void Open()
     {
         Context.Watermarks.Open(Context.StepTimes);
@@ -119,7 +125,7 @@ internal sealed class StreamTask
         }
     }
 
-    /// <summary>Has the task go on without a partition, which was taken from it while others stay.</summary>
+    /// <summary>Removes one partition from the task, which continues with the others.</summary>
     public void Leave(TopicPartition partition)
     {
         _queues.Remove(partition);
@@ -130,11 +136,11 @@ internal sealed class StreamTask
 
     public void Add(ConsumedRecord<byte[], byte[]> record) => _queues[record.TopicPartition].Add(record);
 
-    /// <summary>Goes on with calls of services that have ended. That may be done also while the task waits for records.</summary>
+    /// <summary>Handles the results of finished service calls. May also be called while the task waits for records.</summary>
     /// <returns>Whether there were any.</returns>
     public bool GoOnWithCalls() => Context.Calls.GoOn(Context);
 
-    /// <summary>Goes on with calls of services that have ended, and processes the earliest record that waits.</summary>
+    /// <summary>Handles the results of finished service calls, and processes the earliest waiting record.</summary>
     /// <returns>False when there is nothing to do, or too many calls run. <see cref="ServiceCalls.Ended"/> says when one has ended.</returns>
     public bool Process()
     {
@@ -166,10 +172,10 @@ internal sealed class StreamTask
         return Context.Punctuations.CallDue(Context.StreamTimeMs);
     }
 
-    /// <summary>Gives on what tables have held back. It has to be written before <see cref="WriteStores"/> is called.</summary>
+    /// <summary>Forwards the updates that tables have held back. The output must be written before <see cref="WriteStores"/> is called.</summary>
     public void Tell()
     {
-        // What a table tells may wait in one behind it.
+        // Repeat, because a forwarded update may be held back again by a downstream table.
         while (_nodes.Count(node => node.Flush()) > 0)
         {
         }
@@ -200,7 +206,10 @@ internal sealed class StreamTask
         }
     }
 
-    /// <summary>Steps close by the new time in turn, and take records by the old one: what has waited in one is not late in the next.</summary>
+    /// <summary>
+    /// Each step closes windows by the new watermark, but judges lateness by the old one. So the results that one step releases
+    /// are not late in the next.
+    /// </summary>
     private void FollowWatermarks()
     {
         PartitionQueue? timed = null;
@@ -217,7 +226,8 @@ internal sealed class StreamTask
         if (timed is not null && nextMs > _limitMs)
         {
             _limitMs = nextMs;
-            // A result that fails may be left out, as if a record had closed its window. Its dead letter has no key and no value.
+            // Use a placeholder as the current record, so that a failing result can be skipped as if a record had closed its window. Its dead
+            // letter has no key or value.
             var (partition, offset, time) = (timed.Partition, timed.DoneOffset ?? 0, DateTimeOffset.FromUnixTimeMilliseconds(_limitMs));
             var none = new ConsumedRecord<byte[], byte[]>(partition.Topic, partition.Partition, offset, time, null, null, []);
             (Context.InHand, Context.Source, Context.RecordTimeMs) = (none, null, _limitMs);

@@ -3,14 +3,15 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>What one task may run: a part of the topology, for the partitions of one number.</summary>
+/// <summary>Identifies a task: a part of the topology and a partition number.</summary>
 internal readonly record struct TaskId(int Part, int Partition)
 {
     public override string ToString() => $"{Part}_{Partition}";
 }
 
 /// <summary>What the steps of one task share.</summary>
-internal sealed class TaskContext(string applicationId, TaskId id, IOutput output, TimeProvider time, IReadOnlyDictionary<string, IStateStore> globalStores, DroppedRecords dropped)
+internal sealed class TaskContext(
+    string applicationId, TaskId id, IOutput output, TimeProvider time, IReadOnlyDictionary<string, IStateStore> globalStores, DroppedRecords dropped)
 {
     private readonly Dictionary<string, IStateStore> _stores = [];
 
@@ -22,7 +23,7 @@ internal sealed class TaskContext(string applicationId, TaskId id, IOutput outpu
 
     public TimeProvider Time => time;
 
-    /// <summary>Records that went no further, by reason.</summary>
+    /// <summary>The number of dropped records, by reason.</summary>
     public IReadOnlyDictionary<string, long> DroppedCounts => dropped.Counts;
 
     /// <summary>Where its stores keep their entries.</summary>
@@ -31,7 +32,7 @@ internal sealed class TaskContext(string applicationId, TaskId id, IOutput outpu
     /// <summary>Bytes of changes of a store that may wait for a commit.</summary>
     public long MaxWaitingBytes { get; init; }
 
-    /// <summary>Whether tables tell of their changes only at a commit, and of the last one of each key.</summary>
+    /// <summary>Whether tables hold back updates until a commit, and then emit only the last one of each key.</summary>
     public bool HoldsUpdates { get; init; }
 
     public Punctuations Punctuations { get; } = new(time);
@@ -40,19 +41,22 @@ internal sealed class TaskContext(string applicationId, TaskId id, IOutput outpu
 
     public IEnumerable<IStateStore> Stores => _stores.Values;
 
-    /// <summary>Where the record in hand comes from; null for what a punctuation writes.</summary>
+    /// <summary>Where the current record comes from; null for what a punctuation writes.</summary>
     public (TopicPartition Partition, long Offset)? Source { get; set; }
 
     /// <summary>The record that the task works on, as it was read; null within a punctuation.</summary>
     public ConsumedRecord<byte[], byte[]>? InHand { get; set; }
 
-    /// <summary>The time of the record in hand; that of the call, for what a punctuation writes.</summary>
+    /// <summary>The time of the current record; that of the call, for what a punctuation writes.</summary>
     public long RecordTimeMs { get; set; }
 
     /// <summary>The latest time of all records so far; -1 before the first.</summary>
     public long StreamTimeMs { get; set; } = -1;
 
-    /// <summary>By store, the time up to which its closed windows have been emitted. Kept with the offsets that the task commits, so that a task that moves emits none twice.</summary>
+    /// <summary>
+    /// For each store, the time up to which closed windows were emitted. It is committed with the offsets, so that a task that moves
+    /// emits no window twice.
+    /// </summary>
     public Dictionary<string, long> EmittedUntilMs { get; } = [];
 
     /// <summary>The latest times that steps have seen, each of its own records. They are kept with the offsets too.</summary>
@@ -63,7 +67,10 @@ internal sealed class TaskContext(string applicationId, TaskId id, IOutput outpu
     /// <summary>Decides about records whose processing fails. The task sets it.</summary>
     public ErrorHandling Errors { get; set; } = ErrorHandling.Fails;
 
-    /// <summary>Leaves out what could not be processed, if that may be. Steps call it for what has waited in them: the record in hand is not to blame, and goes on.</summary>
+    /// <summary>
+    /// Skips work that has failed, if the error handler allows it. Steps call it for buffered records, so that the current record, which did not
+    /// cause the error, continues.
+    /// </summary>
     /// <exception cref="StreamsException">The task has to stop.</exception>
     public void LeaveOut(Exception error)
     {
@@ -75,7 +82,7 @@ internal sealed class TaskContext(string applicationId, TaskId id, IOutput outpu
         Drop("processing it failed");
     }
 
-    /// <summary>Counts a record that goes no further.</summary>
+    /// <summary>Counts a dropped record.</summary>
     public void Drop(string reason) => dropped.Note(reason, Source);
 
     public void Add(string name, IStateStore store) => _stores.Add(name, store);

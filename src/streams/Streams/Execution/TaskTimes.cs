@@ -3,11 +3,14 @@ using System.Text;
 
 namespace Milena.Streams;
 
-/// <summary>Writes the times that a task has reached beside the offsets that it commits, so that it goes on with them elsewhere: no window closes twice, and what was late stays late.</summary>
+/// <summary>
+/// Encodes a task's times in the metadata of its committed offsets. A task that moves resumes with them: no window closes twice, and
+/// late records stay late.
+/// </summary>
 /// <remarks>
-/// The text is <c>time=1700000000000 partition=1699999998000 step:time=1699999995000 store:closed=1699999990000 0.3:sent=1699999997000</c>.
-/// What is left out has the time of the task. Anything else, such as the text of another library, is no time. A watermark stands as a step with the
-/// name of its topic, and <c>0.3:sent</c> is the writer 3 of the <see cref="TimedTopic"/> 0, which is left out unless it is ahead of the watermark.
+/// The string is <c>time=1700000000000 partition=1699999998000 step:time=1699999995000 store:closed=1699999990000 0.3:sent=1699999997000</c>. Omitted
+/// values equal the task's stream time. Other content, such as metadata of another library, is ignored. A watermark is written like a step that has
+/// its topic's name. <c>0.3:sent</c> is the time of writer 3 of <see cref="TimedTopic"/> 0, and is written only if it is ahead of the watermark.
 /// </remarks>
 internal static class TaskTimes
 {
@@ -17,7 +20,7 @@ internal static class TaskTimes
     private const string Closed = ":closed";
     private const string Sent = ":sent";
 
-    /// <summary>Brokers take 4096 bytes by default, and refuse the offset too if there are more.</summary>
+    /// <summary>By default, brokers accept 4096 bytes of metadata, and reject the whole offset if there is more.</summary>
     private const int MaxLength = 4000;
 
     /// <param name="partitionTimeMs">The latest time of the partition whose offset it is.</param>
@@ -29,7 +32,8 @@ internal static class TaskTimes
             text.Append(' ').Append(Part(PartitionTime, partitionTimeMs));
         }
 
-        var others = context.StepTimes.Besides(context.StreamTimeMs).Select(step => Part(step.Key + OfStep, step.Value)).Concat(context.EmittedUntilMs.Select(store => Part(store.Key + Closed, store.Value)));
+        var others = context.StepTimes.Besides(context.StreamTimeMs).Select(step => Part(step.Key + OfStep, step.Value))
+            .Concat(context.EmittedUntilMs.Select(store => Part(store.Key + Closed, store.Value)));
         var writers =
             context.Watermarks.All.SelectMany(one => one.Ahead.Select(writer => Part($"{one.Topic.Number}.{writer.Key}{Sent}", writer.Value)));
         foreach (var part in others.Concat(writers).Where(part => text.Length + 1 + part.Length <= MaxLength))
@@ -40,7 +44,7 @@ internal static class TaskTimes
         return text.ToString();
     }
 
-    /// <summary>Takes over what is later than that which the task knows.</summary>
+    /// <summary>Restores the committed times, if they are later than those that the task already has.</summary>
     /// <returns>The latest time of the partition whose offset it is; -1 where it is not known.</returns>
     public static long Read(string text, TaskContext context)
     {
@@ -77,8 +81,8 @@ internal static class TaskTimes
         return partitionTimeMs ?? streamTimeMs;
     }
 
-    /// <summary>How far another task was with the partition whose offset it is.</summary>
-    /// <param name="topic">Null unless the partition is of such a topic.</param>
+    /// <summary>Reads the times that another task committed with a partition's offset.</summary>
+    /// <param name="topic">Null unless the partition belongs to a timed topic.</param>
     /// <returns>The partition's time or its watermark, and the time of the task; -1 where they are not known.</returns>
     public static (long ReachedMs, long LatestMs) Reached(string text, TimedTopic? topic)
     {

@@ -4,22 +4,25 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>How far the writers of a partition were at one moment.</summary>
-/// <param name="EndOffset">All that they had written lies before it.</param>
-/// <param name="TimesMs">For each writer, by its partition. One at least.</param>
+/// <param name="EndOffset">All records that the writers had written are below this offset.</param>
+/// <param name="TimesMs">The time of each writer, indexed by its partition number. Never empty.</param>
 internal sealed record WriterTimes(long EndOffset, IReadOnlyList<long> TimesMs);
 
-/// <summary>How far a task has read a partition.</summary>
-/// <param name="LatestMs">The time that the task had reached, which the watermark had not.</param>
+/// <summary>How far a task has read a partition whose watermark is behind the task's stream time.</summary>
+/// <param name="LatestMs">The task's stream time, which the watermark had not reached.</param>
 internal sealed record HeldBack(long DoneOffset, long LatestMs);
 
 /// <summary>The time that the slowest writer of one partition of a <see cref="TimedTopic"/> has reached.</summary>
 /// <remarks>
-/// Records tell of their writers. Of writers that send none, because they have nothing to read or nothing for this partition, the task hears
-/// through <see cref="Tell"/>. That and <see cref="Held"/> are for any thread, the rest is for the task's own.
+/// Each record reports the time of its writer. For writers that send no records, because they have no input or nothing for this partition,
+/// <see cref="Tell"/> reports the time. That method and <see cref="Held"/> are thread-safe; all else is for the task's thread.
 /// </remarks>
 internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
 {
-    /// <summary>While a task is far behind, a report takes the place of the last one: the records on the way tell of their writers.</summary>
+    /// <summary>
+    /// Beyond this count, a new report replaces the newest one. The task is then far behind, and the unread records report their
+    /// writers' times anyway.
+    /// </summary>
     private const int MostReports = 64;
 
     /// <summary>The oldest first. Also the lock for itself.</summary>
@@ -32,22 +35,26 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
 
     public TopicPartition Partition => partition;
 
-    /// <summary>The steps go by it. It never moves back, and stands still until the first report has said which writers there are.</summary>
+    /// <summary>
+    /// The watermark that the steps use. It never moves back, and does not advance until the first report has shown which writers exist.
+    /// </summary>
     public long TimeMs { get; private set; } = -1;
 
-    /// <summary>The time that the writers have reached. It becomes <see cref="TimeMs"/> when the steps have given on what waited for it.</summary>
+    /// <summary>
+    /// The time that all writers have reached. It becomes <see cref="TimeMs"/> after the steps have emitted the results that waited for it.
+    /// </summary>
     public long NextMs { get; private set; } = -1;
 
     /// <summary>Null while the watermark holds nothing back.</summary>
     public HeldBack? Held => _held;
 
-    /// <summary>The writers that are ahead of it, with the latest times of their records.</summary>
+    /// <summary>The writers that are ahead of the watermark, with the highest timestamps of their records.</summary>
     public IEnumerable<KeyValuePair<int, long>> Ahead => _sentMs.Where(writer => writer.Value > TimeMs);
 
-    /// <summary>Has it go on at the time that was committed.</summary>
+    /// <summary>Restores the committed watermark.</summary>
     public void GoOn(long timeMs) => TimeMs = NextMs = timeMs;
 
-    /// <summary>The task takes a record in hand.</summary>
+    /// <summary>Notes the time of a writer's record that the task is about to process.</summary>
     /// <returns>The latest time of its writer.</returns>
     public long Hear(int writer, long timeMs)
     {
@@ -75,12 +82,13 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
         }
     }
 
-    /// <summary>Takes the last report over whose records the task is done with.</summary>
+    /// <summary>Applies the newest report whose records the task has all processed.</summary>
     public void Follow(long doneOffset)
     {
         lock (_reports)
         {
-            // An earlier one may end behind it, at a marker that was not known to be one then.
+            // Search from the end: an older report may have a higher end offset, if it included a transaction marker that was not
+            // yet recognized as one.
             if (_reports.FindLastIndex(report => report.EndOffset <= doneOffset) is >= 0 and var last)
             {
                 _reportedMs = [.. _reports[last].TimesMs.Select((timeMs, writer) =>
@@ -91,7 +99,7 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
         }
     }
 
-    /// <summary>The steps have closed what was due by <see cref="NextMs"/>.</summary>
+    /// <summary>Call it after the steps have closed all windows that were due by <see cref="NextMs"/>.</summary>
     public void MoveOn(long doneOffset, long latestMs)
     {
         TimeMs = NextMs;

@@ -3,30 +3,33 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>Holds the windows of one task open for the slowest task that writes to it through a <see cref="TimedTopic"/>.</summary>
-/// <param name="topics">Those of the topology. None where one task runs all of it, and so takes records in the order of their times.</param>
+/// <param name="topics">
+/// The topology's timed topics. Empty if one task runs the whole topology, because that task processes records in timestamp order.
+/// </param>
 internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
 {
     private volatile Watermark[] _all = [];
 
-    /// <summary>One for each such topic that the task reads. Replaced, never changed.</summary>
+    /// <summary>One watermark for each timed topic that the task reads. Replaced, never changed.</summary>
     public IReadOnlyList<Watermark> All => _all;
 
-    /// <summary>Steps close nothing by a later time; <see cref="long.MaxValue"/> where the task reads no such topic.</summary>
+    /// <summary>The lowest watermark: steps close no window beyond it. <see cref="long.MaxValue"/> if the task reads no timed topic.</summary>
     public long LimitMs => Lowest(feeding: null);
 
-    /// <summary>The latest time of the writer of the record in hand; -1 where that is not known.</summary>
+    /// <summary>The latest time of the writer of the current record; -1 where that is not known.</summary>
     public long WriterMs { get; set; } = -1;
 
     /// <summary>
-    /// The record in hand is not late by a later time. Its own writer's records make it late as they would have live, and others' do not.
+    /// The time against which the current record is judged late. Its own writer's earlier records count, as in live processing;
+    /// faster writers do not.
     /// </summary>
     public long LateLimitMs => Math.Max(LimitMs, WriterMs);
 
-    /// <returns>Null where the step writes to another kind of topic.</returns>
+    /// <returns>The timed topic that the step writes to; null if it writes to another kind of topic.</returns>
     public TimedTopic? WrittenBy(string step) => topics.FirstOrDefault(topic => topic.Sink.Name == step);
 
-    /// <summary>The task reads a partition from now on.</summary>
-    /// <returns>Null where it is of another kind of topic.</returns>
+    /// <summary>Adds a watermark for a partition that the task starts to read.</summary>
+    /// <returns>Null if the partition does not belong to a timed topic.</returns>
     public Watermark? Add(SourceDefinition source, TopicPartition partition)
     {
         if (topics.FirstOrDefault(topic => source.Topics.Contains(topic.Name)) is not { } read)
@@ -38,7 +41,9 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
         return _all[^1];
     }
 
-    /// <summary>Has them go on at the times that were committed. What an earlier version has committed leaves them at the time of the task.</summary>
+    /// <summary>
+    /// Restores the committed watermarks. Commits of earlier versions have none, so the watermarks then start at the task's stream time.
+    /// </summary>
     public void Open(StepTimes times)
     {
         foreach (var watermark in _all)

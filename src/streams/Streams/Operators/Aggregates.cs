@@ -1,7 +1,8 @@
 namespace Milena.Streams;
 
-/// <summary>Adds the records of a stream up for each key.</summary>
-internal sealed class StreamAggregate<TKey, TValue, TResult>(StoredView<TKey, TResult> view, string store, Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add)
+/// <summary>Aggregates the records of a stream for each key.</summary>
+internal sealed class StreamAggregate<TKey, TValue, TResult>(
+    StoredView<TKey, TResult> view, string store, Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add)
     : TableOperator<TKey, TValue, TKey, TResult>
 {
     private KeyValueStore<TKey, TResult> _store = null!;
@@ -32,12 +33,15 @@ internal sealed class StreamAggregate<TKey, TValue, TResult>(StoredView<TKey, TR
             return;
         }
 
-        Tell(record.With(new Maybe<Change<TResult>>(new Change<TResult>(result, view.TellsOldValues ? Maybe.Of(old) : default, put == PutResult.Latest)), timestamp));
+        Tell(record.With(
+            new Maybe<Change<TResult>>(new Change<TResult>(result, view.TellsOldValues ? Maybe.Of(old) : default, put == PutResult.Latest)),
+            timestamp));
     }
 }
 
 /// <summary>Combines the records of a stream for each key, beginning with the first.</summary>
-internal sealed class StreamReduce<TKey, TValue>(StoredView<TKey, TValue> view, string store, Func<TValue, TValue, TValue> combine) : TableOperator<TKey, TValue, TKey, TValue>
+internal sealed class StreamReduce<TKey, TValue>(StoredView<TKey, TValue> view, string store, Func<TValue, TValue, TValue> combine)
+    : TableOperator<TKey, TValue, TKey, TValue>
 {
     private KeyValueStore<TKey, TValue> _store = null!;
     private TaskContext _context = null!;
@@ -66,13 +70,15 @@ internal sealed class StreamReduce<TKey, TValue>(StoredView<TKey, TValue> view, 
             return;
         }
 
-        Tell(record.With(new Maybe<Change<TValue>>(new Change<TValue>(result, view.TellsOldValues ? before.Maybe : default, put == PutResult.Latest)), timestamp));
+        Tell(record.With(
+            new Maybe<Change<TValue>>(new Change<TValue>(result, view.TellsOldValues ? before.Maybe : default, put == PutResult.Latest)), timestamp));
     }
 }
 
-/// <summary>Adds the entries of a table up for each group, and takes those out that have changed or gone.</summary>
+/// <summary>Aggregates a table's entries by group. Subtracts the old value when an entry changes or is deleted.</summary>
 internal sealed class TableAggregate<TKey, TValue, TResult>(
-    StoredView<TKey, TResult> view, string store, Func<TKey, TValue, Maybe<TResult>, TResult> add, Func<TKey, TValue, TResult, TResult> remove) : TableOperator<TKey, Change<TValue>, TKey, TResult>
+    StoredView<TKey, TResult> view, string store, Func<TKey, TValue, Maybe<TResult>, TResult> add,
+    Func<TKey, TValue, TResult, TResult> remove) : TableOperator<TKey, Change<TValue>, TKey, TResult>
 {
     private KeyValueStore<TKey, TResult> _store = null!;
 

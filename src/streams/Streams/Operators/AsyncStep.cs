@@ -4,7 +4,8 @@ namespace Milena.Streams;
 
 /// <summary>Calls a service for each record. Records with equal keys have their calls one after the other, and so keep their order.</summary>
 internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
-    Func<Record<TKey, TValue>, CancellationToken, Task<Record<TNewKey, TNewValue>>> call, AsyncCalls options, ISerde<TKey> keys) : Operator<TKey, TValue, TNewKey, TNewValue>
+    Func<Record<TKey, TValue>, CancellationToken, Task<Record<TNewKey, TNewValue>>> call, AsyncCalls options,
+    ISerde<TKey> keys) : Operator<TKey, TValue, TNewKey, TNewValue>
 {
     private readonly SerdeBytes<TKey> _keys = new(keys, "", isKey: true);
     private readonly CancellationTokenSource _closing = new();
@@ -12,7 +13,7 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
     /// <summary>Records whose call may begin.</summary>
     private readonly Queue<Entry> _ready = new();
 
-    /// <summary>The keys whose calls run or are about to, with the records that wait for them.</summary>
+    /// <summary>The keys that have a running or ready call, each with the records that wait behind it.</summary>
     private readonly Dictionary<byte[], Queue<Entry>> _byKey = new(ByteKeys.Instance);
 
     private TaskContext _context = null!;
@@ -70,10 +71,11 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
     {
         var cancellation = _closing.Token;
         _context.Calls.Begin();
-        // Not on this thread, not even the part before the first await: the task has other records.
+        // Run the whole call on the thread pool, even the part before its first await, so that it cannot block the task's other records.
         Task.Run(() => CallAsync(entry.Record, cancellation), CancellationToken.None)
             .ContinueWith(
-                ended => _context.Calls.End(entry.Call, () => End(entry, ended)), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+                ended => _context.Calls.End(entry.Call, () => End(entry, ended)), CancellationToken.None,
+                TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
     private async Task<Record<TNewKey, TNewValue>> CallAsync(Record<TKey, TValue> record, CancellationToken closing)
@@ -87,7 +89,7 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
         cancellation.CancelAfter(timeout);
         try
         {
-            // A call that does not look at its token is left alone.
+            // Stop waiting at the timeout even if the call ignores its token. Such a call keeps running.
             return await call(record, cancellation.Token).WaitAsync(cancellation.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException e) when (!closing.IsCancellationRequested && cancellation.IsCancellationRequested)
@@ -98,7 +100,8 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
 
     private void End(Entry entry, Task<Record<TNewKey, TNewValue>> ended)
     {
-        if (!ended.IsCompletedSuccessfully && entry.Failures < options.Retries && options.RetryIf?.Invoke(ended.Exception?.InnerException ?? new TaskCanceledException(ended)) != false)
+        if (!ended.IsCompletedSuccessfully && entry.Failures < options.Retries
+            && options.RetryIf?.Invoke(ended.Exception?.InnerException ?? new TaskCanceledException(ended)) != false)
         {
             entry.Call.IsDone = false;
             entry.Failures++;

@@ -5,7 +5,7 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>The formats that both sides of a foreign-key join use.</summary>
-/// <param name="Topic">That of the subscriptions, by which serdes with schemas name them.</param>
+/// <param name="Topic">The subscription topic. Serdes that use schemas derive their subject names from it.</param>
 internal sealed record ForeignKeySerdes<TKey, TValue, TOtherKey>(ISerde<TKey> Keys, ISerde<TValue> Values, ISerde<TOtherKey> OtherKeys, string Topic)
 {
     public SerdeBytes<TKey> CreateKeys() => new(Keys, Topic + "-pk", isKey: true);
@@ -15,10 +15,11 @@ internal sealed record ForeignKeySerdes<TKey, TValue, TOtherKey>(ISerde<TKey> Ke
     public SerdeBytes<TOtherKey> CreateOtherKeys() => new(OtherKeys, Topic + "-fk", isKey: true);
 }
 
-/// <summary>Tells the other table which of its keys an entry refers to now, and that it no longer refers to the one before.</summary>
-/// <param name="senders">Where the last step of the join finds this one of its task.</param>
+/// <summary>Subscribes an entry to its foreign key at the other table, and unsubscribes it from its previous foreign key.</summary>
+/// <param name="senders">The instances of this step by task, so that the join's last step can find the one in its task.</param>
 internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
-    Func<TKey, TValue, TOtherKey?> foreignKey, ForeignKeySerdes<TKey, TValue, TOtherKey> serdes, bool isLeft, ConditionalWeakTable<TaskContext, ForeignKeySend<TKey, TValue, TOtherKey>> senders)
+    Func<TKey, TValue, TOtherKey?> foreignKey, ForeignKeySerdes<TKey, TValue, TOtherKey> serdes, bool isLeft,
+    ConditionalWeakTable<TaskContext, ForeignKeySend<TKey, TValue, TOtherKey>> senders)
     : Operator<TKey, Change<TValue>, TOtherKey, Subscription<TKey>>
 {
     private readonly SerdeBytes<TOtherKey> _otherKeys = serdes.CreateOtherKeys();
@@ -31,7 +32,7 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
         senders.Add(context, this);
     }
 
-    /// <summary>Asks for the partner of an entry that is there, also for the answer that there is none.</summary>
+    /// <summary>Subscribes an existing entry again, and requests a response even if it has no partner.</summary>
     public void AskAgain(in Record<TKey, TValue> entry)
     {
         var key = Maybe.Of(foreignKey(entry.Key, entry.Value));
@@ -62,7 +63,7 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
 
             if (change.New.Has || change.Old.Has)
             {
-                // An entry that refers to nothing is answered too: its result has to change.
+                // Request a response even without a foreign key, because the entry's join result must be updated.
                 Send(record, now, SubscriptionKind.Answer, hash);
             }
 
@@ -90,13 +91,14 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
             Send(record, before, SubscriptionKind.Forget, hash);
         }
 
-        // That there is no value matters only where there may be a result with the one before.
+        // A response without a value is needed only if the previous foreign key may have produced a result that must be deleted.
         Send(record, now, hasMoved ? SubscriptionKind.Answer : SubscriptionKind.AnswerIfFound, hash);
     }
 
     private void Send<T>(in Record<TKey, T> record, in Maybe<TOtherKey> key, SubscriptionKind kind, UInt128? hash) =>
         Forward(new Record<TOtherKey, Subscription<TKey>>(
-            key, new Maybe<Subscription<TKey>>(new Subscription<TKey>(hash, kind, record.Key, _context.Id.Partition)), record.TimestampMs, record.Headers));
+            key, new Maybe<Subscription<TKey>>(new Subscription<TKey>(hash, kind, record.Key, _context.Id.Partition)),
+            record.TimestampMs, record.Headers));
 
     private UInt128 HashOf(TValue value)
     {
@@ -117,7 +119,9 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
     }
 }
 
-/// <summary>The entries that refer to each key of a table: the key's length as a 32-bit number, the key, the key of the entry.</summary>
+/// <summary>
+/// The subscriptions to each key of a table. The store's key is the foreign key's length (32 bits), the foreign key, and the subscriber's key.
+/// </summary>
 internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey> keys, SerdeBytes<TOtherKey> otherKeys)
 {
     private KeyValueStore<byte[], Subscription<TKey>> _store = null!;
@@ -134,7 +138,8 @@ internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey
     public IEnumerable<Subscription<TKey>> Of(TOtherKey otherKey)
     {
         var prefix = PrefixOf(otherKey);
-        return ((IReadOnlyKeyValueStore<byte[], Subscription<TKey>>)_store).Range(prefix, After(prefix)).Where(entry => entry.Key.AsSpan().StartsWith(prefix)).Select(entry => entry.Value);
+        return ((IReadOnlyKeyValueStore<byte[], Subscription<TKey>>)_store).Range(prefix, After(prefix))
+            .Where(entry => entry.Key.AsSpan().StartsWith(prefix)).Select(entry => entry.Value);
     }
 
     private byte[] PrefixOf(TOtherKey otherKey)
@@ -146,7 +151,9 @@ internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey
         return prefix;
     }
 
-    /// <summary>The first key behind all that begin so. There is one: the length before it is no more than 0x7fffffff.</summary>
+    /// <summary>
+    /// The first key after all keys with this prefix. It always exists, because the prefix starts with a length of at most 0x7fffffff.
+    /// </summary>
     private static byte[] After(byte[] prefix)
     {
         var last = prefix.AsSpan().LastIndexOfAnyExcept((byte)0xff);
@@ -157,7 +164,8 @@ internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey
 }
 
 /// <summary>Remembers which entries refer to a key.</summary>
-internal sealed class ForeignKeyReceive<TKey, TOtherKey>(Subscribers<TKey, TOtherKey> subscribers) : Operator<TOtherKey, Subscription<TKey>, TOtherKey, Subscription<TKey>>
+internal sealed class ForeignKeyReceive<TKey, TOtherKey>(Subscribers<TKey, TOtherKey> subscribers)
+    : Operator<TOtherKey, Subscription<TKey>, TOtherKey, Subscription<TKey>>
 {
     private TaskContext _context = null!;
 
@@ -184,7 +192,8 @@ internal sealed class ForeignKeyReceive<TKey, TOtherKey>(Subscribers<TKey, TOthe
 }
 
 /// <summary>Answers an entry with the value that it refers to.</summary>
-internal sealed class ForeignKeyAnswer<TKey, TOtherKey, TOther>(ValueGetter<TOtherKey, TOther> others) : Operator<TOtherKey, Subscription<TKey>, TKey, SubscriptionAnswer<TOther>>
+internal sealed class ForeignKeyAnswer<TKey, TOtherKey, TOther>(ValueGetter<TOtherKey, TOther> others)
+    : Operator<TOtherKey, Subscription<TKey>, TKey, SubscriptionAnswer<TOther>>
 {
     public override void Open(TaskContext context) => others.Open(context);
 
@@ -197,14 +206,17 @@ internal sealed class ForeignKeyAnswer<TKey, TOtherKey, TOther>(ValueGetter<TOth
             return;
         }
 
-        var answer = new SubscriptionAnswer<TOther>(subscription.Hash, subscription.Kind == SubscriptionKind.ForgetAndAnswer ? default : found.Maybe, subscription.Partition);
+        var answer = new SubscriptionAnswer<TOther>(
+            subscription.Hash, subscription.Kind == SubscriptionKind.ForgetAndAnswer ? default : found.Maybe, subscription.Partition);
         var timestamp = found.Has ? Math.Max(record.TimestampMs, found.TimestampMs) : record.TimestampMs;
-        Forward(new Record<TKey, SubscriptionAnswer<TOther>>(Maybe.Of(subscription.Key), new Maybe<SubscriptionAnswer<TOther>>(answer), timestamp, record.Headers));
+        Forward(new Record<TKey, SubscriptionAnswer<TOther>>(
+            Maybe.Of(subscription.Key), new Maybe<SubscriptionAnswer<TOther>>(answer), timestamp, record.Headers));
     }
 }
 
-/// <summary>Tells a table's changes to all entries that refer to the key.</summary>
-internal sealed class ForeignKeyChange<TKey, TOtherKey, TOther>(Subscribers<TKey, TOtherKey> subscribers) : Operator<TOtherKey, Change<TOther>, TKey, SubscriptionAnswer<TOther>>
+/// <summary>Sends a table's changes to all entries that subscribe to the key.</summary>
+internal sealed class ForeignKeyChange<TKey, TOtherKey, TOther>(Subscribers<TKey, TOtherKey> subscribers)
+    : Operator<TOtherKey, Change<TOther>, TKey, SubscriptionAnswer<TOther>>
 {
     private TaskContext _context = null!;
 
@@ -225,14 +237,20 @@ internal sealed class ForeignKeyChange<TKey, TOtherKey, TOther>(Subscribers<TKey
         foreach (var subscription in subscribers.Of(record.Key))
         {
             var answer = new SubscriptionAnswer<TOther>(subscription.Hash, record.Value.New, subscription.Partition);
-            Forward(new Record<TKey, SubscriptionAnswer<TOther>>(Maybe.Of(subscription.Key), new Maybe<SubscriptionAnswer<TOther>>(answer), record.TimestampMs, record.Headers));
+            Forward(new Record<TKey, SubscriptionAnswer<TOther>>(
+                Maybe.Of(subscription.Key), new Maybe<SubscriptionAnswer<TOther>>(answer), record.TimestampMs, record.Headers));
         }
     }
 }
 
-/// <summary>Joins an entry with the value that it refers to, unless the entry has changed meanwhile: then the answer to its new value counts.</summary>
-/// <param name="askAgain">Has the entry ask for its partner once more.</param>
-internal sealed class ForeignKeyResult<TKey, TValue, TOther, TResult>(ValueGetter<TKey, TValue> table, SerdeBytes<TValue> values, Func<TValue, TOther, TResult> join, bool isLeft, Action<TaskContext, Record<TKey, TValue>> askAgain)
+/// <summary>
+/// Joins an entry with the response to its subscription. Drops the response if the entry has changed meanwhile, because the response
+/// for the new value counts.
+/// </summary>
+/// <param name="askAgain">Makes the entry subscribe again.</param>
+internal sealed class ForeignKeyResult<TKey, TValue, TOther, TResult>(
+    ValueGetter<TKey, TValue> table, SerdeBytes<TValue> values, Func<TValue, TOther, TResult> join, bool isLeft,
+    Action<TaskContext, Record<TKey, TValue>> askAgain)
     : Operator<TKey, SubscriptionAnswer<TOther>, TKey, TResult>
 {
     private TaskContext _context = null!;
@@ -251,7 +269,7 @@ internal sealed class ForeignKeyResult<TKey, TValue, TOther, TResult>(ValueGette
             _context.Drop("the entry has changed since it asked for its partner");
             if (!isLeft && entry.Has && !record.Value.Value.Has)
             {
-                // The new value may have got no answer, because it has no partner either. Then nothing else would take the result of the old one away.
+                // If the new value has no partner either, it may get no response, and nothing would delete the old result. So ask again.
                 askAgain(_context, new Record<TKey, TValue>(record.MaybeKey, entry.Maybe, record.TimestampMs, record.Headers));
             }
 

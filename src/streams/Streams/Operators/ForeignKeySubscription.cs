@@ -4,31 +4,33 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>What the other table is to do with an entry that refers to it.</summary>
+/// <summary>What the other table's task must do with a subscription.</summary>
 internal enum SubscriptionKind : byte
 {
-    /// <summary>Forget it, and say nothing.</summary>
+    /// <summary>Delete the subscription, and do not respond.</summary>
     Forget,
 
-    /// <summary>Forget it, and answer that there is no value.</summary>
+    /// <summary>Delete the subscription, and respond without a value.</summary>
     ForgetAndAnswer,
 
-    /// <summary>Remember it, and answer, also that there is no value.</summary>
+    /// <summary>Store the subscription, and respond even if there is no value.</summary>
     Answer,
 
-    /// <summary>Remember it, and answer if there is a value.</summary>
+    /// <summary>Store the subscription, and respond only if there is a value.</summary>
     AnswerIfFound,
 }
 
-/// <summary>An entry of a table tells the table that its foreign key leads to.</summary>
-/// <param name="Hash">Of the entry's value; null where it is gone. The answer brings it back, so that answers to older values are noticed.</param>
+/// <summary>The message that an entry sends to the table that its foreign key refers to.</summary>
+/// <param name="Hash">
+/// The hash of the entry's value; null if it was deleted. The response repeats it, so that responses for outdated values are detected.
+/// </param>
 /// <param name="Key">The entry's own key.</param>
-/// <param name="Partition">Where the entry lives, for the answer; null where an old version of the format does not tell.</param>
+/// <param name="Partition">The entry's partition, to which the response goes; null in the old version of the format.</param>
 internal readonly record struct Subscription<TKey>(UInt128? Hash, SubscriptionKind Kind, TKey Key, int? Partition);
 
 /// <summary>What the other table has for an entry.</summary>
 /// <param name="Hash">As in the <see cref="Subscription{TKey}"/>.</param>
-/// <param name="Partition">As in the <see cref="Subscription{TKey}"/>. It is used for the way back, and not written.</param>
+/// <param name="Partition">As in the <see cref="Subscription{TKey}"/>. It routes the response, and is not serialized.</param>
 internal readonly record struct SubscriptionAnswer<TValue>(UInt128? Hash, Maybe<TValue> Value, int? Partition);
 
 /// <summary>The formats of Kafka Streams. They begin with a byte: the highest bit says that there is no hash, the others are the version.</summary>
@@ -36,7 +38,8 @@ internal static class SubscriptionFormat
 {
     private const byte NoHash = 0x80;
 
-    public static void WriteStart(IBufferWriter<byte> destination, byte version, UInt128? hash) => destination.Write([hash is null ? (byte)(version | NoHash) : version]);
+    public static void WriteStart(IBufferWriter<byte> destination, byte version, UInt128? hash) =>
+        destination.Write([hash is null ? (byte)(version | NoHash) : version]);
 
     public static void WriteHash(IBufferWriter<byte> destination, UInt128? hash)
     {
@@ -64,7 +67,7 @@ internal static class SubscriptionFormat
 }
 
 /// <summary>After the first byte: the kind, the hash, the key, the partition as a 32-bit number.</summary>
-/// <param name="topic">By which serdes with schemas name them.</param>
+/// <param name="topic">The topic from which serdes that use schemas derive their subject names.</param>
 internal sealed class SubscriptionSerde<TKey>(ISerde<TKey> keys, string topic) : ISerde<Subscription<TKey>>
 {
     private readonly SerdeBytes<TKey> _keys = new(keys, topic, isKey: true);
@@ -88,12 +91,13 @@ internal sealed class SubscriptionSerde<TKey>(ISerde<TKey> keys, string topic) :
         var offset = 2;
         var hash = SubscriptionFormat.ReadHash(bytes, ref offset);
         var key = bytes[offset..^(hasPartition ? sizeof(int) : 0)];
-        return new Subscription<TKey>(hash, (SubscriptionKind)bytes[1], _keys.Read(key), hasPartition ? BinaryPrimitives.ReadInt32BigEndian(bytes[^sizeof(int)..]) : null);
+        return new Subscription<TKey>(
+            hash, (SubscriptionKind)bytes[1], _keys.Read(key), hasPartition ? BinaryPrimitives.ReadInt32BigEndian(bytes[^sizeof(int)..]) : null);
     }
 }
 
-/// <summary>After the first byte: the hash, the value. A value of no bytes cannot be told from none.</summary>
-/// <param name="topic">By which serdes with schemas name them.</param>
+/// <summary>After the first byte come the hash and the value. An empty value cannot be distinguished from a missing one.</summary>
+/// <param name="topic">The topic from which serdes that use schemas derive their subject names.</param>
 internal sealed class SubscriptionAnswerSerde<TValue>(ISerde<TValue> values, string topic) : ISerde<SubscriptionAnswer<TValue>>
 {
     private readonly SerdeBytes<TValue> _values = new(values, topic, isKey: false);

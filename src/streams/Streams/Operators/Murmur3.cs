@@ -3,7 +3,10 @@ using System.Numerics;
 
 namespace Milena.Streams;
 
-/// <summary>The 128-bit hash of values in foreign-key joins: MurmurHash3 for 64-bit machines, with the seed of Kafka Streams. Stores that it has filled go on working.</summary>
+/// <summary>
+/// The 128-bit hash of values in foreign-key joins: MurmurHash3 (x64) with the seed of Kafka Streams, so that stores written by
+/// Kafka Streams still work.
+/// </summary>
 internal static class Murmur3
 {
     private const ulong Seed = 104729;

@@ -5,20 +5,20 @@ internal abstract class Node
 {
     public string Name { get; set; } = "";
 
-    /// <summary>Has records go on to <paramref name="child"/>.</summary>
+    /// <summary>Makes this step forward its records to <paramref name="child"/>.</summary>
     public virtual void Attach(Node child) => throw new StreamsException($"{Name} ends a topology: {child.Name} cannot follow it.");
 
     public virtual void Open(TaskContext context)
     {
     }
 
-    /// <summary>Gives on what has waited for windows that are closed now.</summary>
+    /// <summary>Emits the results that waited for windows that are now closed.</summary>
     /// <param name="limitMs">What <see cref="Watermarks.LimitMs"/> becomes when all steps have been called.</param>
     public virtual void CloseDue(long limitMs)
     {
     }
 
-    /// <summary>Gives on what it has held back.</summary>
+    /// <summary>Forwards the updates that this step has held back.</summary>
     /// <returns>Whether there was something.</returns>
     public virtual bool Flush() => false;
 
@@ -32,7 +32,7 @@ internal abstract class Receiver<TKey, TValue> : Node
     public abstract void Receive(in Record<TKey, TValue> record);
 }
 
-/// <summary>A step with others behind it. Records go from one to the next by plain calls, without boxing.</summary>
+/// <summary>A step that has child steps. Records are forwarded by plain calls, without boxing.</summary>
 internal abstract class Operator<TKeyIn, TValueIn, TKeyOut, TValueOut> : Receiver<TKeyIn, TValueIn>
 {
     private Receiver<TKeyOut, TValueOut>[] _children = [];
@@ -44,7 +44,8 @@ internal abstract class Operator<TKeyIn, TValueIn, TKeyOut, TValueOut> : Receive
     [
         .. _children,
         child as Receiver<TKeyOut, TValueOut>
-            ?? throw new StreamsException($"{child.Name} does not take what {Name} gives: keys of {typeof(TKeyOut).Name} and values of {typeof(TValueOut).Name}."),
+            ?? throw new StreamsException(
+                $"{child.Name} does not take what {Name} gives: keys of {typeof(TKeyOut).Name} and values of {typeof(TValueOut).Name}."),
     ];
 
     protected void Forward(in Record<TKeyOut, TValueOut> record)

@@ -2,8 +2,8 @@ namespace Milena.Streams;
 
 /// <summary>What an aggregate over sessions does with its records.</summary>
 /// <param name="Store">The name of its store.</param>
-/// <param name="Initial">What a session begins with; none has its first record begin it.</param>
-/// <param name="Merge">Gets what there is so far, and an earlier session that becomes part of the new one.</param>
+/// <param name="Initial">The initial aggregate of a session. If it has no value, the first record provides it.</param>
+/// <param name="Merge">Gets the aggregate so far, and the aggregate of an existing session that becomes part of the new one.</param>
 internal sealed record SessionAggregation<TKey, TValue, TResult>(
     SessionView<TKey, TResult> View,
     string Store,
@@ -12,8 +12,9 @@ internal sealed record SessionAggregation<TKey, TValue, TResult>(
     Func<TKey, TValue, Maybe<TResult>, TResult> Add,
     Func<TKey, Maybe<TResult>, TResult, TResult> Merge);
 
-/// <summary>Adds the records of a stream up for each key and session. A record that lies between two sessions makes one of them.</summary>
-internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation<TKey, TValue, TResult> aggregation, SessionWindows windows) : Operator<TKey, TValue, Windowed<TKey>, Change<TResult>>
+/// <summary>Aggregates a stream by key and session. A record that bridges two sessions merges them.</summary>
+internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation<TKey, TValue, TResult> aggregation, SessionWindows windows)
+    : Operator<TKey, TValue, Windowed<TKey>, Change<TResult>>
 {
     private readonly long _gapMs = Milliseconds.Of(windows.InactivityGap);
     private readonly long _closesAfterMs = Milliseconds.Of(windows.ClosesAfter);
@@ -51,7 +52,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
     private void CloseDue(long limitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         var closedUntil = Math.Min(_latestMs, limitMs) - _closesAfterMs;
-        // First, as the store lets go of sessions when it hears of later times.
+        // Emit before the store's limit is raised, because the store then removes expired sessions.
         if (aggregation.Emit == EmitStrategy.OnWindowClose && closedUntil > _emittedUntilMs)
         {
             foreach (var (key, value) in _store.FetchAll(_emittedUntilMs, closedUntil - 1))

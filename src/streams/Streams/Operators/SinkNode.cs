@@ -7,7 +7,9 @@ namespace Milena.Streams;
 /// <param name="partitions">How many the topic has.</param>
 public delegate int? StreamPartitioner<in TKey, in TValue>(string topic, TKey key, TValue value, int partitions);
 
-internal sealed class SinkNode<TKey, TValue>(Func<Record<TKey, TValue>, string> topicOf, ISerde<TKey> keys, ISerde<TValue> values, StreamPartitioner<TKey, TValue>? partitioner) : Receiver<TKey, TValue>
+internal sealed class SinkNode<TKey, TValue>(
+    Func<Record<TKey, TValue>, string> topicOf, ISerde<TKey> keys, ISerde<TValue> values, StreamPartitioner<TKey, TValue>? partitioner)
+    : Receiver<TKey, TValue>
 {
     private readonly IWindowedKeys<TKey>? _windowed = partitioner is null ? keys as IWindowedKeys<TKey> : null;
     private readonly ArrayBufferWriter<byte> _key = new();
@@ -22,7 +24,8 @@ internal sealed class SinkNode<TKey, TValue>(Func<Record<TKey, TValue>, string> 
     public override void Receive(in Record<TKey, TValue> record)
     {
         var topic = topicOf(record);
-        var partition = _windowed is not null && record.HasKey ? PartitionOf(topic, record.Key) : partitioner?.Invoke(topic, record.Key, record.Value, _output.PartitionsOf(topic));
+        var partition = _windowed is not null
+            && record.HasKey ? PartitionOf(topic, record.Key) : partitioner?.Invoke(topic, record.Key, record.Value, _output.PartitionsOf(topic));
         _output.Send(topic, partition, _origin is null ? record : record.WithHeaders(_origin.AddTo(record.Headers)), keys, values);
     }
 

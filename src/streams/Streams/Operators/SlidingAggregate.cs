@@ -1,9 +1,10 @@
 namespace Milena.Streams;
 
-/// <summary>Adds up for sliding windows.</summary>
+/// <summary>Aggregates over sliding windows.</summary>
 /// <remarks>
-/// A record at time t is the last one of the window [t - difference, t], and makes a window begin right behind it, at t + 1, once a later record lies there. All sets of records that
-/// are close enough have a window then. What a new window begins with is found in the windows around it, so that no record has to be kept.
+/// A record at time t is the last record of the window [t - difference, t]. It also starts a window at t + 1, as soon as a later record falls into
+/// that window. So every set of records that are close enough has a window. The initial value of a new window is taken from the neighbouring windows,
+/// so no records need to be stored.
 /// </remarks>
 internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation, long differenceMs, long graceMs)
     : WindowedAggregate<TKey, TValue, TResult>(aggregation, differenceMs, graceMs)
@@ -62,7 +63,7 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
                 UpdateOpen(record, start, value);
                 if (value.TimestampMs >= time)
                 {
-                    // There was a record of the same time, which has made all windows.
+                    // An earlier record with the same timestamp has already created all windows.
                     return;
                 }
 
@@ -91,7 +92,9 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
         }
     }
 
-    /// <summary>No window begins before 1970: all records that are too early for one of their own share the first.</summary>
+    /// <summary>
+    /// Handles a record that is too early for a window of its own, because no window starts before 1970. All such records share the first window.
+    /// </summary>
     private void AddEarly(in Record<TKey, TValue> record)
     {
         var time = record.TimestampMs;
@@ -130,8 +133,8 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
         UpdateOpen(record, 0, shared);
     }
 
-    /// <summary>Has a window begin right behind the record, where later ones lie already.</summary>
-    /// <param name="later">What has been added up of them, without this record.</param>
+    /// <summary>Creates the window that starts right after the record, if later records already fall into it.</summary>
+    /// <param name="later">The aggregate of these later records, without this record.</param>
     private void BeginBehind(in Record<TKey, TValue> record, in Stamped<TResult> later)
     {
         if (later.Has && later.TimestampMs > record.TimestampMs)

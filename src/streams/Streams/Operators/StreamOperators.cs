@@ -5,7 +5,7 @@ internal sealed class PassThrough<TKey, TValue> : Operator<TKey, TValue, TKey, T
     public override void Receive(in Record<TKey, TValue> record) => Forward(record);
 }
 
-/// <summary>Leaves records without a key out, which no partition belongs to.</summary>
+/// <summary>Drops records without a key, because they cannot be partitioned by key.</summary>
 internal sealed class WithKeys<TKey, TValue> : Operator<TKey, TValue, TKey, TValue>
 {
     public override void Receive(in Record<TKey, TValue> record)
@@ -38,7 +38,8 @@ internal sealed class SelectKey<TKey, TValue, TNewKey>(Func<TKey, TValue, TNewKe
     public override void Receive(in Record<TKey, TValue> record) => Forward(record.WithKey(select(record.Key, record.Value)));
 }
 
-internal sealed class Map<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, (TNewKey Key, TNewValue Value)> map) : Operator<TKey, TValue, TNewKey, TNewValue>
+internal sealed class Map<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, (TNewKey Key, TNewValue Value)> map)
+    : Operator<TKey, TValue, TNewKey, TNewValue>
 {
     public override void Receive(in Record<TKey, TValue> record)
     {
@@ -47,7 +48,8 @@ internal sealed class Map<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, (
     }
 }
 
-internal sealed class FlatMap<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, IEnumerable<(TNewKey Key, TNewValue Value)>> map) : Operator<TKey, TValue, TNewKey, TNewValue>
+internal sealed class FlatMap<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, IEnumerable<(TNewKey Key, TNewValue Value)>> map)
+    : Operator<TKey, TValue, TNewKey, TNewValue>
 {
     public override void Receive(in Record<TKey, TValue> record)
     {

@@ -24,12 +24,13 @@ internal sealed class JoinWindow<TKey, TValue>(string store) : Operator<TKey, TV
 
 /// <summary>One side of a join of two streams: looks for each record's partners among those that the other side has kept.</summary>
 /// <param name="others">The store of the other side.</param>
-/// <param name="unmatched">The store of records that wait for a partner; null where none wait.</param>
+/// <param name="unmatched">The store of records that wait for a partner; null if none wait.</param>
 /// <param name="isThis">Whether this is the side on which the join was called.</param>
-/// <param name="standsAlone">Whether this side's records go on too when they have no partner.</param>
+/// <param name="standsAlone">Whether this side's records are also emitted if they have no partner.</param>
 /// <param name="join">Takes this side's value first.</param>
 internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
-    string others, string? unmatched, JoinWindows windows, bool isThis, bool standsAlone, ISerde<TValue> values, ISerde<TOther> otherValues, Func<TKey, TValue, TOther, TResult> join)
+    string others, string? unmatched, JoinWindows windows, bool isThis, bool standsAlone, ISerde<TValue> values, ISerde<TOther> otherValues,
+    Func<TKey, TValue, TOther, TResult> join)
     : Operator<TKey, TValue, TKey, TResult>
 {
     private readonly long _beforeMs = isThis ? windows.BeforeMs : windows.AfterMs;
@@ -40,7 +41,7 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
     private UnmatchedStore<TKey>? _unmatched;
     private TaskContext _context = null!;
 
-    /// <summary>The time by which records have no hope of a partner.</summary>
+    /// <summary>The time that decides whether a waiting record can still get a partner.</summary>
     private long NowMs => Math.Min(_unmatched!.LatestMs, _context.Watermarks.LimitMs);
 
     public override void Open(TaskContext context)
@@ -94,7 +95,7 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
             return;
         }
 
-        // The other side's store may have let go of what a late record could have met: waiting would not help it.
+        // Emit a late record at once: the other side's store may already have removed its possible partners, so waiting would not help.
         if (_unmatched is null || until < NowMs)
         {
             ForwardAlone(record);
@@ -116,7 +117,7 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
 
     private void ForwardAlone(in Record<TKey, TValue> record) => Forward(record.With(Maybe.Of(join(record.Key, record.Value, default!))));
 
-    /// <summary>Lets the records of both sides go on that have no partner, and can get none any more.</summary>
+    /// <summary>Emits the unmatched records of both sides that can no longer get a partner.</summary>
     private void ForwardClosed(long nowMs, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         if (_unmatched!.NextMs == long.MaxValue || _unmatched.NextMs + _afterMs + windows.GraceMs >= nowMs)
@@ -130,7 +131,9 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
             {
                 try
                 {
-                    var result = closed.IsThis == isThis ? join(closed.Key, _values.Read(value), default!) : join(closed.Key, default!, _otherValues.Read(value));
+                    var result = closed.IsThis == isThis
+                        ? join(closed.Key, _values.Read(value), default!)
+                        : join(closed.Key, default!, _otherValues.Read(value));
                     Forward(new Record<TKey, TResult>(new Maybe<TKey>(closed.Key), Maybe.Of(result), closed.TimestampMs, headers));
                 }
                 catch (Exception e) when (e is not StreamsException)
@@ -139,7 +142,7 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
                 }
             }
 
-            // Only now: a task that fails before finds them again.
+            // Remove the records only after they were forwarded, so that a task that fails earlier finds them again.
             _unmatched.Remove(closed.Entry, timestampMs);
         }
     }

@@ -1,12 +1,13 @@
 namespace Milena.Streams;
 
-/// <summary>Looks the partner of each record up in a table. One that keeps its history tells what it held at the record's time.</summary>
+/// <summary>Looks up each record's partner in a table. A table with history returns the value at the record's timestamp.</summary>
 /// <param name="keyOf">The table's key for a record with a value.</param>
-/// <param name="isLeft">Whether records without a partner go on too.</param>
-/// <param name="buffer">The store in which records wait for late changes of the table; null where they do not.</param>
-/// <param name="graceMs">How long they wait, by the time of records.</param>
+/// <param name="isLeft">Whether records without a partner are emitted too.</param>
+/// <param name="buffer">The store in which records wait for late changes of the table; null if they do not.</param>
+/// <param name="graceMs">How long they wait, in stream time.</param>
 internal sealed class StreamTableJoin<TKey, TValue, TTableKey, TTableValue, TResult>(
-    ValueGetter<TTableKey, TTableValue> table, Func<Record<TKey, TValue>, Maybe<TTableKey>> keyOf, Func<TKey, TValue, TTableValue, TResult> join, bool isLeft, string? buffer = null, long graceMs = 0)
+    ValueGetter<TTableKey, TTableValue> table, Func<Record<TKey, TValue>, Maybe<TTableKey>> keyOf, Func<TKey, TValue, TTableValue, TResult> join,
+    bool isLeft, string? buffer = null, long graceMs = 0)
     : Operator<TKey, TValue, TKey, TResult>
 {
     private RecordBuffer<TKey, TValue>? _buffer;
@@ -22,7 +23,7 @@ internal sealed class StreamTableJoin<TKey, TValue, TTableKey, TTableValue, TRes
     public override void Receive(in Record<TKey, TValue> record)
     {
         var key = record.HasValue ? keyOf(record) : default;
-        // A record without a key has no partner, and goes on alone where that is allowed.
+        // A record without a key has no partner. Only a left join emits it.
         if (!record.HasValue || (!key.Has && (!isLeft || record.HasKey)))
         {
             _context.Drop("a join needs keys and values");

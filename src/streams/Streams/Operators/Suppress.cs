@@ -1,9 +1,10 @@
 namespace Milena.Streams;
 
-/// <summary>Holds changes of a table back, so that only the last of each key goes on.</summary>
+/// <summary>Holds back a table's updates, so that only the last one of each key is emitted.</summary>
 /// <param name="store">The name of its buffer.</param>
-/// <param name="waitMs">How long a change waits, by the times of records.</param>
-internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed, BufferConfig config, long waitMs) : Operator<TKey, Change<TValue>, TKey, Change<TValue>>
+/// <param name="waitMs">How long a change waits, in stream time.</param>
+internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed, BufferConfig config, long waitMs)
+    : Operator<TKey, Change<TValue>, TKey, Change<TValue>>
 {
     private readonly long _maxRecords = config.MaxRecords ?? long.MaxValue;
     private readonly long _maxBytes = config.MaxBytes ?? long.MaxValue;
@@ -34,13 +35,15 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
             EmitFirst();
         }
 
-        // The limits are meant for the windows that are open live. In a history, all windows from the slowest writer on are in the buffer.
+        // Skip the limits while the oldest entry only waits for a slower writer. They are sized for live processing; when old data is read, the
+        // buffer holds all windows from the slowest writer on.
         while (IsFull && _buffer.FirstTimeMs > _latestMs - waitMs)
         {
             if (config.WhenFull == BufferFullStrategy.ShutDown)
             {
                 throw new StreamsException(
-                    $"The buffer of {Name} is full: {_buffer.Count} records of at most {_maxRecords}, {_buffer.SizeBytes} bytes of at most {_maxBytes}. Allow more, or have it emit early when it is full.");
+                    $"The buffer of {Name} is full: {_buffer.Count} records of at most {_maxRecords}, "
+                        + $"{_buffer.SizeBytes} bytes of at most {_maxBytes}. Allow more, or have it emit early when it is full.");
             }
 
             EmitFirst();
@@ -52,7 +55,7 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
     private void EmitFirst()
     {
         var (record, source) = _buffer.PeekFirst();
-        // A window that is gone when it closes was never told of.
+        // Emit no deletion for a window that was deleted before it closed, because it was never emitted.
         if (record.Value.New.Has || !suppressed.UntilClose)
         {
             var (sourceInHand, timeInHand) = (_context.Source, _context.RecordTimeMs);
@@ -73,7 +76,7 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
     }
 }
 
-/// <summary>A table as its suppressed changes tell it.</summary>
+/// <summary>A table as seen downstream of a suppression: it shows only the emitted updates.</summary>
 internal sealed class SuppressedView<TKey, TValue>(TableView<TKey, TValue> source, string store) : TableView<TKey, TValue>
 {
     public override IEnumerable<string> Stores => source.Stores.Prepend(store);
@@ -92,7 +95,7 @@ internal sealed class SuppressedView<TKey, TValue>(TableView<TKey, TValue> sourc
             _buffer = context.Store<SuppressBuffer<TKey, TValue>>(store);
         }
 
-        // The buffer does not know of which time the value before was.
+        // The buffer does not store the timestamp of the prior value.
         public override Stamped<TValue> Get(TKey key) => _buffer.TryGetPrior(key, out var prior) ? new Stamped<TValue>(prior, -1) : source.Get(key);
     }
 }

@@ -8,18 +8,19 @@ internal enum JoinKind
     Outer,
 }
 
-/// <summary>One side of a join of two tables: hears of its own table's changes, and looks the other's values up.</summary>
+/// <summary>One side of a join of two tables: receives its own table's changes, and looks up the other table's values.</summary>
 /// <param name="isThis">Whether this is the side on which the join was called.</param>
 /// <param name="join">Takes this side's value first.</param>
 internal sealed class TableJoinSide<TKey, TValue, TOther, TResult>(
-    JoinedView<TKey, TResult> view, ValueGetter<TKey, TOther> others, JoinKind kind, bool isThis, Func<TKey, Maybe<TValue>, Maybe<TOther>, TResult> join) : Operator<TKey, Change<TValue>, TKey, Change<TResult>>
+    JoinedView<TKey, TResult> view, ValueGetter<TKey, TOther> others, JoinKind kind, bool isThis,
+    Func<TKey, Maybe<TValue>, Maybe<TOther>, TResult> join) : Operator<TKey, Change<TValue>, TKey, Change<TResult>>
 {
     private TaskContext _context = null!;
 
-    /// <summary>Whether this side's entries stand alone where they have no partner.</summary>
+    /// <summary>Whether this side's entries produce a result without a partner.</summary>
     private bool StandsAlone => kind == JoinKind.Outer || (kind == JoinKind.Left && isThis);
 
-    /// <summary>Whether the other side's do.</summary>
+    /// <summary>Whether the other side's entries produce a result without a partner.</summary>
     private bool OtherStandsAlone => kind == JoinKind.Outer || (kind == JoinKind.Left && !isThis);
 
     public override void Open(TaskContext context)
@@ -51,15 +52,17 @@ internal sealed class TableJoinSide<TKey, TValue, TOther, TResult>(
 
         var result = Join(record.Key, change.New, other.Maybe);
         var old = view.TellsOldValues ? Join(record.Key, change.Old, other.Maybe) : default;
-        Forward(record.With(new Maybe<Change<TResult>>(new Change<TResult>(result, old, change.IsLatest)), other.Has ? Math.Max(record.TimestampMs, other.TimestampMs) : record.TimestampMs));
+        Forward(record.With(new Maybe<Change<TResult>>(new Change<TResult>(result, old, change.IsLatest)),
+            other.Has ? Math.Max(record.TimestampMs, other.TimestampMs) : record.TimestampMs));
     }
 
     private Maybe<TResult> Join(TKey key, Maybe<TValue> value, Maybe<TOther> other) =>
         value.Has || (other.Has && OtherStandsAlone) ? Maybe.Of(join(key, value, other)) : default;
 }
 
-/// <summary>Brings both sides of a join together, and keeps the result where it is to be kept.</summary>
-internal sealed class TableJoinMerge<TKey, TValue>(JoinedView<TKey, TValue> view, string? store) : Operator<TKey, Change<TValue>, TKey, Change<TValue>>
+/// <summary>Merges the results of both sides of a join, and stores them if the result table has a store.</summary>
+internal sealed class TableJoinMerge<TKey, TValue>(JoinedView<TKey, TValue> view, string? store)
+    : Operator<TKey, Change<TValue>, TKey, Change<TValue>>
 {
     private KeyValueStore<TKey, TValue>? _store;
 
@@ -70,13 +73,15 @@ internal sealed class TableJoinMerge<TKey, TValue>(JoinedView<TKey, TValue> view
         var put = _store?.Put(record.Key, record.Value.New, record.TimestampMs) ?? PutResult.Latest;
         if (put != PutResult.Refused)
         {
-            Forward(record.With(new Maybe<Change<TValue>>(new Change<TValue>(record.Value.New, view.TellsOldValues ? record.Value.Old : default, put == PutResult.Latest))));
+            Forward(record.With(new Maybe<Change<TValue>>(
+                new Change<TValue>(record.Value.New, view.TellsOldValues ? record.Value.Old : default, put == PutResult.Latest))));
         }
     }
 }
 
 /// <summary>The result of joining two tables.</summary>
-internal sealed class JoinedView<TKey, TValue>(IReadOnlyList<string> stores, Func<ValueGetter<TKey, TValue>> createGetter, Action tellOldValues, string? store) : TableView<TKey, TValue>
+internal sealed class JoinedView<TKey, TValue>(
+    IReadOnlyList<string> stores, Func<ValueGetter<TKey, TValue>> createGetter, Action tellOldValues, string? store) : TableView<TKey, TValue>
 {
     public override IEnumerable<string> Stores => store is null ? stores : [store];
 
@@ -91,7 +96,8 @@ internal sealed class JoinedView<TKey, TValue>(IReadOnlyList<string> stores, Fun
 
 /// <summary>Joins values of two tables when they are looked up.</summary>
 internal sealed class JoinGetter<TKey, TValue, TOther, TResult>(
-    ValueGetter<TKey, TValue> values, ValueGetter<TKey, TOther> others, JoinKind kind, Func<TKey, Maybe<TValue>, Maybe<TOther>, TResult> join) : ValueGetter<TKey, TResult>
+    ValueGetter<TKey, TValue> values, ValueGetter<TKey, TOther> others, JoinKind kind,
+    Func<TKey, Maybe<TValue>, Maybe<TOther>, TResult> join) : ValueGetter<TKey, TResult>
 {
     public override void Open(TaskContext context)
     {
@@ -109,7 +115,8 @@ internal sealed class JoinGetter<TKey, TValue, TOther, TResult>(
             _ => value.Has || other.Has,
         };
         return isThere
-            ? new Stamped<TResult>(Maybe.Of(join(key, value.Maybe, other.Maybe)), Math.Max(value.Has ? value.TimestampMs : -1, other.Has ? other.TimestampMs : -1))
+            ? new Stamped<TResult>(
+                Maybe.Of(join(key, value.Maybe, other.Maybe)), Math.Max(value.Has ? value.TimestampMs : -1, other.Has ? other.TimestampMs : -1))
             : default;
     }
 }

@@ -1,11 +1,15 @@
 namespace Milena.Streams;
 
-/// <summary>A step that tells of changes of a table with a store of its own. Where the application wants it, only of the last one of each key between two commits.</summary>
+/// <summary>
+/// A step that emits the changes of a table with its own store. If the application holds back updates, only the last one per key
+/// and commit is emitted.
+/// </summary>
 internal abstract class TableOperator<TKeyIn, TValueIn, TKeyOut, TValueOut> : Operator<TKeyIn, TValueIn, TKeyOut, Change<TValueOut>>
 {
     private OrderedDictionary<Maybe<TKeyOut>, Record<TKeyOut, Change<TValueOut>>>? _held;
 
-    public override void Open(TaskContext context) => _held = context.HoldsUpdates ? new OrderedDictionary<Maybe<TKeyOut>, Record<TKeyOut, Change<TValueOut>>>(SameKeys.Instance) : null;
+    public override void Open(TaskContext context) =>
+        _held = context.HoldsUpdates ? new OrderedDictionary<Maybe<TKeyOut>, Record<TKeyOut, Change<TValueOut>>>(SameKeys.Instance) : null;
 
     public sealed override bool Flush()
     {
@@ -31,12 +35,15 @@ internal abstract class TableOperator<TKeyIn, TValueIn, TKeyOut, TValueOut> : Op
             return;
         }
 
-        // Whatever hears of it next knows the value from before all of these changes.
+        // Keep the old value of the first held change, because that is the last value that downstream steps have seen.
         var old = _held.TryGetValue(record.MaybeKey, out var before) ? before.Value.Old : record.Value.Old;
         _held[record.MaybeKey] = record.With(new Maybe<Change<TValueOut>>(new Change<TValueOut>(record.Value.New, old, record.Value.IsLatest)));
     }
 
-    /// <summary>Keys whose type cannot tell that they are equal are held apart, which costs room and changes no result.</summary>
+    /// <summary>
+    /// Uses the default equality of the key type. Equal keys of a type without value equality are held separately, which costs memory
+    /// but changes no result.
+    /// </summary>
     private sealed class SameKeys : IEqualityComparer<Maybe<TKeyOut>>
     {
         public static SameKeys Instance { get; } = new();

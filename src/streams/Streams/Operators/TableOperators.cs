@@ -28,11 +28,12 @@ internal sealed class TableSource<TKey, TValue>(SourceView<TKey, TValue> view) :
             return;
         }
 
-        Forward(record.With(new Maybe<Change<TValue>>(new Change<TValue>(record.MaybeValue, view.TellsOldValues ? old : default, put == PutResult.Latest))));
+        Forward(record.With(
+            new Maybe<Change<TValue>>(new Change<TValue>(record.MaybeValue, view.TellsOldValues ? old : default, put == PutResult.Latest))));
     }
 }
 
-/// <summary>Keeps a table that each instance of the application has whole.</summary>
+/// <summary>Fills the store of a global table.</summary>
 internal sealed class GlobalTableSource<TKey, TValue>(string store) : Receiver<TKey, TValue>
 {
     private KeyValueStore<TKey, TValue> _store = null!;
@@ -54,9 +55,12 @@ internal sealed class GlobalTableSource<TKey, TValue>(string store) : Receiver<T
 }
 
 /// <summary>Makes a table whose values are computed from another's, or left out.</summary>
-/// <param name="store">Null where it keeps none of its own.</param>
-/// <param name="leavesOutNothings">Whether a change from none to none goes no further, if that can be known.</param>
-internal sealed class TableDerive<TKey, TSource, TValue>(TableView<TKey, TValue> view, Func<TKey, TSource, Maybe<TValue>> derive, string? store, bool leavesOutNothings)
+/// <param name="store">Null if it keeps none of its own.</param>
+/// <param name="leavesOutNothings">
+/// Whether to drop a change that has neither an old nor a new value. This is possible only if old values are sent.
+/// </param>
+internal sealed class TableDerive<TKey, TSource, TValue>(
+    TableView<TKey, TValue> view, Func<TKey, TSource, Maybe<TValue>> derive, string? store, bool leavesOutNothings)
     : Operator<TKey, Change<TSource>, TKey, Change<TValue>>
 {
     private KeyValueStore<TKey, TValue>? _store;
@@ -89,14 +93,15 @@ internal sealed class TableToStream<TKey, TValue> : Operator<TKey, Change<TValue
 }
 
 /// <summary>Gives a table's entries to the groups that they belong to now and belonged to before.</summary>
-internal sealed class TableGroup<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, (TNewKey Key, TNewValue Value)> select) : Operator<TKey, Change<TValue>, TNewKey, Change<TNewValue>>
+internal sealed class TableGroup<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, (TNewKey Key, TNewValue Value)> select)
+    : Operator<TKey, Change<TValue>, TNewKey, Change<TNewValue>>
 {
     public override void Receive(in Record<TKey, Change<TValue>> record)
     {
         var change = record.Value;
         if (!change.IsLatest)
         {
-            // Groups add the latest values up.
+            // Ignore out-of-order updates of a versioned table: groups aggregate only the latest values.
             return;
         }
 
@@ -120,7 +125,8 @@ internal sealed class TableGroup<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TV
     }
 
     private void Forward(in Record<TKey, Change<TValue>> record, Maybe<TNewKey> key, Maybe<TNewValue> value, Maybe<TNewValue> old) =>
-        Forward(new Record<TNewKey, Change<TNewValue>>(key, new Maybe<Change<TNewValue>>(new Change<TNewValue>(value, old, record.Value.IsLatest)), record.TimestampMs, record.Headers));
+        Forward(new Record<TNewKey, Change<TNewValue>>(
+            key, new Maybe<Change<TNewValue>>(new Change<TNewValue>(value, old, record.Value.IsLatest)), record.TimestampMs, record.Headers));
 
     /// <returns>No key where there is no entry, or it belongs to no group.</returns>
     private (Maybe<TNewKey> Key, Maybe<TNewValue> Value) Select(TKey key, Maybe<TValue> value)

@@ -1,20 +1,20 @@
 namespace Milena.Streams;
 
-/// <summary>How others get at what a table holds: by its store, or by computing it from the tables before it.</summary>
+/// <summary>Gives other steps access to a table's values: from its store, or computed from the upstream tables.</summary>
 internal abstract class TableView<TKey, TValue>
 {
-    /// <summary>Whether changes tell the value before.</summary>
+    /// <summary>Whether changes include the old value.</summary>
     public bool TellsOldValues { get; protected set; }
 
-    /// <summary>Whether changes may tell of older times than are known.</summary>
+    /// <summary>Whether the table is versioned, so that a change may be older than the key's latest value.</summary>
     public virtual bool IsVersioned => false;
 
-    /// <summary>The stores that a step needs which looks values up.</summary>
+    /// <summary>The stores that a step must be connected to in order to look up values.</summary>
     public abstract IEnumerable<string> Stores { get; }
 
-    /// <summary>Has changes tell the value before.</summary>
-    /// <param name="evenIfStored">Whether a table that has no store so far gets one for it.</param>
-    /// <returns>False where it has none.</returns>
+    /// <summary>Makes changes include the old value.</summary>
+    /// <param name="evenIfStored">Whether to add a store for this purpose if the table has none.</param>
+    /// <returns>False if old values are not available, because there is no store.</returns>
     public abstract bool TellOldValues(bool evenIfStored);
 
     public abstract ValueGetter<TKey, TValue> CreateGetter();
@@ -54,7 +54,7 @@ internal class StoredView<TKey, TValue>(string store, bool isVersioned = false) 
     }
 }
 
-/// <summary>A table that is a topic. It gets its store when something needs one.</summary>
+/// <summary>A table that is read from a topic. It gets a store only when a step needs one.</summary>
 /// <param name="addStore">Called once.</param>
 internal sealed class SourceView<TKey, TValue>(string store, Action addStore, bool isVersioned = false) : StoredView<TKey, TValue>(store, isVersioned)
 {
@@ -99,7 +99,8 @@ internal sealed class SourceView<TKey, TValue>(string store, Action addStore, bo
 }
 
 /// <summary>A table whose values are computed from those of another.</summary>
-internal sealed class DerivedView<TKey, TSource, TValue>(TableView<TKey, TSource> source, Func<TKey, TSource, Maybe<TValue>> derive, string? store, bool isVersioned = false) : TableView<TKey, TValue>
+internal sealed class DerivedView<TKey, TSource, TValue>(
+    TableView<TKey, TSource> source, Func<TKey, TSource, Maybe<TValue>> derive, string? store, bool isVersioned = false) : TableView<TKey, TValue>
 {
     public override bool IsVersioned => store is null ? source.IsVersioned : isVersioned;
 
@@ -107,7 +108,8 @@ internal sealed class DerivedView<TKey, TSource, TValue>(TableView<TKey, TSource
 
     public override bool TellOldValues(bool evenIfStored) => TellsOldValues |= store is not null || source.TellOldValues(evenIfStored);
 
-    public override ValueGetter<TKey, TValue> CreateGetter() => store is null ? new Getter(source.CreateGetter(), derive) : new StoredView<TKey, TValue>(store).CreateGetter();
+    public override ValueGetter<TKey, TValue> CreateGetter() =>
+        store is null ? new Getter(source.CreateGetter(), derive) : new StoredView<TKey, TValue>(store).CreateGetter();
 
     private sealed class Getter(ValueGetter<TKey, TSource> source, Func<TKey, TSource, Maybe<TValue>> derive) : ValueGetter<TKey, TValue>
     {
@@ -117,6 +119,7 @@ internal sealed class DerivedView<TKey, TSource, TValue>(TableView<TKey, TSource
 
         public override Stamped<TValue> GetAsOf(TKey key, long timestampMs) => Derive(key, source.GetAsOf(key, timestampMs));
 
-        private Stamped<TValue> Derive(TKey key, in Stamped<TSource> found) => found.Has ? new Stamped<TValue>(derive(key, found.Value), found.TimestampMs) : default;
+        private Stamped<TValue> Derive(TKey key, in Stamped<TSource> found) =>
+            found.Has ? new Stamped<TValue>(derive(key, found.Value), found.TimestampMs) : default;
     }
 }

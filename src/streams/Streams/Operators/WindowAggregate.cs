@@ -1,12 +1,12 @@
 namespace Milena.Streams;
 
-/// <summary>What an aggregate is made of, whatever its windows are.</summary>
+/// <summary>The parts of a windowed aggregation that do not depend on the kind of window.</summary>
 /// <param name="Store">The name of its store.</param>
-/// <param name="Add">Gets none for the first record of a window, and returns what it began with beside the result.</param>
+/// <param name="Add">Gets no aggregate for a window's first record. Returns the new aggregate and the one that it started from.</param>
 internal sealed record WindowedAggregation<TKey, TValue, TResult>(
     WindowedView<TKey, TResult> View, string Store, EmitStrategy Emit, Func<TKey, TValue, Maybe<TResult>, (TResult Result, Maybe<TResult> Old)> Add);
 
-/// <summary>Adds the records of a stream up for each key and window.</summary>
+/// <summary>Aggregates the records of a stream for each key and window.</summary>
 internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation, long sizeMs, long graceMs)
     : Operator<TKey, TValue, Windowed<TKey>, Change<TResult>>
 {
@@ -23,7 +23,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
     /// <summary>From a window's beginning to its end.</summary>
     protected long SizeMs => sizeMs;
 
-    /// <summary>Windows that end before this time are closed for the record in hand.</summary>
+    /// <summary>Windows that end before this time are closed for the current record.</summary>
     protected long ClosedUntilMs => Math.Min(_latestMs, Context.Watermarks.LateLimitMs) - graceMs;
 
     public override void Open(TaskContext context)
@@ -51,12 +51,12 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
 
     public sealed override void CloseDue(long limitMs) => CloseDue(limitMs, []);
 
-    /// <returns>False for a record that goes no further, which is counted.</returns>
+    /// <returns>False if the record was dropped and counted.</returns>
     protected abstract bool Takes(in Record<TKey, TValue> record);
 
     protected abstract void Add(in Record<TKey, TValue> record);
 
-    /// <summary>The beginning of the last window that is closed when all are that end before a time; negative for none.</summary>
+    /// <summary>The start of the last closed window, if all windows that end before this time are closed; negative for none.</summary>
     protected abstract long LastStartBefore(long closedUntilMs);
 
     protected void Update(in Record<TKey, TValue> record, long startMs, in Stamped<TResult> before)
@@ -86,7 +86,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
     {
         if (aggregation.Emit == EmitStrategy.OnWindowClose)
         {
-            // First, as the store lets go of windows when it hears of later times.
+            // Emit before the store's limit is raised, because the store then removes expired windows.
             EmitClosed(Math.Min(_latestMs, limitMs) - graceMs, headers);
         }
 
@@ -123,9 +123,10 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
             new Maybe<Change<TResult>>(new Change<TResult>(value.Maybe, old)), value.TimestampMs, headers));
 }
 
-/// <summary>Adds up for windows at regular times.</summary>
+/// <summary>Aggregates over windows that start at regular intervals.</summary>
 /// <param name="firstStartFor">The beginning of the earliest window that a time lies in; later than the time where there is none.</param>
-internal sealed class WindowAggregate<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation, long sizeMs, long graceMs, long advanceMs, Func<long, long> firstStartFor)
+internal sealed class WindowAggregate<TKey, TValue, TResult>(
+    WindowedAggregation<TKey, TValue, TResult> aggregation, long sizeMs, long graceMs, long advanceMs, Func<long, long> firstStartFor)
     : WindowedAggregate<TKey, TValue, TResult>(aggregation, sizeMs, graceMs)
 {
     protected override bool Takes(in Record<TKey, TValue> record)
@@ -153,7 +154,7 @@ internal sealed class WindowAggregate<TKey, TValue, TResult>(WindowedAggregation
         }
     }
 
-    // Rounded, so that nothing is looked up until the next window closes.
+    // Round down to a window start, so that the store is not searched again until the next window closes.
     protected override long LastStartBefore(long closedUntilMs) => closedUntilMs < SizeMs ? -1 : (closedUntilMs - SizeMs) / advanceMs * advanceMs;
 }
 

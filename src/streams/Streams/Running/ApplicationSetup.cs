@@ -25,7 +25,9 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
     /// <summary>How records of streams and tables are read.</summary>
     public ConsumerOptions Reading { get; } = options.ExactlyOnce ? options.Consumer with { ReadCommitted = true } : options.Consumer;
 
-    /// <summary>How changes of stores are read, also where another instance writes in transactions and this one does not yet.</summary>
+    /// <summary>
+    /// How changelogs are read. Always read-committed, because another instance may already use transactions while this one does not.
+    /// </summary>
     public ConsumerOptions ReadingStores { get; } = new() { MaxBatchRecords = 200, ReadCommitted = true };
 
     public TopicNames Names { get; } = topology.NamesFor(applicationId);
@@ -38,16 +40,21 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
 
     public DroppedRecords Dropped { get; } = new(options.Logs.CreateLogger("Milena.Streams"));
 
-    /// <summary>Those that make tasks.</summary>
+    /// <summary>The parts that run as tasks: all except the global ones.</summary>
     public IEnumerable<TopologyPart> Parts => _parts.Where(part => !part.IsGlobal);
 
     public IEnumerable<TopologyPart> GlobalParts => _parts.Where(part => part.IsGlobal);
 
-    /// <summary>How a thread writes. An instance that has a name for good takes its transactions over when it comes back, so that nothing has to wait for their time-out.</summary>
+    /// <summary>
+    /// A thread's producer options. With an instance id, the transactional id is the same after a restart, so that open transactions are aborted
+    /// without waiting for their timeout.
+    /// </summary>
     public ProducerOptions ProducerOf(int thread) =>
-        options.ExactlyOnce ? options.Producer with { TransactionalId = $"{applicationId}-{options.InstanceId ?? Instance}-{thread + 1}" } : options.Producer;
+        options.ExactlyOnce
+            ? options.Producer with { TransactionalId = $"{applicationId}-{options.InstanceId ?? Instance}-{thread + 1}" }
+            : options.Producer;
 
-    /// <summary>Whether tasks of a part have state that lies in topics of their own.</summary>
+    /// <summary>Whether a part has stores with changelog topics.</summary>
     public bool HasState(TopologyPart part) => part.Stores.Any(store => topology.Stores[store] is { IsLogged: true, IsGlobal: false });
 
     /// <summary>The topics that a part reads, of those that exist.</summary>
@@ -55,7 +62,7 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
         existing.Where(topic => part.Sources.Any(source => source.Reads(topic, Names)));
 
     /// <summary>The task that reads a partition.</summary>
-    /// <exception cref="StreamsException">Several would.</exception>
+    /// <exception cref="StreamsException">Several sources read the partition's topic.</exception>
     public TaskId TaskOf(TopicPartition partition) => new(_partsOfTopics.GetOrAdd(partition.Topic, PartOf), partition.Partition);
 
     /// <exception cref="StreamsException">Several sources read one of the topics.</exception>
@@ -67,12 +74,14 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
             if (sources.Count > 1)
             {
                 throw new StreamsException(
-                    $"The topic {topic} would be read by {string.Join(" and by ", sources.Select(Describe))}, and a record goes to one source. Choose patterns that no topic matches twice, or read it once and use the result for both.");
+                    $"The topic {topic} would be read by {string.Join(" and by ", sources.Select(Describe))}, and a record goes to one source. "
+                        + "Choose patterns that no topic matches twice, or read it once and use the result for both.");
             }
         }
     }
 
-    private static string Describe(SourceDefinition source) => source.Pattern is { } pattern ? $"{source.Name} with the pattern {pattern}" : source.Name;
+    private static string Describe(SourceDefinition source) =>
+        source.Pattern is { } pattern ? $"{source.Name} with the pattern {pattern}" : source.Name;
 
     private int PartOf(string topic)
     {

@@ -3,18 +3,20 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Keeps brokers from deleting changes of windows, sessions and joins: their clock says nothing of what a store still needs.</summary>
-/// <remarks><see cref="ProcessedRecords"/> deletes them by the times of records.</remarks>
+/// <summary>
+/// Disables broker retention for the changelogs of windows, sessions and joins, because the brokers' clock does not show what a store still needs.
+/// </summary>
+/// <remarks><see cref="ProcessedRecords"/> deletes their records instead, by stream time.</remarks>
 internal static partial class ChangelogRetention
 {
     private static readonly KeyValuePair<string, string>[] Unlimited = [new("retention.ms", "-1"), new("retention.bytes", "-1")];
 
-    /// <summary>The settings of a store's topic. Of two with one name, the later one holds.</summary>
+    /// <summary>The settings of a store's changelog topic. If a name occurs twice, the later value applies.</summary>
     public static IEnumerable<KeyValuePair<string, string>> SettingsOf(StoreDefinition store) => store.Retention is null
         ? [new("cleanup.policy", "compact"), .. store.TopicSettings]
         : [new("cleanup.policy", "compact,delete"), new("message.timestamp.type", "CreateTime"), .. Unlimited, .. store.TopicSettings];
 
-    /// <summary>Takes the limits from topics that an earlier version, or Kafka Streams, has made. Where that is refused, the log says so.</summary>
+    /// <summary>Removes the retention limits from topics that an earlier version or Kafka Streams created. A refusal is logged.</summary>
     /// <exception cref="ClientException">The cluster does not answer.</exception>
     public static async Task LiftAsync(ApplicationSetup setup, IReadOnlyCollection<string> existing, CancellationToken cancellation)
     {

@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Writes what the tasks of one thread have held back, and stores how far they have read.</summary>
+/// <summary>Writes the buffered output of one thread's tasks, and commits their offsets.</summary>
 internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, ProcessedRecords processed)
 {
     private long _committedAt = setup.Options.Time.GetTimestamp();
@@ -13,8 +13,8 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
     /// <summary>Called before the first task processes anything.</summary>
     public virtual Task BeginAsync(CancellationToken cancellation) => Task.CompletedTask;
 
-    /// <summary>Called before a task processes a record whose changes of the state do not wait for a commit.</summary>
-    /// <exception cref="TasksTakenException">Others may have the task.</exception>
+    /// <summary>Called before a task processes a record, if state changes are written at once instead of at a commit.</summary>
+    /// <exception cref="TasksTakenException">The task may now belong to another instance.</exception>
     public virtual ValueTask EnsureAsync() => ValueTask.CompletedTask;
 
     /// <summary>Waits until the task may write more, and writes the changes of its stores where too many wait.</summary>
@@ -31,19 +31,19 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
         }
     }
 
-    /// <summary>First all that tasks have written, then how far they have read.</summary>
+    /// <summary>Writes all output of the tasks first, and then commits their offsets.</summary>
     /// <param name="all">The tasks of the thread.</param>
-    /// <param name="ending">Those of them that others get next; null where none are.</param>
+    /// <param name="ending">The tasks that are being revoked; null for none.</param>
     public Task CommitAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending = null)
     {
         _committedAt = setup.Options.Time.GetTimestamp();
         return CommitNowAsync(all, ending);
     }
 
-    /// <summary>Commits the tasks that others wait for to close their windows, where that is due before the next commit of all.</summary>
+    /// <summary>Commits early the tasks whose offsets other tasks need to advance their watermarks, if that is due.</summary>
     public virtual Task ReportAsync(IReadOnlyCollection<RunningTask> all) => Task.CompletedTask;
 
-    /// <summary>Drops what tasks have written since the last commit, as far as that can be done. The thread has lost all of them.</summary>
+    /// <summary>Discards the output since the last commit, as far as possible. Call it when the thread has lost all its tasks.</summary>
     public virtual Task DropAsync(CancellationToken cancellation) => Task.CompletedTask;
 
     protected abstract Task CommitNowAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending);

@@ -4,7 +4,9 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Writes records that were left out to a topic, as they came, with headers that tell why. The headers have the names of Kafka Streams.</summary>
+/// <summary>
+/// Writes skipped records unchanged to the dead letter topic, with headers that describe the error. The header names are those of Kafka Streams.
+/// </summary>
 internal static class DeadLetters
 {
     public static void Write(Producer producer, ApplicationSetup setup, FailedRecord failed)

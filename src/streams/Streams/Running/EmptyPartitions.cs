@@ -2,15 +2,15 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Says how long a task waits for the records of empty partitions: one of them might be earlier than those that it has.</summary>
+/// <summary>Decides whether a task waits for partitions without buffered records. Their next record may be earlier than the buffered ones.</summary>
 /// <param name="maxIdle">As <see cref="StreamsOptions.MaxTaskIdle"/>.</param>
 internal sealed class EmptyPartitions(TimeSpan maxIdle, TimeProvider time)
 {
-    /// <summary>When the task began to wait for a partition of which it has read all that there is.</summary>
+    /// <summary>When the task began to wait for each partition that it has read to the end.</summary>
     private readonly Dictionary<TopicPartition, long> _since = [];
 
     /// <summary>Whether the earliest record that waits may be taken.</summary>
-    /// <param name="lag">The records of a partition that are still to be read; null while the broker has not told.</param>
+    /// <param name="lag">The number of unread records of a partition; null until the broker has reported it.</param>
     public bool MayGoOn(StreamTask task, Func<TopicPartition, long?> lag)
     {
         if (task.Queues.Length == 1 || maxIdle < TimeSpan.Zero)
@@ -35,7 +35,7 @@ internal sealed class EmptyPartitions(TimeSpan maxIdle, TimeProvider time)
             }
             else if (maxIdle > TimeSpan.Zero)
             {
-                // Also where another partition is waited for already: all of these times pass together.
+                // Start the timer even if the task already waits for another partition, so that the waits run concurrently.
                 _since.TryAdd(queue.Partition, time.GetTimestamp());
                 mayGoOn &= time.GetElapsedTime(_since[queue.Partition]) >= maxIdle;
             }

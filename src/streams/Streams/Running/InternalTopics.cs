@@ -4,8 +4,10 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Waits for the topics that an application reads, and keeps those that it makes for itself fit for them.</summary>
-/// <remarks>Partitions of its own topics say where the state and the waiting records of a key are. So they are only ever added where no key can have moved.</remarks>
+/// <summary>Waits for an application's source topics, and creates its internal topics with matching partition counts.</summary>
+/// <remarks>
+/// The partition count of an internal topic determines where a key's state and pending records are. So partitions are added only if no key can move.
+/// </remarks>
 internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposable
 {
     private const string StartAnew = "Stop all instances of the application, delete its topics and offsets, and start it again.";
@@ -14,15 +16,18 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
     private readonly SemaphoreSlim _turn = new(1, 1);
 
-    /// <summary>The partitions of the topics that the application reads, also of its own, as this instance saw them last. Replaced, never changed.</summary>
+    /// <summary>The last seen partition counts of the source and repartition topics. Replaced, never changed.</summary>
     private volatile IReadOnlyDictionary<string, int> _read = new Dictionary<string, int>();
 
-    /// <summary>Its own topics that were there.</summary>
+    /// <summary>The internal topics that are known to have existed.</summary>
     private readonly HashSet<string> _own = [];
 
-    /// <summary>Called before a thread begins. The first time, it waits until all topics are there; later the application goes on with those that are left.</summary>
+    /// <summary>
+    /// Called before a thread starts. The first call waits until all source topics exist; later calls continue with those that remain.
+    /// </summary>
     /// <exception cref="StreamsException">
-    /// Topics that are joined have different numbers of partitions, one that is read has changed its number where there is state, one of the application's own is gone, or two sources read the same topic.
+    /// Joined topics have different partition counts, the source of a stateful part has changed its partition count, an internal topic was deleted,
+    /// or two sources read the same topic.
     /// </exception>
     public async Task PrepareAsync(CancellationToken cancellation)
     {
@@ -31,8 +36,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         await AdaptAsync(partitions, cancellation);
     }
 
-    /// <summary>Called before tasks are shared out, so that each has the partitions of its state.</summary>
-    /// <param name="topics">The partitions of the topics that exist.</param>
+    /// <summary>Called before tasks are assigned, so that each task's changelog partitions exist.</summary>
+    /// <param name="topics">The partition counts of the existing topics.</param>
     /// <exception cref="StreamsException">As <see cref="PrepareAsync"/>.</exception>
     public Task FollowAsync(IReadOnlyDictionary<string, int> topics, CancellationToken cancellation) =>
         topics.All(topic => _read.GetValueOrDefault(topic.Key) == topic.Value) ? Task.CompletedTask : AdaptAsync(topics, cancellation);
@@ -59,12 +64,13 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
                 await CheckMayGrowAsync(part, topic, there[topic.Name], partitions, cancellation);
             }
 
-            var topics = setup.Topology.InternalTopics.Keys.Select(topic => Repartition(topic, partitions[setup.Names.Of(topic)])).Concat(changelogs.Select(one => one.Topic)).ToList();
+            var topics = setup.Topology.InternalTopics.Keys.Select(topic => Repartition(topic, partitions[setup.Names.Of(topic)]))
+                .Concat(changelogs.Select(one => one.Topic)).ToList();
             await CreateAsync([.. topics.Where(topic => !there.ContainsKey(topic.Name))], cancellation);
             await GrowAsync([.. growing.Where(one => there[one.Topic.Name] < one.Topic.Partitions).Select(one => one.Topic)], cancellation);
             await ChangelogRetention.LiftAsync(setup, [.. there.Keys.Except(_own)], cancellation);
             _own.UnionWith(topics.Select(topic => topic.Name));
-            // One that is gone may come again with another number.
+            // Remember the counts of deleted topics too, because a topic may be created again with another count.
             _read = partitions.Concat(_read.Where(topic => !partitions.ContainsKey(topic.Key))).ToDictionary();
         }
         finally
@@ -75,7 +81,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
     private async Task<Dictionary<string, int>> FindSourcesAsync(bool waits, CancellationToken cancellation)
     {
-        var needed = setup.Topology.Nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics).Where(topic => !setup.Topology.InternalTopics.ContainsKey(topic)).Distinct().ToList();
+        var needed = setup.Topology.Nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics)
+            .Where(topic => !setup.Topology.InternalTopics.ContainsKey(topic)).Distinct().ToList();
         for (var isFirst = true; ; isFirst = false)
         {
             var found = await setup.Client.Admin.DescribeTopicsAsync(needed, cancellation: cancellation);
@@ -87,9 +94,11 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
             if (found.Errors.Count == 0 || !waits)
             {
                 var partitions = found.Values.ToDictionary(topic => topic.Key, topic => topic.Value.Partitions.Count);
-                foreach (var pattern in setup.Topology.Nodes.OfType<SourceDefinition>().Select(source => source.Pattern).OfType<System.Text.RegularExpressions.Regex>())
+                foreach (var pattern in setup.Topology.Nodes.OfType<SourceDefinition>().Select(source => source.Pattern)
+                    .OfType<System.Text.RegularExpressions.Regex>())
                 {
-                    var names = (await setup.Client.Admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).Where(name => setup.Names.Matches(pattern, name)).ToList();
+                    var names = (await setup.Client.Admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name)
+                        .Where(name => setup.Names.Matches(pattern, name)).ToList();
                     foreach (var (name, topic) in (await setup.Client.Admin.DescribeTopicsAsync(names, cancellation: cancellation)).Values)
                     {
                         partitions[name] = topic.Partitions.Count;
@@ -108,15 +117,20 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         }
     }
 
-    /// <summary>The application's own topics that are there.</summary>
+    /// <summary>The partition counts of the internal topics that exist.</summary>
     private async Task<Dictionary<string, int>> CountOwnAsync(CancellationToken cancellation)
     {
         var names = setup.Topology.InternalTopics.Keys.Select(setup.Names.Of)
-            .Concat(setup.Topology.Stores.Values.Where(store => store is { IsLogged: true, IsGlobal: false }).Select(store => setup.Names.ChangelogOf(store.Name))).ToList();
-        return (await setup.Client.Admin.DescribeTopicsAsync(names, cancellation: cancellation)).Values.ToDictionary(topic => topic.Key, topic => topic.Value.Partitions.Count);
+            .Concat(setup.Topology.Stores.Values.Where(store => store is { IsLogged: true, IsGlobal: false })
+                .Select(store => setup.Names.ChangelogOf(store.Name))).ToList();
+        return (await setup.Client.Admin.DescribeTopicsAsync(names, cancellation: cancellation)).Values.ToDictionary(
+            topic => topic.Key, topic => topic.Value.Partitions.Count);
     }
 
-    /// <summary>A topic for records with new keys has as many partitions as those that the records come from, or as the topics that they are joined with. It keeps them when those grow.</summary>
+    /// <summary>
+    /// Gives a repartition topic the partition count of the topics that it is joined with, or else of its source topics. It keeps
+    /// that count when they grow.
+    /// </summary>
     private void CountRepartitioned(Dictionary<string, int> partitions, Dictionary<string, int> there)
     {
         var open = setup.Topology.InternalTopics.Keys.ToHashSet();
@@ -126,7 +140,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
             var has = there.TryGetValue(name, out var count) || _read.TryGetValue(name, out count) ? count : (int?)null;
             if (has is not null && wanted is not null && has != wanted)
             {
-                throw new StreamsException($"The topic {name} has {has} partitions, and the application {setup.ApplicationId} now asks for {wanted}. {StartAnew}");
+                throw new StreamsException(
+                    $"The topic {name} has {has} partitions, and the application {setup.ApplicationId} now asks for {wanted}. {StartAnew}");
             }
 
             if ((has ?? wanted) is { } known)
@@ -138,10 +153,12 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
         while (open.Count > 0)
         {
-            var counted = open.Where(topic => WritersOf(topic).SelectMany(part => part.Sources.SelectMany(source => source.Topics)).All(source => !open.Contains(source) || source == topic)).ToList();
+            var counted = open.Where(topic => WritersOf(topic).SelectMany(part => part.Sources.SelectMany(source => source.Topics))
+                .All(source => !open.Contains(source) || source == topic)).ToList();
             foreach (var topic in counted.Count > 0 ? counted : [.. open])
             {
-                var joined = setup.Topology.Copartitioned.Where(group => SourcesOf(group).Any(source => source.Topics.Contains(topic))).SelectMany(SourcesOf)
+                var joined = setup.Topology.Copartitioned.Where(group => SourcesOf(group).Any(source => source.Topics.Contains(topic)))
+                    .SelectMany(SourcesOf)
                     .SelectMany(source => source.Topics).Select(setup.Names.Of).Where(partitions.ContainsKey).ToList();
                 var writers = WritersOf(topic).SelectMany(part => setup.TopicsOf(part, partitions.Keys)).ToList();
                 partitions[setup.Names.Of(topic)] = (joined.Count > 0 ? joined : writers).Select(name => partitions[name]).DefaultIfEmpty(1).Max();
@@ -150,38 +167,46 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         }
     }
 
-    private IEnumerable<TopologyPart> WritersOf(string topic) => setup.Parts.Where(part => part.Nodes.Any(node => node is SinkDefinition sink && sink.Topic == topic));
+    private IEnumerable<TopologyPart> WritersOf(string topic) =>
+        setup.Parts.Where(part => part.Nodes.Any(node => node is SinkDefinition sink && sink.Topic == topic));
 
-    private IEnumerable<SourceDefinition> SourcesOf(IReadOnlySet<string> names) => setup.Topology.Nodes.OfType<SourceDefinition>().Where(source => names.Contains(source.Name));
+    private IEnumerable<SourceDefinition> SourcesOf(IReadOnlySet<string> names) =>
+        setup.Topology.Nodes.OfType<SourceDefinition>().Where(source => names.Contains(source.Name));
 
     private void CheckCopartitioned(Dictionary<string, int> partitions)
     {
         foreach (var group in setup.Topology.Copartitioned)
         {
-            var topics = SourcesOf(group).SelectMany(source => source.Topics).Select(setup.Names.Of).Distinct().Where(partitions.ContainsKey).ToList();
+            var topics = SourcesOf(group).SelectMany(source => source.Topics).Select(setup.Names.Of).Distinct()
+                .Where(partitions.ContainsKey).ToList();
             if (topics.Select(topic => partitions[topic]).Distinct().Count() > 1)
             {
                 var isOld = setup.Topology.InternalTopics.Any(topic => topic.Value is null && topics.Contains(setup.Names.Of(topic.Key)));
                 throw new StreamsException(
-                    $"Topics that are joined need equal numbers of partitions, and these have {string.Join(", ", topics.Select(topic => $"{topic}: {partitions[topic]}"))}. "
+                    "Topics that are joined need equal numbers of partitions, "
+                        + $"and these have {string.Join(", ", topics.Select(topic => $"{topic}: {partitions[topic]}"))}. "
                     + (isOld ? $"One of them has changed its number. {StartAnew}" : "Call Repartition on the stream before the join."));
             }
         }
     }
 
     private NewTopic Repartition(string topic, int partitions) => Topic(
-        setup.Names.Of(topic), partitions, setup.Options.ReplicationFactor, new("cleanup.policy", "delete"), new("retention.ms", "-1"), new("segment.bytes", "52428800"));
+        setup.Names.Of(topic), partitions, setup.Options.ReplicationFactor, new("cleanup.policy", "delete"), new("retention.ms", "-1"),
+        new("segment.bytes", "52428800"));
 
     private IEnumerable<NewTopic> ChangelogsOf(TopologyPart part, Dictionary<string, int> partitions)
     {
         var tasks = setup.TopicsOf(part, partitions.Keys).Select(topic => partitions[topic]).DefaultIfEmpty(0).Max();
-        foreach (var store in part.Stores.Select(name => setup.Topology.Stores[name]).Where(store => store is { IsLogged: true, IsGlobal: false } && tasks > 0))
+        foreach (var store in part.Stores.Select(name => setup.Topology.Stores[name])
+            .Where(store => store is { IsLogged: true, IsGlobal: false } && tasks > 0))
         {
             yield return Topic(setup.Names.ChangelogOf(store.Name), tasks, setup.Options.ReplicationFactor, ChangelogRetention.SettingsOf(store));
         }
     }
 
-    /// <exception cref="StreamsException">A topic has another number of partitions than before, and the state of its keys would be looked for in the wrong ones.</exception>
+    /// <exception cref="StreamsException">
+    /// A topic's partition count has changed, so the state of its keys would be looked up in the wrong partitions.
+    /// </exception>
     private void CheckUnchanged(Dictionary<string, int> partitions)
     {
         foreach (var topic in setup.Parts.Where(setup.HasState).SelectMany(part => setup.TopicsOf(part, partitions.Keys)))
@@ -193,12 +218,14 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         }
     }
 
-    /// <summary>The topic of a store may grow for a topic that the application has not read yet, as when another one matches a pattern.</summary>
-    private async Task CheckMayGrowAsync(TopologyPart part, NewTopic changelog, int count, Dictionary<string, int> partitions, CancellationToken cancellation)
+    /// <summary>A changelog may grow only for a topic that the application has not read yet, such as a new topic that matches a pattern.</summary>
+    private async Task CheckMayGrowAsync(
+        TopologyPart part, NewTopic changelog, int count, Dictionary<string, int> partitions, CancellationToken cancellation)
     {
         if (changelog.Partitions < count)
         {
-            // One that had more may be gone. All are there at the start, where no pattern chooses them.
+            // A source topic with more partitions may have been deleted. That is ruled out only at the start and without patterns,
+            // when all sources exist.
             if (_read.Count == 0 && part.Sources.All(source => source.Pattern is null))
             {
                 throw HasChanged(string.Join(" or ", setup.TopicsOf(part, partitions.Keys)), changelog.Partitions!.Value, count);
@@ -207,23 +234,28 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
             return;
         }
 
-        var committed = (await setup.Client.Admin.ListGroupOffsetsAsync(setup.ApplicationId, cancellation)).Keys.Select(partition => partition.Topic).ToHashSet();
-        if (setup.TopicsOf(part, partitions.Keys).FirstOrDefault(topic => partitions[topic] > count && (committed.Count == 0 || committed.Contains(topic) || _own.Contains(topic))) is { } grown)
+        var committed = (await setup.Client.Admin.ListGroupOffsetsAsync(setup.ApplicationId, cancellation)).Keys.Select(partition => partition.Topic)
+            .ToHashSet();
+        if (setup.TopicsOf(part, partitions.Keys).FirstOrDefault(topic => partitions[topic] > count
+            && (committed.Count == 0 || committed.Contains(topic) || _own.Contains(topic))) is { } grown)
         {
             throw HasChanged(grown, partitions[grown], count);
         }
     }
 
     private StreamsException HasChanged(string topic, int now, int before) => new(
-        $"The topic {topic} has {now} partitions, and the application {setup.ApplicationId} has state for {before}. Records of a key may come in another partition now than its state is in. {StartAnew}");
+        $"The topic {topic} has {now} partitions, and the application {setup.ApplicationId} has state for {before}. "
+            + $"Records of a key may come in another partition now than its state is in. {StartAnew}");
 
     private async Task CreateAsync(List<NewTopic> topics, CancellationToken cancellation)
     {
-        // A broker may not have heard yet of a topic that was just created: the controller has.
+        // Check with a validate-only create whether a missing topic was deleted. The controller knows a new topic even if a broker does not yet.
         var known = topics.Where(topic => _own.Contains(topic.Name)).ToList();
         if ((await setup.Client.Admin.CreateTopicsAsync(known, validateOnly: true, cancellation)).Succeeded.FirstOrDefault() is { } gone)
         {
-            throw new StreamsException($"The topic {gone} of the application {setup.ApplicationId} was deleted while it ran, with the state or the records in it. {StartAnew}");
+            throw new StreamsException(
+                $"The topic {gone} of the application {setup.ApplicationId} was deleted while it ran, "
+                    + $"with the state or the records in it. {StartAnew}");
         }
 
         var created = await setup.Client.Admin.CreateTopicsAsync(topics.Except(known), cancellation: cancellation);
@@ -236,7 +268,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
     private async Task GrowAsync(List<NewTopic> topics, CancellationToken cancellation)
     {
-        var grown = await setup.Client.Admin.CreatePartitionsAsync(topics.Select(topic => new NewPartitions(topic.Name, topic.Partitions!.Value)), cancellation: cancellation);
+        var grown = await setup.Client.Admin.CreatePartitionsAsync(
+            topics.Select(topic => new NewPartitions(topic.Name, topic.Partitions!.Value)), cancellation: cancellation);
         // Another instance may have done it just now.
         if (grown.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.InvalidPartitions) is { } error)
         {

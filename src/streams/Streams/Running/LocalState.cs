@@ -5,25 +5,25 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Keeps the stores of tasks that end in order on the local disk, so that the next start fetches only what has changed since.</summary>
-/// <remarks>The changelog stays the home of the state: whatever fails here is logged, and costs no more than the time to fetch it.</remarks>
+/// <summary>Saves the stores of cleanly closed tasks on the local disk, so that the next start restores only the later changes.</summary>
+/// <remarks>The changelog remains the source of truth. An error here is only logged, and costs just the time for a full restore.</remarks>
 internal sealed partial class LocalState(ApplicationSetup setup)
 {
-    /// <summary>How long a task that ends waits for the cluster to say where its changelogs end.</summary>
+    /// <summary>How long a closing task waits for the end offsets of its changelogs.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     /// <summary>How long the state of tasks that run elsewhere stays at least (<c>state.cleanup.delay.ms</c>).</summary>
     private static readonly TimeSpan CleanupDelay = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// Null where nothing is kept. Without acknowledgements of all replicas, a changelog's end may lie before what was written to it.
+    /// Null if no state is saved. Requires acks=all, because otherwise a changelog's end offset may not include all written records.
     /// </summary>
     private readonly StateFolder? _folder =
         (setup.Options.StateDirectory ?? setup.Options.Disk?.Folder) is { } directory && setup.Options.Producer.Acks == -1
             ? new StateFolder(directory, setup.ApplicationId)
             : null;
 
-    /// <summary>The tasks of which some state lies here.</summary>
+    /// <summary>The tasks that have state on the local disk.</summary>
     public IReadOnlyCollection<TaskId> Tasks()
     {
         try
@@ -39,9 +39,7 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         }
     }
 
-    /// <summary>
-    /// Fills the stores of a task with what lies here, where their changelogs go on from that, and notes the positions in the task.
-    /// </summary>
+    /// <summary>Loads a task's stores from the local disk if their changelogs can continue from there, and records the offsets in the task.</summary>
     /// <param name="starts">Where the changelogs begin.</param>
     /// <param name="ends">Where they end.</param>
     /// <exception cref="ClientException">The cluster does not answer.</exception>
@@ -59,7 +57,7 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         foreach (var (partition, store) in stores)
         {
             var id = task.TopicIds[partition] = topics[partition.Topic].Id;
-            // A standby copy may be further.
+            // Do not load state that is older than the standby copy that the task may already have.
             var least = Math.Max(starts[partition], task.Positions.GetValueOrDefault(partition));
             async Task<bool> FitsAsync(KeptPosition kept) =>
                 kept.TopicId == id && id != Guid.Empty && kept.Offset >= least && kept.Offset <= ends[partition]
@@ -81,8 +79,11 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         }
     }
 
-    /// <summary>Finds out what the stores of tasks stand for that have committed just now, and process nothing more.</summary>
-    /// <returns>By their changelogs; nothing for stores that cannot be kept.</returns>
+    /// <summary>
+    /// Finds the changelog offsets that the stores of the given tasks correspond to. The tasks must have just committed, and
+    /// must process nothing more.
+    /// </summary>
+    /// <returns>The positions by changelog partition, without stores that cannot be saved.</returns>
     public async Task<Dictionary<TopicPartition, KeptPosition>> PositionsAsync(IEnumerable<ThreadTask> tasks, MembershipCheck membership)
     {
         var ids = tasks.SelectMany(task => task.TopicIds).ToDictionary();
@@ -97,7 +98,7 @@ internal sealed partial class LocalState(ApplicationSetup setup)
             var now = setup.Options.Time.GetUtcNow();
             var ends =
                 await setup.Client.Admin.ListOffsetsAsync(ids.ToDictionary(one => one.Key, _ => OffsetSpec.Latest), cancellation: patience.Token);
-            // Afterwards: only as long as the thread is a member, no other instance has written behind its own changes.
+            // Check the membership after reading the offsets: if the thread is still a member, no other instance has written to these changelogs.
             await membership.AskAsync(patience.Token);
             return ids.ToDictionary(one => one.Key, one => new KeptPosition(one.Value, ends[one.Key].Offset ?? -1, now));
         }
@@ -124,8 +125,8 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         }
     }
 
-    /// <summary>Deletes the state of tasks that have not come back, until it is cancelled.</summary>
-    /// <param name="hasItsTasks">Whether the tasks of this instance have taken what is theirs.</param>
+    /// <summary>Periodically deletes the state of tasks that have not returned to this instance, until cancelled.</summary>
+    /// <param name="hasItsTasks">Whether this instance's tasks have loaded their local state.</param>
     public async Task CleanUpAsync(Func<bool> hasItsTasks, CancellationToken stopping)
     {
         while (_folder is not null)
@@ -144,7 +145,7 @@ internal sealed partial class LocalState(ApplicationSetup setup)
             .Where(one => one.Value is IKeptStore { Shape: not null }).ToDictionary(one => one.Key, one => (IKeptStore)one.Value);
 
     /// <summary>
-    /// Whether a topic still tells of all keys that were deleted since a time. Half of the time that it does is left for reading it.
+    /// Whether a topic still has all tombstones written since a time. Only half of their retention counts, to leave time for reading the topic.
     /// </summary>
     private async Task<bool> HasTombstonesSinceAsync(string topic, DateTimeOffset time, CancellationToken cancellation)
     {

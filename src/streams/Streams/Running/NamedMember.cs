@@ -4,19 +4,22 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>The name of a thread in its group. With <see cref="StreamsOptions.GivesUpPlace"/>, no member of that name outlives the thread.</summary>
+/// <summary>
+/// A thread's static membership in its group. With <see cref="StreamsOptions.GivesUpPlace"/>, the member is removed when the thread ends, and
+/// before it starts again.
+/// </summary>
 /// <remarks>
-/// A rebalance waits until the session of a dead member is over, and each new coordinator begins that time again: while nodes are killed one after
-/// the other, it never ends. The old member is removed and not replaced, since a replacement causes no rebalance: tasks that the old member was
-/// about to hand over would go to no thread.
+/// A rebalance waits until a dead member's session expires, and each new coordinator restarts that timer, so the wait never ends while nodes
+/// are killed in turn. The old member is removed, not replaced, because a replacement causes no rebalance: tasks that it was about to hand
+/// over would stay unassigned.
 /// </remarks>
 /// <param name="thread">Its number, from 0 on.</param>
 internal sealed partial class NamedMember(ApplicationSetup setup, int thread)
 {
-    /// <summary>Where all nodes stop at once, no coordinator is left to answer.</summary>
+    /// <summary>A short timeout for leaving, because no coordinator answers if all nodes stop at once.</summary>
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(3);
 
-    /// <summary>Null where the instance has none.</summary>
+    /// <summary>The thread's group instance id; null if the instance has no id.</summary>
     public string? Name { get; } =
         thread == 0 || setup.Options.InstanceId is null ? setup.Options.InstanceId : $"{setup.Options.InstanceId}-{thread + 1}";
 
@@ -36,7 +39,7 @@ internal sealed partial class NamedMember(ApplicationSetup setup, int thread)
         }
     }
 
-    /// <summary>Called when the thread's consumer is closed: one with a name does not leave by itself.</summary>
+    /// <summary>Called after the thread's consumer is closed, because a static member does not leave by itself.</summary>
     public async Task LeaveAsync()
     {
         using var patience = new CancellationTokenSource(Farewell);

@@ -3,9 +3,13 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Stores positions when all is written that follows from the records before them. After a crash between the two, these records are processed again.</summary>
+/// <summary>
+/// At-least-once commits: offsets are committed after all output of their records is written. After a crash in between, the
+/// records are processed again.
+/// </summary>
 internal sealed partial class PlainCommits(
-    ApplicationSetup setup, Consumer<byte[], byte[]> consumer, Producer producer, ProducerOutput output, ProcessedRecords processed, MembershipCheck membership)
+    ApplicationSetup setup, Consumer<byte[], byte[]> consumer, Producer producer, ProducerOutput output, ProcessedRecords processed,
+    MembershipCheck membership)
     : Commits(setup, output, processed)
 {
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
@@ -35,7 +39,7 @@ internal sealed partial class PlainCommits(
     protected override async Task CommitNowAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending)
     {
         var tasks = ending ?? all;
-        // Also without a position: scheduled actions write too, and tasks that go on elsewhere read what their stores have written.
+        // Write even if no offset has changed: scheduled actions also produce output, and a task that moves restores its state from the changelog.
         await WriteAsync([.. tasks.Where(running => running.IsAnnounced)]);
         await producer.FlushAsync(CancellationToken.None);
         var positions = tasks.SelectMany(running => running.Uncommitted()).ToDictionary();
@@ -52,7 +56,7 @@ internal sealed partial class PlainCommits(
         }
         catch (CommitFailedException e)
         {
-            // The group has given the tasks to others, which begin at the last commit. This member hears of it with the next records.
+            // The group has given the tasks to other members, which start at the last commit. This member learns that at its next read.
             NotCommitted(_setup.Logger, _setup.ApplicationId, e.Message);
             return;
         }
@@ -60,7 +64,7 @@ internal sealed partial class PlainCommits(
         Committed(tasks, positions);
     }
 
-    /// <summary>First all that tasks have to tell, then the changes of their stores.</summary>
+    /// <summary>Writes the tasks' held-back updates first, and then the changes of their stores.</summary>
     protected override async Task WriteAsync(List<RunningTask> tasks)
     {
         tasks.ForEach(running => running.Task.Tell());

@@ -4,8 +4,8 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Deletes records that the application has written for itself, once it needs them no more: their topics keep all others for good.</summary>
-/// <remarks>Those are repartitioned records that it has processed, and changes of windows that its stores have let go of.</remarks>
+/// <summary>Deletes records from internal topics when the application no longer needs them. These topics have unlimited retention.</summary>
+/// <remarks>It deletes processed records of repartition topics, and changelog records of expired windows.</remarks>
 internal sealed partial class ProcessedRecords(ApplicationSetup setup)
 {
     private readonly HashSet<string> _topics = [.. setup.Topology.InternalTopics.Keys.Select(setup.Names.Of)];
@@ -14,7 +14,7 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
     private Task _deleting = Task.CompletedTask;
     private long _deletedAt = setup.Options.Time.GetTimestamp();
 
-    /// <summary>Deletes what lies before these positions, not more often than the options say. Nothing waits for it.</summary>
+    /// <summary>Deletes the records below these offsets in the background, at most once per purge interval.</summary>
     /// <param name="tasks">They have committed just now, and processed nothing since.</param>
     public void Delete(IEnumerable<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed)
     {
@@ -60,11 +60,12 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
         }
         catch (Exception e)
         {
-            // The next time deletes these too.
+            // The next purge deletes these records too.
             NotDeleted(setup.Logger, setup.ApplicationId, e.Message);
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} could not delete records of its own topics that it has processed: {Reason}")]
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "The application {Application} could not delete records of its own topics that it has processed: {Reason}")]
     private static partial void NotDeleted(ILogger logger, string application, string reason);
 }

@@ -21,7 +21,8 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
     public bool IsFull => _entering.Count > 0;
 
     /// <summary>Asks the cluster once for each topic, and waits for the answer.</summary>
-    public int PartitionsOf(string topic) => _partitions.GetOrAdd(topic, name => client.Admin.DescribeTopicAsync(name).GetAwaiter().GetResult().Partitions.Count);
+    public int PartitionsOf(string topic) =>
+        _partitions.GetOrAdd(topic, name => client.Admin.DescribeTopicAsync(name).GetAwaiter().GetResult().Partitions.Count);
 
     public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
     {
@@ -43,7 +44,9 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
         }
     }
 
-    public void Log(string topic, int partition, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    public void Log(
+        string topic, int partition, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         var timestamp = DateTimeOffset.FromUnixTimeMilliseconds(timestampMs);
         var some = headers.Count == 0 ? null : headers;
@@ -66,14 +69,16 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
         _entering.Clear();
     }
 
-    /// <summary>What was written so far is committed, or dropped.</summary>
+    /// <summary>Call it when all output so far was committed or aborted.</summary>
     public void Clear()
     {
         _entering.Clear();
         HasWritten = false;
     }
 
-    /// <summary>Whether the transaction has failed, for which no record is to blame. The thread hears of it when it makes room.</summary>
+    /// <summary>
+    /// Whether the error belongs to the transaction and not to the record. It is then thrown later, when the thread waits for room.
+    /// </summary>
     private bool IsOfTransaction(ClientException error) => isTransactional && error.Code != ErrorCode.MessageTooLarge;
 
     private void Note(ValueTask entering)

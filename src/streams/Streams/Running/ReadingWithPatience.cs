@@ -4,9 +4,12 @@ namespace Milena.Streams;
 
 internal static class ReadingWithPatience
 {
-    /// <summary>All records that lie ready; waits for the first, but no longer than that.</summary>
-    /// <remarks>The last offsets of a partition may be markers, or compacted away: then no record tells that its end is reached.</remarks>
-    public static async Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> NextBatchAsync(this Consumer<byte[], byte[]> consumer, TimeSpan patience, CancellationToken cancellation)
+    /// <summary>Returns all records that are ready. Waits for the first one, but only for the given time.</summary>
+    /// <remarks>
+    /// The limit is needed because a partition's last offsets may be markers or compacted away, so that no record arrives at its end.
+    /// </remarks>
+    public static async Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> NextBatchAsync(
+        this Consumer<byte[], byte[]> consumer, TimeSpan patience, CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         ending.CancelAfter(patience);

@@ -1,9 +1,9 @@
 namespace Milena.Streams;
 
-/// <summary>How much a task has read of the topic of one of its stores, to have its state.</summary>
-/// <param name="Start">The offset at which it began. Compaction leaves gaps: there are not more records than the difference says, and often fewer.</param>
+/// <summary>The progress of restoring one store partition from its changelog.</summary>
+/// <param name="Start">The offset at which the restore began. Compaction leaves gaps, so there are often fewer records than offsets.</param>
 /// <param name="Position">The offset that comes next.</param>
-/// <param name="End">The offset at which the store is whole.</param>
+/// <param name="End">The offset at which the restore is complete.</param>
 public sealed record RestoreProgress(string Store, int Partition, long Start, long Position, long End)
 {
     public bool IsComplete => Position >= End;

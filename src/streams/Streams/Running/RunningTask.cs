@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>A task of this instance, from the moment that its state is fetched.</summary>
+/// <summary>A task of this instance, from the start of its restore on.</summary>
 internal sealed class RunningTask
 {
     private readonly Dictionary<TopicPartition, CommittedOffset> _committed = [];
@@ -30,7 +30,7 @@ internal sealed class RunningTask
     /// <summary>Whether it has begun to process.</summary>
     public bool IsAnnounced { get; set; }
 
-    /// <summary>Whether its state is there. Then its stores can be queried.</summary>
+    /// <summary>Whether its state is restored, so that its stores can be queried.</summary>
     public bool IsRestored => _restoring.IsCompletedSuccessfully;
 
     /// <exception cref="ClientException">Its state cannot be fetched.</exception>
@@ -46,7 +46,10 @@ internal sealed class RunningTask
         return _isOpen = true;
     }
 
-    /// <summary>Where its partitions go on, of those that have changed. Behind a watermark, windows also close without a record.</summary>
+    /// <summary>
+    /// The positions that have changed since the last commit. With a watermark, the metadata counts too, because windows can
+    /// close without a new record.
+    /// </summary>
     public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> Uncommitted() =>
         _isOpen ? Task.Positions.Where(position => !IsCommitted(position.Key, position.Value)) : [];
 
@@ -58,8 +61,8 @@ internal sealed class RunningTask
         }
     }
 
-    /// <summary>Has it go on without partitions that were taken from this instance.</summary>
-    /// <returns>Those of them that it had.</returns>
+    /// <summary>Removes partitions that were revoked from this instance.</summary>
+    /// <returns>The given partitions that belonged to this task.</returns>
     public IReadOnlyList<TopicPartition> Leave(IEnumerable<TopicPartition> partitions)
     {
         var left = partitions.Where(Task.Partitions.Contains).ToList();

@@ -4,9 +4,13 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>A record that a topology has written, as bytes.</summary>
-internal sealed record WrittenRecord(string Topic, byte[]? Key, byte[]? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers);
+internal sealed record WrittenRecord(
+    string Topic, byte[]? Key, byte[]? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers);
 
-/// <summary>Keeps what a <see cref="SoleRun"/> writes for itself. Its stores are never restored, so that their changes are written nowhere.</summary>
+/// <summary>
+/// Holds the records that a <see cref="SoleRun"/> writes to its internal topics. Changelog records are discarded, because its
+/// stores are never restored.
+/// </summary>
 internal sealed class SoleOutput : IOutput
 {
     public Queue<WrittenRecord> Written { get; } = new();
@@ -14,9 +18,12 @@ internal sealed class SoleOutput : IOutput
     public int PartitionsOf(string topic) => 1;
 
     public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) =>
-        Written.Enqueue(new WrittenRecord(topic, BytesOf(record.MaybeKey, keys, topic, isKey: true), BytesOf(record.MaybeValue, values, topic, isKey: false), record.TimestampMs, record.Headers));
+        Written.Enqueue(new WrittenRecord(topic, BytesOf(record.MaybeKey, keys, topic, isKey: true),
+            BytesOf(record.MaybeValue, values, topic, isKey: false), record.TimestampMs, record.Headers));
 
-    public void Log(string topic, int partition, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    public void Log(
+        string topic, int partition, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
     }
 

@@ -5,27 +5,31 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Runs a whole topology for one reader. Nothing of it is shared or outlives the reader: there is no group, no topic of its own, and its state is in memory.</summary>
-/// <remarks>Records that lie in the topics are taken in the order of their times, across all partitions.</remarks>
-/// <param name="application">Names it in messages, and within the names of its topics, which exist in memory alone.</param>
+/// <summary>
+/// Runs a whole topology for one reader. It has no group and no internal topics in the cluster, and its state is in memory and ends with the reader.
+/// </summary>
+/// <remarks>Records that are already in the topics are processed in timestamp order, across all partitions.</remarks>
+/// <param name="application">The name used in messages, and in the names of the in-memory internal topics.</param>
 internal sealed class SoleRun(Topology topology, MilenaClient client, string application, StreamsOptions options)
 {
-    /// <summary>How long the reading of records may keep the run from what is due by the clock.</summary>
+    /// <summary>The longest wait for records, so that actions scheduled by the clock still run on time.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Finds out where to begin, which holds nothing open yet.</summary>
+    /// <summary>Finds the start offsets. Leaves no resources open.</summary>
     /// <param name="begins">Earliest or latest, for each topic.</param>
     /// <exception cref="StreamsException">A topic is missing.</exception>
     public async Task<IReadOnlyDictionary<TopicPartition, long>> FindBeginAsync(Func<string, OffsetReset> begins, CancellationToken cancellation)
     {
-        var topics = topology.Nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics).Where(topic => !topology.InternalTopics.ContainsKey(topic)).Distinct().ToList();
+        var topics = topology.Nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics)
+            .Where(topic => !topology.InternalTopics.ContainsKey(topic)).Distinct().ToList();
         var found = await client.Admin.DescribeTopicsAsync(topics, cancellation: cancellation);
         if (found.Errors.FirstOrDefault() is { Value: { } error } missing)
         {
             throw error.Code == ErrorCode.UnknownTopicOrPartition ? new StreamsException($"The topic {missing.Key} does not exist.", error) : error;
         }
 
-        var partitions = found.Values.SelectMany(topic => Enumerable.Range(0, topic.Value.Partitions.Count).Select(partition => new TopicPartition(topic.Key, partition))).ToLookup(partition => begins(partition.Topic) == OffsetReset.Latest);
+        var partitions = found.Values.SelectMany(topic => Enumerable.Range(0, topic.Value.Partitions.Count)
+            .Select(partition => new TopicPartition(topic.Key, partition))).ToLookup(partition => begins(partition.Topic) == OffsetReset.Latest);
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, options.Consumer);
         var positions = (await consumer.EndOffsetsAsync(partitions[true], cancellation)).ToDictionary();
         foreach (var (partition, offset) in await consumer.BeginningOffsetsAsync(partitions[false], cancellation))
@@ -37,14 +41,16 @@ internal sealed class SoleRun(Topology topology, MilenaClient client, string app
     }
 
     /// <param name="begins">The next offset to read of each partition.</param>
-    /// <param name="results">Steps of the topology put there what the reader is to get.</param>
+    /// <param name="results">The queue into which the topology's steps put the results for the reader.</param>
     /// <returns>These results, until it is cancelled.</returns>
     /// <exception cref="StreamsException">A record cannot be processed.</exception>
-    public async IAsyncEnumerable<T> RunAsync<T>(IReadOnlyDictionary<TopicPartition, long> begins, Queue<T> results, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<T> RunAsync<T>(
+        IReadOnlyDictionary<TopicPartition, long> begins, Queue<T> results, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var output = new SoleOutput();
         var errors = new ErrorHandling(options.OnUnreadable, options.OnUnprocessed, _ => { });
-        var context = new TaskContext(application, new TaskId(0, 0), output, options.Time, new Dictionary<string, IStateStore>(), new DroppedRecords(options.Logs.CreateLogger("Milena.Streams")));
+        var context = new TaskContext(application, new TaskId(0, 0), output, options.Time, new Dictionary<string, IStateStore>(),
+            new DroppedRecords(options.Logs.CreateLogger("Milena.Streams")));
         var task = new StreamTask(topology, TopologyPart.Of(topology).SelectMany(part => part.Nodes), context, errors);
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, options.Consumer);
         var behind = (await consumer.EndOffsetsAsync(begins.Keys, cancellation)).Where(end => end.Value > begins[end.Key]).ToDictionary();
@@ -59,7 +65,7 @@ internal sealed class SoleRun(Topology topology, MilenaClient client, string app
         {
             while (true)
             {
-                // Until it has read what was there, a partition without waiting records may have earlier ones than the others.
+                // Wait for an empty partition until its existing records are read, because they may be earlier than those of the other partitions.
                 while (!MustWait(task, behind) && (task.Process() | task.Punctuate()))
                 {
                     if (task.HasToWrite)
@@ -129,6 +135,7 @@ internal sealed class SoleRun(Topology topology, MilenaClient client, string app
     {
         var partition = new TopicPartition(record.Topic, 0);
         task.Read(partition);
-        task.Add(new ConsumedRecord<byte[], byte[]>(record.Topic, 0, 0, DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Key, record.Value, record.Headers));
+        task.Add(new ConsumedRecord<byte[], byte[]>(
+            record.Topic, 0, 0, DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Key, record.Value, record.Headers));
     }
 }

@@ -4,8 +4,8 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Keeps copies of the state of tasks that other instances run, so that this one goes on at once when they end.</summary>
-/// <param name="rejoin">Has the group share out anew.</param>
+/// <summary>Keeps standby copies of the state of other instances' tasks, so that this instance can take over a task at once.</summary>
+/// <param name="rejoin">Triggers a rebalance.</param>
 internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory factory, Action rejoin) : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(100);
@@ -14,37 +14,43 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
     private readonly Dictionary<TaskId, ThreadTask> _copies = [];
     private readonly Dictionary<TopicPartition, (ThreadTask Copy, IManagedStore Store)> _stores = [];
 
-    /// <summary>Partitions whose copies are gone, and which the consumer still reads. One of them may have another copy already, which begins anew.</summary>
+    /// <summary>
+    /// Partitions of removed copies that the consumer still reads. They are unassigned first, because a new copy may need the same
+    /// partition from its start.
+    /// </summary>
     private readonly HashSet<TopicPartition> _left = [];
     private volatile bool _mustPlan;
 
-    /// <summary>Whether others have more tasks than this instance, perhaps because it had no copies of them.</summary>
+    /// <summary>Whether other members have more tasks than this instance, perhaps because it had no copies of them.</summary>
     private bool _hasFewTasks;
 
-    /// <summary>The tasks that have a copy here, and those whose copies are as good as whole. Replaced, never changed.</summary>
+    /// <summary>The tasks that have a copy here. The next field lists those that have caught up. Replaced, never changed.</summary>
     private volatile IReadOnlyCollection<TaskId> _tasks = [];
     private volatile IReadOnlyCollection<TaskId> _ready = [];
 
-    /// <summary>What the group knows of <see cref="_ready"/>.</summary>
+    /// <summary>The value of <see cref="_ready"/> that was last sent to the group.</summary>
     private volatile IReadOnlyCollection<TaskId> _told = [];
 
-    /// <summary>How far the copies are, as far as the cluster has told. Replaced, never changed.</summary>
+    /// <summary>The progress of the copies whose lag is known. Replaced, never changed.</summary>
     public IReadOnlyCollection<RestoreProgress> Progress { get; private set; } = [];
 
-    /// <summary>The copies that were planned last, also one that has become a task of this instance since. Their stores can be read while they are written. Replaced, never changed.</summary>
+    /// <summary>
+    /// The copies of the last plan, including any that have become active tasks since. Their stores can be read while they are written.
+    /// Replaced, never changed.
+    /// </summary>
     public IReadOnlyCollection<StreamTask> Planned { get; private set; } = [];
 
-    /// <summary>What this instance tells the group of itself.</summary>
+    /// <summary>The data that this instance sends to the group.</summary>
     public MemberNote Describe() => new(setup.Instance, setup.Options.ApplicationServer, _tasks, _told = _ready);
 
     /// <summary>Whether a copy lacks no more than <see cref="StreamsOptions.AcceptableLag"/>.</summary>
     public bool IsReady(TaskId task) => _ready.Contains(task);
 
-    /// <summary>The group has shared the tasks out anew.</summary>
+    /// <summary>Call it after a rebalance, so that the copies are planned again.</summary>
     public void Plan() => _mustPlan = true;
 
     /// <summary>Copies until it is cancelled.</summary>
-    /// <exception cref="ClientException">The cluster does not answer. Copies stay as they are, and go on with the next call.</exception>
+    /// <exception cref="ClientException">The cluster does not answer. Copies stay as they are, and continue with the next call.</exception>
     public async Task RunAsync(CancellationToken stopping)
     {
         if (setup.Options.StandbyCopies == 0)
@@ -84,8 +90,8 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         }
     }
 
-    /// <summary>Gives up the copies of tasks that this instance runs from now on.</summary>
-    /// <returns>Those that there are.</returns>
+    /// <summary>Hands over the copies of tasks that this instance now runs.</summary>
+    /// <returns>The copies that exist for these tasks.</returns>
     public async Task<Dictionary<TaskId, ThreadTask>> TakeAsync(IReadOnlyCollection<TaskId> tasks, CancellationToken cancellation)
     {
         await _turn.WaitAsync(cancellation);
@@ -109,7 +115,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         _turn.Dispose();
     }
 
-    /// <summary>Takes over what has come, and waits a moment where nothing has.</summary>
+    /// <summary>Applies the fetched changelog records. Waits briefly if there are none.</summary>
     private async Task CopyAsync(Consumer<byte[], byte[]> consumer, CancellationToken stopping)
     {
         consumer.Unassign([.. _left]);
@@ -119,7 +125,8 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         {
             var starts = await consumer.BeginningOffsetsAsync(added, stopping);
             consumer.AssignMore(added);
-            added.ForEach(partition => consumer.Seek(partition, Math.Max(starts[partition], _stores[partition].Copy.Positions.GetValueOrDefault(partition))));
+            added.ForEach(
+                partition => consumer.Seek(partition, Math.Max(starts[partition], _stores[partition].Copy.Positions.GetValueOrDefault(partition))));
         }
 
         if (_stores.Count == 0)
@@ -143,7 +150,8 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
                where position is not null && lag is not null
                select new RestoreProgress(one.Value.Store.Name, one.Key.Partition, 0, position.Value, position.Value + lag.Value),
         ];
-        _ready = [.. _copies.Where(copy => copy.Value.LoggedStores(setup).Keys.All(partition => consumer.Lag(partition) <= setup.Options.AcceptableLag)).Select(copy => copy.Key)];
+        _ready = [.. _copies.Where(copy =>
+            copy.Value.LoggedStores(setup).Keys.All(partition => consumer.Lag(partition) <= setup.Options.AcceptableLag)).Select(copy => copy.Key)];
     }
 
     private async Task PlanAsync(CancellationToken stopping)
@@ -151,19 +159,22 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         var group = await setup.Client.Admin.DescribeGroupAsync(setup.ApplicationId, cancellation: stopping);
         if (group.State != "Stable")
         {
-            // Some members have not heard yet what is theirs.
+            // Try again later: some members have not received their assignment yet.
             _mustPlan = true;
             await Task.Delay(Patience, stopping);
             return;
         }
 
-        var notes = group.Members.Select(member => (Member: member, Note: TaskAssignor.NoteIn(member.UserData))).Where(one => one.Note is not null).GroupBy(one => one.Note!.Instance);
+        var notes = group.Members.Select(member => (Member: member, Note: TaskAssignor.NoteIn(member.UserData))).Where(one => one.Note is not null)
+            .GroupBy(one => one.Note!.Instance);
         var instances = notes.ToDictionary(
             instance => instance.Key,
             instance => (
-                Runs: (IReadOnlySet<TaskId>)instance.SelectMany(one => one.Member.Partitions).Select(setup.TaskOf).Where(task => setup.HasState(setup.Parts.First(part => part.Id == task.Part))).ToHashSet(),
+                Runs: (IReadOnlySet<TaskId>)instance.SelectMany(one => one.Member.Partitions).Select(setup.TaskOf)
+                    .Where(task => setup.HasState(setup.Parts.First(part => part.Id == task.Part))).ToHashSet(),
                 Copies: (IReadOnlySet<TaskId>)instance.SelectMany(one => one.Note!.Copies).ToHashSet()));
-        var counts = group.Members.ToLookup(member => TaskAssignor.NoteIn(member.UserData)?.Instance == setup.Instance, member => member.Partitions.Select(setup.TaskOf).Distinct().Count());
+        var counts = group.Members.ToLookup(member => TaskAssignor.NoteIn(member.UserData)?.Instance == setup.Instance,
+            member => member.Partitions.Select(setup.TaskOf).Distinct().Count());
         _hasFewTasks = counts[true].DefaultIfEmpty(int.MaxValue).Min() < counts[false].DefaultIfEmpty(0).Max() - 1;
         var planned = StandbyPlan.Of(instances, setup.Options.StandbyCopies).GetValueOrDefault(setup.Instance) ?? [];
         await _turn.WaitAsync(stopping);

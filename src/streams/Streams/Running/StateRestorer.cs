@@ -5,21 +5,21 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Fills the stores of tasks from their topics.</summary>
+/// <summary>Restores the stores of tasks from their changelogs.</summary>
 internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan TellEvery = TimeSpan.FromSeconds(10);
 
-    /// <summary>Tasks whose state is fetched at once: each has connections of its own.</summary>
+    /// <summary>Limits the concurrent restores, because each has its own connections.</summary>
     private readonly SemaphoreSlim _turns = new(4);
 
     private readonly ConcurrentDictionary<TopicPartition, RestoreProgress> _running = new();
 
-    /// <summary>What need not be fetched.</summary>
+    /// <summary>The state on the local disk, which need not be restored from changelogs.</summary>
     public LocalState Local { get; } = new(setup);
 
-    /// <summary>What is fetched now.</summary>
+    /// <summary>The restores in progress.</summary>
     public IReadOnlyCollection<RestoreProgress> Running => [.. _running.Values];
 
     /// <summary>Completes when the stores hold what they held when the task ended elsewhere.</summary>
@@ -36,7 +36,7 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
         try
         {
             await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.ReadingStores, values: RoomyBytes.Instance);
-            // Of a transaction that is committed, the markers may not have come yet: what lies behind the last stable offset is waited for.
+            // Restore up to the high watermark, not the last stable offset, because the markers of a committed transaction may not have arrived yet.
             await using var all = setup.Client.CreateConsumer<byte[], byte[]>();
             var ends = await all.EndOffsetsAsync(stores.Keys, cancellation);
             var starts = await consumer.BeginningOffsetsAsync(stores.Keys, cancellation);
@@ -64,7 +64,8 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
 
     private async Task ReadAsync(Consumer<byte[], byte[]> consumer, Dictionary<TopicPartition, IManagedStore> stores, CancellationToken cancellation)
     {
-        var left = stores.Keys.Where(partition => !_running[partition].IsComplete).ToDictionary(partition => partition, partition => _running[partition].Start);
+        var left = stores.Keys.Where(partition => !_running[partition].IsComplete)
+            .ToDictionary(partition => partition, partition => _running[partition].Start);
         consumer.Assign(left);
         var (begun, toldAt) = (setup.Options.Time.GetTimestamp(), setup.Options.Time.GetTimestamp());
         while (left.Count > 0)
@@ -87,7 +88,8 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
                 if (progress.IsComplete)
                 {
                     left.Remove(partition);
-                    Restored(setup.Logger, setup.ApplicationId, progress.Store, progress.Partition, progress.End - progress.Start, setup.Options.Time.GetElapsedTime(begun));
+                    Restored(setup.Logger, setup.ApplicationId, progress.Store, progress.Partition, progress.End - progress.Start,
+                        setup.Options.Time.GetElapsedTime(begun));
                 }
                 else if (isTime)
                 {
@@ -103,9 +105,12 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
         setup.Options.OnRestoring(progress);
     }
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "The application {Application} fetches partition {Partition} of the state store {Store}: {Share:P0}, at offset {Position} of {End}")]
+    [LoggerMessage(Level = LogLevel.Information,
+        Message =
+            "The application {Application} fetches partition {Partition} of the state store {Store}: {Share:P0}, at offset {Position} of {End}")]
     private static partial void Restoring(ILogger logger, string application, string store, int partition, double share, long position, long end);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "The application {Application} has fetched partition {Partition} of the state store {Store}: {Offsets} offsets in {Time}")]
+    [LoggerMessage(Level = LogLevel.Information,
+        Message = "The application {Application} has fetched partition {Partition} of the state store {Store}: {Offsets} offsets in {Time}")]
     private static partial void Restored(ILogger logger, string application, string store, int partition, long offsets, TimeSpan time);
 }

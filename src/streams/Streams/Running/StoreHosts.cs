@@ -4,8 +4,8 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>An instance that has the entry of a key.</summary>
-/// <param name="Address">Its <see cref="StreamsOptions.ApplicationServer"/>; null where it has none.</param>
-/// <param name="IsHere">Whether it is the one that was asked.</param>
+/// <param name="Address">Its <see cref="StreamsOptions.ApplicationServer"/>; null if it has none.</param>
+/// <param name="IsHere">Whether it is this instance.</param>
 public sealed record StoreHost(string? Address, bool IsHere);
 
 /// <summary>Finds the instance that has a key.</summary>
@@ -13,22 +13,26 @@ public static class StoreHosts
 {
     /// <summary>Asks the cluster which instance has the entry of a key now, so that a query can be sent there.</summary>
     /// <param name="store">The name of a table's store.</param>
-    /// <param name="keys">The format of the keys; null for that of text, numbers and JSON.</param>
+    /// <param name="keys">The format of the keys; null for the default formats.</param>
     /// <returns>Null while no instance has it.</returns>
     /// <exception cref="StreamsException">There is no such store.</exception>
     /// <exception cref="ClientException">The cluster does not answer.</exception>
-    public static async Task<StoreHost?> FindHostAsync<TKey>(this StreamsApplication application, string store, TKey key, ISerde<TKey>? keys = null, CancellationToken cancellation = default)
+    public static async Task<StoreHost?> FindHostAsync<TKey>(
+        this StreamsApplication application, string store, TKey key, ISerde<TKey>? keys = null, CancellationToken cancellation = default)
     {
         var setup = application.Setup;
-        var part = setup.Parts.FirstOrDefault(part => part.Stores.Contains(store)) ?? throw new StreamsException($"The application {application.ApplicationId} has no state store '{store}'.");
+        var part = setup.Parts.FirstOrDefault(part => part.Stores.Contains(store))
+            ?? throw new StreamsException($"The application {application.ApplicationId} has no state store '{store}'.");
         var group = await setup.Client.Admin.DescribeGroupAsync(application.ApplicationId, cancellation: cancellation);
-        var topics = setup.TopicsOf(part, group.Members.SelectMany(member => member.Partitions).Select(partition => partition.Topic).Distinct()).ToList();
+        var topics = setup.TopicsOf(
+            part, group.Members.SelectMany(member => member.Partitions).Select(partition => partition.Topic).Distinct()).ToList();
         if (topics.Count == 0)
         {
             return null;
         }
 
-        var partitions = (await setup.Client.Admin.DescribeTopicsAsync(topics, cancellation: cancellation)).Values.Values.Max(topic => topic.Partitions.Count);
+        var partitions = (await setup.Client.Admin.DescribeTopicsAsync(topics, cancellation: cancellation)).Values.Values.Max(
+            topic => topic.Partitions.Count);
         using var bytes = new SerdeBytes<TKey>(keys ?? SerdeSource.Default.For<TKey>(), topics[0], isKey: true).Write(key);
         var partition = Partitioners.Murmur2Random(topics[0], bytes.Span, true, partitions);
         var member = group.Members.FirstOrDefault(member => member.Partitions.Any(one => one.Partition == partition && topics.Contains(one.Topic)));

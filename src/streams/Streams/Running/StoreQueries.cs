@@ -2,28 +2,33 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Milena.Streams;
 
-/// <summary>Asks the tables of a running application.</summary>
+/// <summary>Interactive queries on the tables of a running application.</summary>
 /// <remarks>
-/// A table answers for the part that this instance has. Where it cannot tell that an entry is not there, because the application has not begun, fetches state or has ended, it throws a
-/// <see cref="StateNotReadyException"/>.
+/// A table answers only for this instance's partitions. It throws a <see cref="StateNotReadyException"/> if it cannot be sure that an entry is
+/// absent, because the application is starting, is restoring state, or has ended.
 /// </remarks>
 public static class StoreQueries
 {
     /// <summary>A table by the name of its store: all of its entries that this instance has.</summary>
-    /// <exception cref="StreamsException">There is no such table; when it is asked, that it has other types.</exception>
-    public static IReadOnlyKeyValueStore<TKey, TValue> KeyValueStore<TKey, TValue>(this StreamsApplication application, string name) => application.KeyValueStore<TKey, TValue>(name, withCopies: false);
+    /// <exception cref="StreamsException">There is no such table. If the table has other types, the first query throws.</exception>
+    public static IReadOnlyKeyValueStore<TKey, TValue> KeyValueStore<TKey, TValue>(this StreamsApplication application, string name) =>
+        application.KeyValueStore<TKey, TValue>(name, withCopies: false);
 
     /// <inheritdoc cref="KeyValueStore{TKey, TValue}(StreamsApplication, string)"/>
-    /// <param name="withCopies">Whether to look also into the copies of other instances' tasks that this one has (<see cref="StreamsOptions.StandbyCopies"/>). They may lack the latest changes (<c>enableStaleStores</c>).</param>
+    /// <param name="withCopies">
+    /// Whether to also query this instance's standby copies (<see cref="StreamsOptions.StandbyCopies"/>). They may lack the latest changes
+    /// (<c>enableStaleStores</c>).
+    /// </param>
     public static IReadOnlyKeyValueStore<TKey, TValue> KeyValueStore<TKey, TValue>(this StreamsApplication application, string name, bool withCopies)
     {
         application.CheckStore(name);
         return new ManyKeyValueStores<TKey, TValue>(application, name, withCopies);
     }
 
-    /// <summary>As above, a table with windows.</summary>
-    /// <exception cref="StreamsException">There is no such table; when it is asked, that it has other types.</exception>
-    public static IReadOnlyWindowStore<TKey, TValue> WindowStore<TKey, TValue>(this StreamsApplication application, string name) => application.WindowStore<TKey, TValue>(name, withCopies: false);
+    /// <summary>A windowed table by the name of its store: the entries that this instance has.</summary>
+    /// <exception cref="StreamsException">There is no such table. If the table has other types, the first query throws.</exception>
+    public static IReadOnlyWindowStore<TKey, TValue> WindowStore<TKey, TValue>(this StreamsApplication application, string name) =>
+        application.WindowStore<TKey, TValue>(name, withCopies: false);
 
     /// <inheritdoc cref="WindowStore{TKey, TValue}(StreamsApplication, string)"/>
     /// <param name="withCopies">As for <see cref="KeyValueStore{TKey, TValue}(StreamsApplication, string, bool)"/>.</param>
@@ -33,9 +38,10 @@ public static class StoreQueries
         return new ManyWindowStores<TKey, TValue>(application, name, withCopies);
     }
 
-    /// <summary>As above, a table with sessions.</summary>
-    /// <exception cref="StreamsException">There is no such table; when it is asked, that it has other types.</exception>
-    public static IReadOnlySessionStore<TKey, TValue> SessionStore<TKey, TValue>(this StreamsApplication application, string name) => application.SessionStore<TKey, TValue>(name, withCopies: false);
+    /// <summary>A session table by the name of its store: the entries that this instance has.</summary>
+    /// <exception cref="StreamsException">There is no such table. If the table has other types, the first query throws.</exception>
+    public static IReadOnlySessionStore<TKey, TValue> SessionStore<TKey, TValue>(this StreamsApplication application, string name) =>
+        application.SessionStore<TKey, TValue>(name, withCopies: false);
 
     /// <inheritdoc cref="SessionStore{TKey, TValue}(StreamsApplication, string)"/>
     /// <param name="withCopies">As for <see cref="KeyValueStore{TKey, TValue}(StreamsApplication, string, bool)"/>.</param>
@@ -47,9 +53,10 @@ public static class StoreQueries
 
     private static IEnumerable<T> Stores<T>(StreamsApplication application, string name, bool withCopies)
         where T : class =>
-        application.StoresOf(name, withCopies).Select(store => store as T ?? throw new StreamsException($"The state store '{name}' is a {store.GetType().Name}, and not a {typeof(T).Name}."));
+        application.StoresOf(name, withCopies).Select(
+            store => store as T ?? throw new StreamsException($"The state store '{name}' is a {store.GetType().Name}, and not a {typeof(T).Name}."));
 
-    /// <summary>As they are at the call, which is when it is known whether some are missing.</summary>
+    /// <summary>Takes a snapshot of the stores, and checks at the same time that none is missing.</summary>
     private static List<T> AllStores<T>(StreamsApplication application, string name, bool withCopies)
         where T : class
     {
@@ -58,7 +65,8 @@ public static class StoreQueries
         return stores;
     }
 
-    private sealed class ManyKeyValueStores<TKey, TValue>(StreamsApplication application, string name, bool withCopies) : IReadOnlyKeyValueStore<TKey, TValue>
+    private sealed class ManyKeyValueStores<TKey, TValue>(StreamsApplication application, string name, bool withCopies)
+        : IReadOnlyKeyValueStore<TKey, TValue>
     {
         public string Name => name;
 
@@ -86,7 +94,8 @@ public static class StoreQueries
         public IEnumerable<KeyValuePair<TKey, TValue>> Range(TKey from, TKey to) => All.SelectMany(store => store.Range(from, to));
     }
 
-    private sealed class ManyWindowStores<TKey, TValue>(StreamsApplication application, string name, bool withCopies) : IReadOnlyWindowStore<TKey, TValue>
+    private sealed class ManyWindowStores<TKey, TValue>(StreamsApplication application, string name, bool withCopies)
+        : IReadOnlyWindowStore<TKey, TValue>
     {
         public string Name => name;
 
@@ -107,12 +116,15 @@ public static class StoreQueries
             return false;
         }
 
-        public IEnumerable<KeyValuePair<DateTimeOffset, TValue>> Fetch(TKey key, DateTimeOffset from, DateTimeOffset to) => All.SelectMany(store => store.Fetch(key, from, to));
+        public IEnumerable<KeyValuePair<DateTimeOffset, TValue>> Fetch(TKey key, DateTimeOffset from, DateTimeOffset to) =>
+            All.SelectMany(store => store.Fetch(key, from, to));
 
-        public IEnumerable<KeyValuePair<Windowed<TKey>, TValue>> FetchAll(DateTimeOffset from, DateTimeOffset to) => All.SelectMany(store => store.FetchAll(from, to)).OrderBy(one => one.Key.Window.StartMs);
+        public IEnumerable<KeyValuePair<Windowed<TKey>, TValue>> FetchAll(DateTimeOffset from, DateTimeOffset to) =>
+            All.SelectMany(store => store.FetchAll(from, to)).OrderBy(one => one.Key.Window.StartMs);
     }
 
-    private sealed class ManySessionStores<TKey, TValue>(StreamsApplication application, string name, bool withCopies) : IReadOnlySessionStore<TKey, TValue>
+    private sealed class ManySessionStores<TKey, TValue>(StreamsApplication application, string name, bool withCopies)
+        : IReadOnlySessionStore<TKey, TValue>
     {
         public string Name => name;
 

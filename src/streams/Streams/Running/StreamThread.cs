@@ -8,10 +8,12 @@ namespace Milena.Streams;
 
 /// <summary>Runs the tasks that the group gives to one member.</summary>
 /// <remarks>Processing, commits and changes of the assignment take turns, so that tasks and stores are used by one thread at a time.</remarks>
-/// <param name="number">Tells it apart from the other threads of this instance, from 0 on.</param>
-internal sealed partial class StreamThread(int number, ApplicationSetup setup, InternalTopics topics, TaskFactory factory, StandbyTasks standbys, StateRestorer restorer, Action changed) : IDisposable
+/// <param name="number">The thread's index in this instance, from 0.</param>
+internal sealed partial class StreamThread(
+    int number, ApplicationSetup setup, InternalTopics topics, TaskFactory factory, StandbyTasks standbys, StateRestorer restorer, Action changed)
+    : IDisposable
 {
-    /// <summary>Records that a task may process before others, and commits, have their turn.</summary>
+    /// <summary>The most records that one task processes before the other tasks get their turn.</summary>
     private const int Turn = 2000;
 
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(100);
@@ -34,20 +36,20 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
     private CancellationToken _ending;
     private bool _mayCommit;
 
-    /// <summary>What a commit during a rebalance has failed with. Nothing may be processed behind it.</summary>
+    /// <summary>The error of a commit during a rebalance. Nothing may be processed after it.</summary>
     private volatile ExceptionDispatchInfo? _failed;
 
     /// <summary>What it runs now. Replaced, never changed.</summary>
     public IReadOnlyList<RunningTask> Tasks { get; private set; } = [];
 
-    /// <summary>Whether the group has told which tasks are this thread's.</summary>
+    /// <summary>Whether the thread has received an assignment from the group.</summary>
     public bool HasJoined { get; private set; }
 
-    /// <summary>What the group calls it; null while it is no member.</summary>
+    /// <summary>The thread's member id; null or empty while it is not a member.</summary>
     public string? MemberId => _consumer?.GroupMetadata?.MemberId;
 
     /// <summary>Works until it is cancelled.</summary>
-    /// <exception cref="Exception">Nothing was committed of what has failed.</exception>
+    /// <exception cref="Exception">The thread has failed. The failed work was not committed.</exception>
     public async Task RunAsync(CancellationToken stopping)
     {
         using var ending = new CancellationTokenSource();
@@ -75,7 +77,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            // The consumer's farewell commits.
+            // Closing the consumer revokes the partitions, which commits.
         }
         catch
         {
@@ -94,19 +96,22 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
             finally
             {
                 await _member.LeaveAsync();
-                // Also where a store or a processor cannot be closed: the next run would take the old tasks up.
+                // Remove the tasks even if a store or processor failed to close. Otherwise the next run would reuse the old tasks.
                 await ending.CancelAsync();
                 await CloseAsync([.. _tasks.Values.SelectMany(task => task.Task.Partitions)], mayCommit: false);
             }
         }
     }
 
-    /// <summary>Has the group hear what the copies of this instance are like now.</summary>
+    /// <summary>Rejoins the group, to report the current state of this instance's standby copies.</summary>
     public void Rejoin() => _consumer.Rejoin();
 
     public void Dispose() => _turn.Dispose();
 
-    /// <summary>State on the local disk draws its tasks as a copy does. With standby copies, these alone count: others plan theirs by them.</summary>
+    /// <summary>
+    /// Reports local state as copies, so that it attracts its tasks. With standby copies, only those are reported, because other
+    /// instances plan by them.
+    /// </summary>
     private MemberNote Describe() =>
         setup.Options.StandbyCopies > 0 ? standbys.Describe() : standbys.Describe() with { Copies = restorer.Local.Tasks() };
 
@@ -133,7 +138,8 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
         var topics = sources.SelectMany(source => source.Topics).Select(setup.Names.Of).Distinct().ToList();
         if (sources.Exists(source => source.Pattern is not null))
         {
-            var all = topics.Select(topic => $"^{Regex.Escape(topic)}$").Concat(sources.Select(source => source.Pattern).OfType<Regex>().Select(setup.Names.Embedded));
+            var all = topics.Select(topic => $"^{Regex.Escape(topic)}$")
+                .Concat(sources.Select(source => source.Pattern).OfType<Regex>().Select(setup.Names.Embedded));
             _consumer.Subscribe(new Regex(string.Join('|', all.Select(pattern => $"(?:{pattern})"))), callbacks);
         }
         else
@@ -151,7 +157,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
             var next = _next ??= _consumer.NextBatchAsync(_reading.Token).AsTask();
             if (!next.IsCompleted && !isBusy)
             {
-                // Between two records, the consumer calls back with what the group has decided.
+                // The consumer runs the rebalance callbacks inside this read, between two records.
                 await Task.WhenAny(next, _callEnded.Task, Task.Delay(LongestPause, setup.Options.Time, stopping));
             }
 
@@ -175,7 +181,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
             }
             catch (Exception e) when (e is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
-                // A rebalance that waits for its turn would commit what has failed.
+                // Otherwise a rebalance callback that is waiting for its turn would commit the failed work.
                 _mayCommit = false;
                 throw;
             }
@@ -188,7 +194,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
 
     private void Bring(IReadOnlyList<ConsumedRecord<byte[], byte[]>> records)
     {
-        // Records of one partition come together.
+        // Records of one partition are adjacent, so the queue is looked up only when the partition changes.
         PartitionQueue? queue = null;
         foreach (var record in records)
         {
@@ -200,7 +206,8 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
             queue.Add(record);
         }
 
-        foreach (var (partition, task) in _tasks.Values.SelectMany(task => task.Task.Partitions.Except(task.Paused).Select(partition => (partition, task))).ToList())
+        foreach (var (partition, task) in _tasks.Values.SelectMany(
+            task => task.Task.Partitions.Except(task.Paused).Select(partition => (partition, task))).ToList())
         {
             if (task.Task.QueueOf(partition).Count >= setup.Options.MaxWaitingRecords)
             {
@@ -228,15 +235,16 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
                 changed();
             }
 
-            // Also while no record may be taken.
+            // Handle finished service calls even while the task may not take a record.
             running.Task.GoOnWithCalls();
             var count = 0;
-            // Records that have come meanwhile count as read in the lag, and may be earlier than those that wait: they are brought first.
+            // Stop when a new batch has arrived, and queue it first: the lag already counts its records as read, and they may be
+            // earlier than the queued ones.
             while (count < Turn && running.Empty.MayGoOn(running.Task, _lag) && _next is not { IsCompleted: true })
             {
                 if (setup.Options.CacheBytes == 0)
                 {
-                    // Changes of the state do not wait for a commit.
+                    // Without a cache, state changes are written at once, so check the membership first.
                     await _commits.EnsureAsync();
                 }
 
@@ -253,7 +261,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
 
                 if (_commits.AreDue)
                 {
-                    // Records that take long would outlast their transaction.
+                    // Commit between records too, because slow records could otherwise exceed the transaction timeout.
                     await _commits.CommitAsync(_tasks.Values);
                 }
             }
@@ -306,7 +314,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
                 }
             }
 
-            // First, so that no query takes their keys for missing ones.
+            // Publish the tasks first, so that a query does not report their keys as missing.
             Tasks = [.. _tasks.Values];
             await BeginAsync(partitions);
         }
@@ -325,8 +333,10 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
         return new RunningTask(task, new EmptyPartitions(setup.Options.MaxTaskIdle, setup.Options.Time), restorer, _ending);
     }
 
-    /// <summary>Has tasks go on at the times that were committed. Partitions of which nothing is committed begin where their source says.</summary>
-    /// <remarks>Where that is their end, it is committed next: what comes while no instance runs is not left out then.</remarks>
+    /// <summary>Restores the committed times of the tasks. Partitions without a committed offset start as their source specifies.</summary>
+    /// <remarks>
+    /// A start at the end offset is committed with the next commit, so that records that arrive while no instance runs are not skipped.
+    /// </remarks>
     private async Task BeginAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
         var committed = await _consumer.CommittedAsync(partitions, _ending);
@@ -337,7 +347,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
             queue.GoOn(TaskTimes.Read(position.Metadata, task.Context));
             if (queue.Watermark is not null)
             {
-                // Its windows may close before the next record comes, which is committed with this offset.
+                // Set the position now: windows may close before the next record arrives, and the new times are committed with this offset.
                 queue.BeginAt(position.Offset);
             }
         }
@@ -377,7 +387,9 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
         _tasks[setup.TaskOf(partition)].Task.QueueOf(partition).BeginAt(offset);
     }
 
-    /// <summary>Ends tasks that others get next. One of whose topics only some are gone, as when one was deleted, goes on with the rest.</summary>
+    /// <summary>
+    /// Closes the tasks of revoked partitions. A task that loses only some partitions, for example of a deleted topic, continues with the rest.
+    /// </summary>
     private async Task CloseAsync(IReadOnlyCollection<TopicPartition> partitions, bool mayCommit)
     {
         await _turn.WaitAsync(CancellationToken.None);
@@ -394,7 +406,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
                 }
                 catch (TasksTakenException e) when (!setup.Options.ExactlyOnce)
                 {
-                    // Others have gone on at the last commit, and this is the end here in any case.
+                    // Other members have resumed at the last commit, and these tasks are being closed here anyway.
                     Taken(setup.Logger, e.Message);
                 }
             }
@@ -411,7 +423,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
                 if (task.Task.Partitions.Count == 0)
                 {
                     _tasks.Remove(task.Task.Id);
-                    // First, so that no query takes the keys of a closed store for missing ones.
+                    // Unpublish the task first, so that a query does not report the keys of a closed store as missing.
                     Tasks = [.. _tasks.Values];
                     try
                     {
@@ -419,7 +431,7 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
                     }
                     catch (Exception e)
                     {
-                        // The others are to be closed all the same.
+                        // Close the other tasks before throwing.
                         notClosed ??= ExceptionDispatchInfo.Capture(e);
                     }
                 }
@@ -447,6 +459,8 @@ internal sealed partial class StreamThread(int number, ApplicationSetup setup, I
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Reason}")]
     private static partial void Taken(ILogger logger, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Task {Task} of the application {Application} goes on without {Partitions}: the topic is deleted, or another one for this application")]
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message =
+            "Task {Task} of the application {Application} goes on without {Partitions}: the topic is deleted, or another one for this application")]
     private static partial void Left(ILogger logger, TaskId task, string application, string partitions);
 }

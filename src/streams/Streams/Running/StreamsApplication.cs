@@ -5,7 +5,7 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>A topology at work. Instances with one application id share its tasks, wherever they run.</summary>
+/// <summary>A running topology. Instances with the same application id share its tasks, wherever they run.</summary>
 public sealed partial class StreamsApplication : IAsyncDisposable
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
@@ -38,19 +38,21 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
     public string ApplicationId => _setup.ApplicationId;
 
-    /// <summary>Why it has ended by itself; null while it has not.</summary>
+    /// <summary>The error that ended the application; null if there is none.</summary>
     public Exception? Failure { get; private set; }
 
     /// <summary>Completes when the application has ended, and throws <see cref="Failure"/> if it did so by itself.</summary>
     public Task Completion => _running;
 
-    /// <summary>Records that went no further, by reason: too late for their window, or without a key that was needed.</summary>
+    /// <summary>The number of dropped records by reason, such as a closed window or a missing key.</summary>
     public IReadOnlyDictionary<string, long> Dropped => _setup.Dropped.Counts;
 
-    /// <summary>The state that tasks fetch now; empty while the application is not <see cref="StreamsState.Restoring"/>.</summary>
+    /// <summary>The restores in progress; empty while the application is not <see cref="StreamsState.Restoring"/>.</summary>
     public IReadOnlyCollection<RestoreProgress> Restoring => _restorer.Running;
 
-    /// <summary>The state of other instances' tasks that this one copies, and how far the copies are. See <see cref="StreamsOptions.StandbyCopies"/>.</summary>
+    /// <summary>
+    /// The state of other instances' tasks that this one copies, and how far the copies are. See <see cref="StreamsOptions.StandbyCopies"/>.
+    /// </summary>
     public IReadOnlyCollection<RestoreProgress> Copies => _standbys?.Progress ?? [];
 
     public StreamsState State
@@ -88,9 +90,10 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                 case StreamsState.Running:
                     return;
                 case StreamsState.Failed or StreamsState.Stopped or StreamsState.Stopping:
-                    throw new StreamsException($"The application {ApplicationId} has ended{(Failure is null ? "." : $": {Failure.Message}")}", Failure);
+                    throw new StreamsException(
+                        $"The application {ApplicationId} has ended{(Failure is null ? "." : $": {Failure.Message}")}", Failure);
                 default:
-                    // Joining a group is told by nothing but the next record or its absence.
+                    // Also poll, because joining the group does not always signal a change.
                     await Task.WhenAny(changed, Task.Delay(TimeSpan.FromMilliseconds(50), cancellation));
                     cancellation.ThrowIfCancellationRequested();
                     break;
@@ -98,7 +101,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         }
     }
 
-    /// <summary>Stores how far the application has come, and ends it.</summary>
+    /// <summary>Commits the application's progress, and stops it.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
@@ -118,50 +121,62 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         }
     }
 
-    /// <summary>Makes sure that a key which <see cref="StoresOf"/> does not have is not there.</summary>
-    /// <param name="withCopies">Whether copies were looked into.</param>
-    /// <exception cref="StateNotReadyException">It may be.</exception>
+    /// <summary>Checks that <see cref="StoresOf"/> is complete, so that a key that it lacks is really absent.</summary>
+    /// <param name="withCopies">Whether standby copies were searched too.</param>
+    /// <exception cref="StateNotReadyException">The stores may be incomplete.</exception>
     internal void CheckWhole(string name, bool withCopies)
     {
         var state = State;
         if (state is StreamsState.Stopping or StreamsState.Stopped or StreamsState.Failed)
         {
-            throw new StateNotReadyException($"The application {ApplicationId} has ended{(Failure is null ? "" : $" ({Failure.Message})")}, and its state store '{name}' with it.", state, Failure);
+            throw new StateNotReadyException(
+                $"The application {ApplicationId} has ended{(Failure is null ? "" : $" ({Failure.Message})")}, and its state store '{name}' with it.",
+                state, Failure);
         }
 
         if (_threads.Count > 0 && _setup.Topology.Stores[name].IsGlobal)
         {
-            // Whole since before the threads began.
+            // Global stores are loaded completely before the threads start.
             return;
         }
 
         if (state == StreamsState.Starting)
         {
-            throw new StateNotReadyException($"The application {ApplicationId} does not know yet which part of the state store '{name}' it has: it waits for its topics or its group.", state);
+            throw new StateNotReadyException(
+                $"The application {ApplicationId} does not know yet which part of the state store '{name}' it has: "
+                    + "it waits for its topics or its group.", state);
         }
 
-        var restoring = _threads.SelectMany(thread => thread.Tasks).Where(task => !task.IsRestored && task.Task.Stores.ContainsKey(name)).Select(task => task.Task.Id.Partition).Order().ToList();
+        var restoring = _threads.SelectMany(thread => thread.Tasks)
+            .Where(task => !task.IsRestored && task.Task.Stores.ContainsKey(name)).Select(task => task.Task.Id.Partition).Order().ToList();
         if (restoring.Count > 0)
         {
-            throw new StateNotReadyException($"The application {ApplicationId} still fetches the partitions {string.Join(", ", restoring)} of the state store '{name}'.", StreamsState.Restoring);
+            throw new StateNotReadyException(
+                $"The application {ApplicationId} still fetches the partitions {string.Join(", ", restoring)} of the state store '{name}'.",
+                StreamsState.Restoring);
         }
 
-        if (withCopies && CopiesOf(name).Where(copy => !_standbys!.IsReady(copy.Id)).Select(copy => copy.Id.Partition).Order().ToList() is { Count: > 0 } copying)
+        if (withCopies && CopiesOf(name).Where(copy => !_standbys!.IsReady(copy.Id)).Select(copy =>
+            copy.Id.Partition).Order().ToList() is { Count: > 0 } copying)
         {
-            throw new StateNotReadyException($"The application {ApplicationId} still copies the partitions {string.Join(", ", copying)} of the state store '{name}'.", StreamsState.Restoring);
+            throw new StateNotReadyException(
+                $"The application {ApplicationId} still copies the partitions {string.Join(", ", copying)} of the state store '{name}'.",
+                StreamsState.Restoring);
         }
     }
 
     /// <summary>The stores of a name that tasks of this instance have now.</summary>
-    /// <param name="withCopies">Whether those are wanted too that it copies from other instances.</param>
+    /// <param name="withCopies">Whether to include standby copies.</param>
     internal IEnumerable<IStateStore> StoresOf(string name, bool withCopies) => _global.Stores.TryGetValue(name, out var global)
         ? [global]
-        : _threads.SelectMany(thread => thread.Tasks).Where(task => task.IsRestored).Select(task => task.Task).Where(task => task.Stores.ContainsKey(name))
+        : _threads.SelectMany(thread => thread.Tasks).Where(task => task.IsRestored).Select(task => task.Task)
+            .Where(task => task.Stores.ContainsKey(name))
             .Concat(withCopies ? CopiesOf(name) : []).Select(task => task.Stores[name]);
 
     /// <summary>Copies of tasks that this instance does not run itself.</summary>
     private IEnumerable<StreamTask> CopiesOf(string name) =>
-        (_standbys?.Planned ?? []).Where(copy => copy.Stores.ContainsKey(name) && !_threads.Any(thread => thread.Tasks.Any(task => task.Task.Id == copy.Id)));
+        (_standbys?.Planned ?? []).Where(
+            copy => copy.Stores.ContainsKey(name) && !_threads.Any(thread => thread.Tasks.Any(task => task.Task.Id == copy.Id)));
 
     private async Task RunAsync()
     {
@@ -178,14 +193,14 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         }
     }
 
-    /// <summary>Each loop ends when the application is stopped, which the first failure does too.</summary>
+    /// <summary>Runs all loops. They end when the application is stopped, and the first permanent failure stops it.</summary>
     private async Task WorkAsync()
     {
         var stopping = _stopping.Token;
         await KeepTryingAsync(() => _topics.PrepareAsync(stopping), IsAway, NotReady);
         stopping.ThrowIfCancellationRequested();
         var complete = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        // Once the tables are whole, tasks use their stores, which another attempt would replace.
+        // Do not retry once the global tables are loaded: tasks then use their stores, and a retry would replace them.
         var global = KeepTryingAsync(() => _global.RunAsync(complete, stopping), e => IsAway(e) && !complete.Task.IsCompleted, NotReady);
         await Task.WhenAny(complete.Task, global);
         if (!complete.Task.IsCompleted)
@@ -232,14 +247,15 @@ public sealed partial class StreamsApplication : IAsyncDisposable
             {
                 if (!isFirst)
                 {
-                    // What has failed may have done so because of its topics.
+                    // Check the topics again, because a change in them may have caused the failure.
                     await _topics.PrepareAsync(_stopping.Token);
                 }
 
                 isFirst = false;
                 await thread.RunAsync(_stopping.Token);
             },
-            e => IsAway(e) || e is TasksTakenException || (_setup.Options.ExactlyOnce && TransactionalCommits.IsPassing(e)) || _setup.Options.OnFailure(e) == FailureResponse.Restart,
+            e => IsAway(e) || e is TasksTakenException || (_setup.Options.ExactlyOnce && TransactionalCommits.IsPassing(e))
+                || _setup.Options.OnFailure(e) == FailureResponse.Restart,
             Restarting);
     }
 
@@ -250,7 +266,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     {
         var loop = SupervisedLoop.GoesOn((error, pause) => tell(_setup.Logger, error, ApplicationId, pause))
             .Unless(error => !mayTryAgain(error), Fail).Pausing(FirstPause, LongestPause, _setup.Options.Time);
-        // The decision is the user's, and may throw too.
+        // The outer loop is needed because the user's failure handler may throw too.
         return SupervisedLoop.Ends(Fail).Start(() => loop.RunAsync(run, _stopping.Token), _stopping.Token);
     }
 
@@ -269,7 +285,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} cannot begin yet, and tries again in {Pause}")]
     private static partial void NotReady(ILogger logger, Exception error, string application, TimeSpan pause);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} cannot copy the state of other instances' tasks, and goes on with it in {Pause}")]
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "The application {Application} cannot copy the state of other instances' tasks, and goes on with it in {Pause}")]
     private static partial void NotCopying(ILogger logger, Exception error, string application, TimeSpan pause);
 
     [LoggerMessage(
@@ -282,7 +299,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         Message = "The application {Application} cannot delete local state that it does not need, and goes on with it in {Pause}")]
     private static partial void NotCleaned(ILogger logger, Exception error, string application, TimeSpan pause);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "A thread of the application {Application} has failed. It goes on at the last commit in {Pause}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "A thread of the application {Application} has failed. It goes on at the last commit in {Pause}")]
     private static partial void Restarting(ILogger logger, Exception error, string application, TimeSpan pause);
 }
 
@@ -290,8 +308,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 public static class StreamsStarting
 {
     /// <summary>Runs what was described, until the result is disposed.</summary>
-    /// <param name="client">The way to the cluster. It is disposed after the application.</param>
-    /// <param name="applicationId">Names the consumer group, and begins the names of topics that the application makes for itself.</param>
+    /// <param name="client">The client for the cluster. Dispose it after the application.</param>
+    /// <param name="applicationId">The name of the consumer group, and the prefix of the internal topics.</param>
     public static StreamsApplication Start(this StreamsBuilder builder, MilenaClient client, string applicationId, StreamsOptions? options = null) =>
         builder.Build().Start(client, applicationId, options);
 

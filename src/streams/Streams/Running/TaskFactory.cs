@@ -2,7 +2,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Makes the tasks of this instance. A copy of a task is one that has no thread yet.</summary>
+/// <summary>Creates this instance's tasks. A standby copy is a task that has no thread yet.</summary>
 internal sealed class TaskFactory(ApplicationSetup setup, IReadOnlyDictionary<string, IStateStore> globalStores)
 {
     public ThreadTask Create(TaskId id)
@@ -15,22 +15,24 @@ internal sealed class TaskFactory(ApplicationSetup setup, IReadOnlyDictionary<st
             MaxWaitingBytes = setup.Options.CacheBytes,
             HoldsUpdates = !setup.Options.TellsAtOnce && setup.Options.CacheBytes > 0,
         };
-        var errors = new ErrorHandling(setup.Options.OnUnreadable, setup.Options.OnUnprocessed, failed => DeadLetters.Write(output.Producer, setup, failed));
+        var errors = new ErrorHandling(
+            setup.Options.OnUnreadable, setup.Options.OnUnprocessed, failed => DeadLetters.Write(output.Producer, setup, failed));
         return new ThreadTask(new StreamTask(setup.Topology, setup.Parts.First(part => part.Id == id.Part).Nodes, context, errors), output);
     }
 }
 
-/// <summary>A task and its way to the thread that runs it.</summary>
+/// <summary>A task, and the output that connects it to the thread that runs it.</summary>
 internal sealed record ThreadTask(StreamTask Task, ThreadOutput Output)
 {
-    /// <summary>Up to which offset its stores hold what is in their topics. Those that are left out hold nothing yet.</summary>
+    /// <summary>The changelog offset up to which each store is restored. Stores without an entry are empty.</summary>
     public Dictionary<Model.TopicPartition, long> Positions { get; } = [];
 
-    /// <summary>The ids that these topics had when its state was fetched, for the stores that may be kept on the local disk.</summary>
+    /// <summary>The ids of the changelog topics at restore time, for stores that may be saved on the local disk.</summary>
     public Dictionary<Model.TopicPartition, Guid> TopicIds { get; } = [];
 
-    /// <summary>Its stores, by the partitions of their topics.</summary>
-    public Dictionary<Model.TopicPartition, IManagedStore> LoggedStores(ApplicationSetup setup) => Task.Stores.Where(store => setup.Topology.Stores[store.Key].IsLogged)
+    /// <summary>The task's logged stores, by changelog partition.</summary>
+    public Dictionary<Model.TopicPartition, IManagedStore> LoggedStores(ApplicationSetup setup) =>
+        Task.Stores.Where(store => setup.Topology.Stores[store.Key].IsLogged)
         .ToDictionary(store => new Model.TopicPartition(setup.Names.ChangelogOf(store.Key), Task.Id.Partition), store => store.Value);
 }
 
@@ -49,9 +51,12 @@ internal sealed class ThreadOutput : IOutput
 
     public int PartitionsOf(string topic) => Output.PartitionsOf(topic);
 
-    public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) => Output.Send(topic, partition, record, keys, values);
+    public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) =>
+        Output.Send(topic, partition, record, keys, values);
 
-    public void Log(string topic, int partition, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers) =>
+    public void Log(
+        string topic, int partition, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers) =>
         Output.Log(topic, partition, key, value, timestampMs, headers);
 
     private static InvalidOperationException NoThread() => new("The task writes before a thread runs it.");

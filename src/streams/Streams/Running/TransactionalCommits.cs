@@ -3,23 +3,27 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Commits results, changes of stores and positions of all tasks of a thread in one transaction. What fails ends the thread, which begins anew at the last commit, with the state of that time.</summary>
+/// <summary>
+/// Commits the output, state changes and offsets of all tasks of a thread in one transaction. A failure ends the thread, which restarts from the last
+/// committed offsets and state.
+/// </summary>
 /// <remarks>
-/// The group takes the positions, and with them the transaction, from its members alone: what an instance writes that has lost its tasks is never committed. A transaction is always open while tasks
-/// may write. One without content costs nothing.
+/// The group accepts the offsets, and so the transaction, only from its members. So an instance that has lost its tasks can commit nothing. A
+/// transaction is always open while tasks may write; an empty one costs nothing.
 /// </remarks>
 internal sealed class TransactionalCommits(
-    ApplicationSetup setup, Consumer<byte[], byte[]> consumer, Producer producer, ProducerOutput output, ProcessedRecords processed, MembershipCheck membership)
+    ApplicationSetup setup, Consumer<byte[], byte[]> consumer, Producer producer, ProducerOutput output, ProcessedRecords processed,
+    MembershipCheck membership)
     : Commits(setup, output, processed)
 {
-    /// <summary>How often to look whether calls of services have ended: some wait for the clock before another try.</summary>
+    /// <summary>How often to poll for finished service calls. Polling is needed because retries are scheduled by the clock.</summary>
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(5);
 
     private readonly StreamsOptions _options = setup.Options;
     private readonly ProducerOutput _output = output;
     private Transaction? _open;
 
-    /// <summary>Whether an error ends a transaction and nothing else: it took too long, or the thread's tasks or its transactional id have moved on.</summary>
+    /// <summary>Whether an error ends only the transaction: it timed out, or the thread's tasks or transactional id have a new owner.</summary>
     public static bool IsPassing(Exception error)
     {
         var cause = error;
@@ -30,8 +34,10 @@ internal sealed class TransactionalCommits(
 
         return cause is ClientException { IsRetriable: true } or ClientException
         {
-            Code: ErrorCode.TransactionAbortable or ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch or ErrorCode.InvalidProducerIdMapping or ErrorCode.InvalidTxnState
-                or ErrorCode.UnknownProducerId or ErrorCode.OutOfOrderSequenceNumber or ErrorCode.IllegalGeneration or ErrorCode.UnknownMemberId or ErrorCode.RebalanceInProgress
+            Code: ErrorCode.TransactionAbortable or ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch or ErrorCode.InvalidProducerIdMapping
+                or ErrorCode.InvalidTxnState
+                or ErrorCode.UnknownProducerId or ErrorCode.OutOfOrderSequenceNumber or ErrorCode.IllegalGeneration or ErrorCode.UnknownMemberId
+                or ErrorCode.RebalanceInProgress
                 or ErrorCode.StaleMemberEpoch or ErrorCode.FencedMemberEpoch,
         };
     }
@@ -45,12 +51,13 @@ internal sealed class TransactionalCommits(
         await BeginAsync(cancellation);
     }
 
-    /// <remarks>Also for a few tasks alone all are committed: the transaction holds what each of them has written.</remarks>
+    /// <remarks>Always commits all tasks, even if only some are ending, because the transaction holds the output of all of them.</remarks>
     protected override async Task CommitNowAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending)
     {
         await EndCallsAsync(all);
         await WriteAsync([.. all.Where(running => running.IsAnnounced)]);
-        // From the group's consent on, another instance may have the tasks, and fetches their state as far as it is written.
+        // Flush before sending the offsets. Once the group has accepted them, another instance may get the tasks, and it restores only
+        // what is written by then.
         await producer.FlushAsync(CancellationToken.None);
         var positions = all.SelectMany(running => running.Uncommitted()).ToDictionary();
         if (positions.Count == 0 && !_output.HasWritten)
@@ -60,7 +67,7 @@ internal sealed class TransactionalCommits(
 
         if (positions.Count == 0)
         {
-            // What scheduled actions have written also needs the group's consent, which it gives with any position.
+            // Output of scheduled actions also needs the group's membership check, so send one unchanged offset.
             positions = all.SelectMany(running => running.Task.Positions).Take(1).ToDictionary();
         }
 
@@ -82,7 +89,7 @@ internal sealed class TransactionalCommits(
         Committed(all, positions);
     }
 
-    /// <summary>In any order: nothing of it is seen before the commit.</summary>
+    /// <summary>The order does not matter here, because nothing is visible before the commit.</summary>
     protected override async Task WriteAsync(List<RunningTask> tasks)
     {
         tasks.ForEach(running => running.Task.Tell());
@@ -91,10 +98,14 @@ internal sealed class TransactionalCommits(
         await _output.RoomAsync();
     }
 
-    /// <summary>Waits for services. Records behind one whose call runs are processed already, and would be processed again if the position of that one were committed with their results.</summary>
+    /// <summary>
+    /// Waits for all service calls. Records after one with a running call are already processed, and committing its offset with their output
+    /// would process them twice.
+    /// </summary>
     private async Task EndCallsAsync(IReadOnlyCollection<RunningTask> tasks)
     {
-        for (var since = _options.Time.GetTimestamp(); tasks.Any(running => running.Task.Context.Calls.HoldAny); await Task.Delay(Look, _options.Time))
+        for (var since = _options.Time.GetTimestamp(); tasks.Any(running =>
+            running.Task.Context.Calls.HoldAny); await Task.Delay(Look, _options.Time))
         {
             foreach (var running in tasks.Where(running => running.IsAnnounced))
             {
@@ -105,7 +116,8 @@ internal sealed class TransactionalCommits(
 
             if (_options.Time.GetElapsedTime(since) > _options.Producer.TransactionTimeout)
             {
-                throw new ClientException(ErrorCode.RequestTimedOut, $"A service has not answered within the {_options.Producer.TransactionTimeout} that a transaction may take.");
+                throw new ClientException(ErrorCode.RequestTimedOut,
+                    $"A service has not answered within the {_options.Producer.TransactionTimeout} that a transaction may take.");
             }
         }
     }

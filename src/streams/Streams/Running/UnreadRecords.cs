@@ -4,7 +4,7 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>Finds out whether records lie between a position and the end of its partition.</summary>
-/// <remarks>Offsets alone do not tell: the last ones may be markers of transactions, aborted, compacted away or deleted.</remarks>
+/// <remarks>Offsets alone do not show that, because the last offsets may be transaction markers, or aborted, compacted or deleted records.</remarks>
 /// <param name="consumer">Reads as the tasks do, and is used for nothing else.</param>
 internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
 {
@@ -12,10 +12,10 @@ internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
 
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Where each position stood at the last call, and what is known of the offsets behind it.</summary>
+    /// <summary>Each partition's position at the last call, and what is known about the offsets after it.</summary>
     private readonly Dictionary<TopicPartition, Known> _known = [];
 
-    /// <summary>Partitions are read only behind positions that stand still.</summary>
+    /// <summary>Reads a partition only if its position has not moved since the last call.</summary>
     /// <returns>The partitions that are known to have no record in their range.</returns>
     public async Task<HashSet<TopicPartition>> FindNoneAsync(
         IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
@@ -55,7 +55,7 @@ internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
                 var hasRecord = firsts.TryGetValue(partition, out var first);
                 var noneUntil = hasRecord ? first : consumer.Position(partition) ?? _known[partition].NoneUntil;
                 _known[partition] = _known[partition] with { NoneUntil = noneUntil, HasRecord = hasRecord };
-                // Without a lag and before the end, a transaction is open.
+                // A lag of zero before the end of the range means that an open transaction blocks the read.
                 if (hasRecord || noneUntil >= ranges[partition].End || consumer.Lag(partition) == 0)
                 {
                     left.Remove(partition);
@@ -67,6 +67,6 @@ internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
         consumer.Unassign(left);
     }
 
-    /// <param name="HasRecord">Whether one lies at <paramref name="NoneUntil"/>.</param>
+    /// <param name="HasRecord">Whether there is a record at <paramref name="NoneUntil"/>.</param>
     private sealed record Known(long From, long NoneUntil, bool HasRecord);
 }

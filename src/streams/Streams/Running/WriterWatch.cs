@@ -3,12 +3,12 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Tells the watermarks of this instance how far the writers of their topics are, and which of them have nothing left to read.</summary>
+/// <summary>Reports to this instance's watermarks how far the writers of their topics are, and which writers are idle.</summary>
 /// <remarks>
-/// A task commits an offset, with its times, when all is written that follows from the records before it. So the order of the questions matters:
-/// first the group's offsets, then the ends of the topics. Nothing is asked while no watermark holds anything back.
+/// A task commits an offset, with its times, only after all output of the earlier records is written. So the order matters: fetch the group's offsets
+/// first, and then the end offsets. No requests are sent while no watermark holds anything back.
 /// </remarks>
-/// <param name="watermarks">Those of the tasks that run now.</param>
+/// <param name="watermarks">The watermarks of the running tasks.</param>
 internal sealed class WriterWatch(ApplicationSetup setup, Func<IEnumerable<Watermark>> watermarks)
 {
     private const long Idle = long.MaxValue;
@@ -29,7 +29,8 @@ internal sealed class WriterWatch(ApplicationSetup setup, Func<IEnumerable<Water
         var (ofWriters, ofReaders) = (new UnreadRecords(consumer), new UnreadRecords(consumer));
         while (true)
         {
-            // An idle writer counts as having reached the time that the task had before: records that came since may have come for that writer too.
+            // Take the task's time before the wait. An idle writer counts only as having reached this time, because newer input may
+            // have arrived for it too.
             var before = watermarks().Select(one => (Watermark: one, one.Held?.LatestMs)).Where(one => one.LatestMs is not null).ToList();
             await Task.Delay(setup.Options.MaxTaskIdle > Interval ? setup.Options.MaxTaskIdle : Interval, setup.Options.Time, stopping);
             var held = before.Select(one => (one.Watermark, one.LatestMs, one.Watermark.Held?.DoneOffset))
@@ -56,7 +57,7 @@ internal sealed class WriterWatch(ApplicationSetup setup, Func<IEnumerable<Water
         }
     }
 
-    /// <summary>Of all timed topics and the topics that feed them, as far as they exist.</summary>
+    /// <summary>The end offsets of all timed topics and of the topics that feed them, as far as they exist.</summary>
     private async Task<Dictionary<TopicPartition, long>> EndsAsync(CancellationToken cancellation)
     {
         var admin = setup.Client.Admin;
@@ -75,7 +76,8 @@ internal sealed class WriterWatch(ApplicationSetup setup, Func<IEnumerable<Water
         var ends = new Dictionary<TopicPartition, long>();
         var partitions =
             topics.Values.SelectMany(topic => topic.Value.Partitions.Select(partition => new TopicPartition(topic.Key, partition.Partition)));
-        // In the application's own topics, the markers of a transaction may come later than its offsets. Others' open transactions hold nothing back.
+        // Use the high watermark for internal topics, where a transaction's markers may arrive after its offsets. Use the last stable offset for
+        // other topics, so that foreign open transactions hold nothing back.
         foreach (var kind in partitions.GroupBy(partition => setup.Reading.ReadCommitted && !own.Contains(partition.Topic)))
         {
             var found = await admin.ListOffsetsAsync(kind.ToDictionary(partition => partition, _ => OffsetSpec.Latest), kind.Key, cancellation);
@@ -88,15 +90,15 @@ internal sealed class WriterWatch(ApplicationSetup setup, Func<IEnumerable<Water
         return ends;
     }
 
-    /// <summary>What the writers read, as it was at one moment.</summary>
-    /// <param name="drained">The partitions that have no record behind the group's offset.</param>
+    /// <summary>A snapshot of the writers' input partitions.</summary>
+    /// <param name="drained">The partitions that have no record at or after the committed offset.</param>
     private sealed class Inputs(
         ApplicationSetup setup, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed, IEnumerable<TopicPartition> all,
         HashSet<TopicPartition> drained)
     {
         private readonly Dictionary<int, long[]> _times = [];
 
-        /// <returns>By the writers' partitions; <see cref="Idle"/> for one to which no record is on its way.</returns>
+        /// <returns>The time of each writer, indexed by partition number; <see cref="Idle"/> for a writer without pending input.</returns>
         public long[] TimesOf(TimedTopic topic)
         {
             if (!_times.TryGetValue(topic.Number, out var times))
@@ -118,7 +120,7 @@ internal sealed class WriterWatch(ApplicationSetup setup, Func<IEnumerable<Water
                 return reachedMs;
             }
 
-            // A task in the middle of a chain is as far as its own writers, unless it still holds results back.
+            // A task in the middle of a chain has reached the time of its own writers, unless it still holds back results.
             return timed is null ? Idle : Math.Min(reachedMs < latestMs ? reachedMs : Idle, TimesOf(timed).Min());
         }
     }

@@ -1,11 +1,11 @@
 namespace Milena.Streams;
 
-/// <summary>Bytes by a key, which leave in the order of their times. For one writer and any number of readers.</summary>
+/// <summary>Entries by key, which are removed in time order. For one writer and any number of readers.</summary>
 internal abstract class BufferEntries
 {
     public abstract long Count { get; }
 
-    /// <summary>The sum of what <see cref="Put"/> was told.</summary>
+    /// <summary>The sum of the sizes that were passed to <see cref="Put"/>.</summary>
     public abstract long SizeBytes { get; }
 
     public abstract byte[]? Get(ReadOnlySpan<byte> key);

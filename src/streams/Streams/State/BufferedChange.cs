@@ -5,15 +5,19 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>A change of a table that waits in a buffer, with the record that it comes from, in the format that Kafka Streams has for it since 2.4.</summary>
+/// <summary>
+/// A change of a table that waits in a buffer, with the record that it comes from, in the format that Kafka Streams has for it since 2.4.
+/// </summary>
 /// <remarks>
-/// Numbers are big-endian, and each text or value has its length in front, -1 for none: the time and the offset of the record (64 bits), its topic, its partition (32 bits), the number
-/// of its headers and their names and values; the value before the first change that waits, the one before the last (length -2 where it is the same), the new one; the time by which the entry leaves.
+/// Numbers are big-endian, and each string or value has its length in front, -1 for none: the time and the offset of the record (64 bits), its topic,
+/// its partition (32 bits), the number of its headers and their names and values; the value before the first change that waits, the one before the
+/// last (length -2 where it is the same), the new one; the time by which the entry leaves.
 /// </remarks>
 /// <param name="Source">Null for what a scheduled action has written.</param>
 /// <param name="Prior">What the table held when the first change came.</param>
 internal sealed record BufferedChange(
-    (TopicPartition Partition, long Offset)? Source, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers, byte[]? Prior, byte[]? Old, byte[]? New)
+    (TopicPartition Partition, long Offset)? Source, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers, byte[]? Prior,
+    byte[]? Old, byte[]? New)
 {
     /// <summary>The header that names this format in the changelog.</summary>
     public static IReadOnlyList<KeyValuePair<string, byte[]?>> Version { get; } = [KeyValuePair.Create("v", (byte[]?)[3])];
@@ -113,7 +117,9 @@ internal sealed record BufferedChange(
     {
         if (length < 0 || length > bytes.Length)
         {
-            throw new FormatException($"An entry of a suppressed table says that {length} bytes follow, and {bytes.Length} do. Kafka Streams has written this format since 2.4.");
+            throw new FormatException(
+                $"An entry of a suppressed table says that {length} bytes follow, and {bytes.Length} do. "
+                    + "Kafka Streams has written this format since 2.4.");
         }
 
         var taken = bytes[..length];

@@ -3,7 +3,7 @@ using System.IO.Hashing;
 
 namespace Milena.Streams;
 
-/// <summary>Bytes by bytes, for one writer and any number of readers.</summary>
+/// <summary>A map from byte keys to byte values, for one writer and any number of readers.</summary>
 internal abstract class ByteMap
 {
     public abstract long Count { get; }
@@ -85,7 +85,8 @@ internal sealed class MemoryMap : ByteMap
         List<KeyValuePair<byte[], byte[]>> found;
         lock (_lock)
         {
-            found = [.. _entries.Where(entry => (from is null || entry.Key.AsSpan().SequenceCompareTo(from) >= 0) && (to is null || entry.Key.AsSpan().SequenceCompareTo(to) <= 0))];
+            found = [.. _entries.Where(entry => (from is null || entry.Key.AsSpan().SequenceCompareTo(from) >= 0)
+                && (to is null || entry.Key.AsSpan().SequenceCompareTo(to) <= 0))];
         }
 
         found.Sort(static (one, other) => one.Key.AsSpan().SequenceCompareTo(other.Key));

@@ -4,8 +4,11 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Writes what a table tells of an entry, for the topic through which entries go to their groups. The format is that of Kafka Streams.</summary>
-/// <remarks>The last byte says what is there: 0 the value before, 1 the new one, 2 both, the length of the new one first as a 32-bit number.</remarks>
+/// <summary>Serializes a table's changes for the repartition topic of a grouped table, in the format of Kafka Streams.</summary>
+/// <remarks>
+/// The last byte shows the content: 0 for the old value, 1 for the new value, 2 for both. With both, the new value comes first,
+/// after its 32-bit length.
+/// </remarks>
 internal sealed class ChangeSerde<T>(ISerde<T> values) : ISerde<Change<T>>
 {
     private const byte Old = 0;
@@ -47,7 +50,8 @@ internal sealed class ChangeSerde<T>(ISerde<T> values) : ISerde<Change<T>>
                 return new Change<T>(new Maybe<T>(_values.Read(data)), default);
             case Both:
                 var length = BinaryPrimitives.ReadInt32BigEndian(data);
-                return new Change<T>(new Maybe<T>(_values.Read(data.Slice(sizeof(int), length))), new Maybe<T>(_values.Read(data[(sizeof(int) + length)..])));
+                return new Change<T>(
+                    new Maybe<T>(_values.Read(data.Slice(sizeof(int), length))), new Maybe<T>(_values.Read(data[(sizeof(int) + length)..])));
             case var other:
                 throw new FormatException($"A change of a table ends with 0, 1 or 2, and this one with {other}.");
         }

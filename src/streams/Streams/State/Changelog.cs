@@ -3,10 +3,11 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>The topic that keeps what one store holds, and the partition of its task.</summary>
+/// <summary>Writes one store's changes to its task's partition of the changelog topic.</summary>
 /// <remarks>
-/// Of the changes of one key between two commits only the last is written, as far as they have room. The task writes them between two records, when all that follows from them is written: a store
-/// that knew of a change before the steps behind it would keep it from them for good after a crash.
+/// Changes are buffered as far as there is room, and only the last one per key is written. The task writes them between two records,
+/// after their downstream output. If a change were logged first, a crash could lose that output for good, because the restored store
+/// would already contain the change.
 /// </remarks>
 /// <param name="maxWaitingBytes">Zero writes each change at once.</param>
 internal sealed class Changelog(IOutput output, string topic, int partition, long maxWaitingBytes)
@@ -16,15 +17,15 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     private readonly Dictionary<byte[], (ReadOnlyMemory<byte>? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)> _waiting = new(ByteKeys.Instance);
     private long _bytes;
 
-    /// <summary>The headers that tell of a limit. They are made anew only when it has changed.</summary>
+    /// <summary>The cached headers for a limit. They are created again only when the limit changes.</summary>
     private (long LimitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers) _told = (long.MaxValue, []);
 
     public string Topic => topic;
 
-    /// <summary>As <see cref="ExpiringStore.Limit"/> was told. Each record that is written carries it.</summary>
+    /// <summary>The value last passed to <see cref="ExpiringStore.Limit"/>. Each written record carries it in a header.</summary>
     public long LimitMs { get; set; } = long.MaxValue;
 
-    /// <summary>Whether more waits than there is room for.</summary>
+    /// <summary>Whether the buffered changes exceed the limit.</summary>
     public bool IsFull => maxWaitingBytes > 0 && _bytes > maxWaitingBytes;
 
     /// <summary>How many records it has written.</summary>
@@ -46,10 +47,12 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     }
 
     /// <param name="key">May change after the call.</param>
-    /// <param name="value">Null where the entry is gone.</param>
+    /// <param name="value">Null if the entry is gone.</param>
     /// <param name="headers">Null for none.</param>
-    /// <param name="isKept">Whether the value's bytes stay as they are after the call. Others are copied.</param>
-    public void Write(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null, bool isKept = false)
+    /// <param name="isKept">Whether the value's bytes stay unchanged after the call. If not, they are copied.</param>
+    public void Write(
+        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs,
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null, bool isKept = false)
     {
         if (maxWaitingBytes == 0)
         {
@@ -63,10 +66,10 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
         waiting[key.Span] = (isKept || value is null ? value : value.Value.ToArray(), timestampMs, headers ?? []);
     }
 
-    /// <summary>Writes a change at once, also where others of its key are to be kept.</summary>
+    /// <summary>Writes a change at once, so that a later change of the same key cannot replace it in the buffer.</summary>
     public void WriteEach(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs)
     {
-        // What waits is older than this, and must not stand behind it.
+        // Drop a buffered change of this key: it is older, and must not be written after this one.
         if (_waiting.GetAlternateLookup<ReadOnlySpan<byte>>().Remove(key.Span, out _, out var before))
         {
             _bytes -= key.Length + (before.Value?.Length ?? 0);
@@ -75,7 +78,7 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
         Log(key, value, timestampMs, []);
     }
 
-    /// <summary>Has a change be the last of its key at the next commit.</summary>
+    /// <summary>Buffers a change, so that it is the key's last changelog record at the next commit.</summary>
     /// <param name="value">Its bytes stay as they are after the call.</param>
     public void WriteLast(ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? value, long timestampMs)
     {
@@ -96,7 +99,7 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
         _bytes = 0;
     }
 
-    /// <param name="headers">Stores that have a limit have no headers of their own.</param>
+    /// <param name="headers">Replaced by the limit header if there is a limit. Stores with a limit have no headers of their own.</param>
     private void Log(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         if (LimitMs != long.MaxValue && LimitMs != _told.LimitMs)

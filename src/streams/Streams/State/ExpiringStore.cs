@@ -1,10 +1,11 @@
 namespace Milena.Streams;
 
-/// <summary>A store that lets go of entries as the times of records pass: windows, sessions, and the records of a join.</summary>
+/// <summary>A store whose entries expire as stream time advances: windows, sessions, and the records of a join.</summary>
 internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelog)
 {
     /// <summary>
-    /// Changes stay a day longer than their windows: the changes of a session that earlier versions wrote may be older than its end.
+    /// Changelog records are kept a day longer than their windows, because earlier versions wrote session records with timestamps
+    /// before the session's end.
     /// </summary>
     private const long MarginMs = 86_400_000;
 
@@ -17,18 +18,24 @@ internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelo
 
     protected Changelog? Changelog => changelog;
 
-    /// <summary>The time before which a restored store has let go of entries that the records behind the last commit may still belong to.</summary>
+    /// <summary>The time before which a restored store has expired entries that records after the last commit may still belong to.</summary>
     /// <remarks>
-    /// Changes are written before the commit, and a crash may come between. Such an entry is complete, and must not begin at nothing again.
+    /// Changes are written before the commit, and a crash may happen in between. Such an expired entry was complete, and must not be
+    /// started again from zero.
     /// </remarks>
     /// <param name="committedMs">The time of the task at that commit.</param>
     public long GoneBeforeMs(long committedMs) => entries.ReachedMs > committedMs ? entries.FirstMs : long.MinValue;
 
-    /// <summary>The time of the earliest entries that the record in hand may meet.</summary>
-    /// <remarks>Earlier ones are held for slower writers. Live they would be gone, so a late record must not find them in a history either.</remarks>
+    /// <summary>The time of the earliest entries that the current record may see.</summary>
+    /// <remarks>
+    /// Earlier entries are kept only for slower writers. In live processing they would have expired, so a late record must not find
+    /// them in a replay either.
+    /// </remarks>
     public long FirstFor(Watermarks watermarks) => entries.FirstAt(watermarks.LateLimitMs);
 
-    /// <summary>Has it let go of no more than it would at this time. The changelog is told, so that a restored store keeps the same.</summary>
+    /// <summary>
+    /// Keeps entries from expiring by a time later than this. The limit is written to the changelog, so that a restored store keeps the same entries.
+    /// </summary>
     /// <param name="timeMs"><see cref="long.MaxValue"/> for no limit.</param>
     public void Limit(long timeMs)
     {

@@ -10,16 +10,16 @@ internal interface IDiskFormat<T>
     static abstract T Read(byte[] bytes);
 }
 
-/// <summary>Values by keys in memory, of which those that were not used for longest go to the disk when there is no room for them.</summary>
+/// <summary>A map in memory that moves its least recently used entries to disk when memory is full.</summary>
 /// <remarks>
-/// Entries are in two generations. When the memory is full, the older one goes to the disk in one batch, and the younger takes its place. What is read comes into the younger one.
-/// The disk is not touched before, and a single entry never waits for it to write.
+/// Entries are in two generations. When memory is full, the older generation is written to disk in one batch, and the younger one takes its place. An
+/// entry that is read moves into the younger generation. The disk is not used until memory is full, and is never written for a single entry.
 /// </remarks>
 internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     where T : class
     where TFormat : IDiskFormat<T>
 {
-    /// <summary>What an entry costs besides its bytes, about.</summary>
+    /// <summary>The approximate memory of an entry, without its key and value.</summary>
     private const int Overhead = 96;
 
     private readonly Lock _lock = new();
@@ -34,12 +34,13 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         {
             lock (_lock)
             {
-                return _disk is null ? _young.Entries.Concat(_old.Entries.Where(entry => !_young.Entries.ContainsKey(entry.Key))).LongCount(entry => entry.Value.Value is not null) : Math.Max(_disk.Count, _young.Entries.Count + _old.Entries.Count);
+                return _disk is null ? _young.Entries.Concat(_old.Entries.Where(entry => !_young.Entries.ContainsKey(entry.Key))).LongCount(entry =>
+                    entry.Value.Value is not null) : Math.Max(_disk.Count, _young.Entries.Count + _old.Entries.Count);
             }
         }
     }
 
-    /// <summary>What it needs of the memory.</summary>
+    /// <summary>The bytes that it uses in memory.</summary>
     public long Bytes => _young.Bytes + _old.Bytes;
 
     public T? Get(ReadOnlySpan<byte> key)
@@ -90,7 +91,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
                 inMemory[key] = entry.Value;
             }
 
-            // The enumeration has its view of the disk from its first step on, which is taken here.
+            // Start the enumeration under the lock, because its first step takes the snapshot of the disk.
             onDisk = _disk is null ? [] : Begun(_disk.Scan(from, to).GetEnumerator());
         }
 
@@ -109,7 +110,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         }
     }
 
-    /// <summary>Saves the files that it has, and the entries in memory that these lack.</summary>
+    /// <summary>Saves its disk files, and the entries in memory that are not in these files.</summary>
     public void Save(StateWriter writer)
     {
         lock (_lock)
@@ -168,7 +169,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         }
     }
 
-    /// <summary>Both in one order; where both have a key, the memory knows better.</summary>
+    /// <summary>Merges both in key order. If both have a key, the entry in memory wins.</summary>
     private static IEnumerable<KeyValuePair<byte[], T>> Merge(SortedDictionary<byte[], T?> inMemory, IEnumerable<KeyValuePair<byte[], byte[]>> onDisk)
     {
         using var memory = inMemory.GetEnumerator();
@@ -215,7 +216,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
 
     private void Write(IEnumerable<KeyValuePair<byte[], Entry>> entries)
     {
-        // A removal is nothing to write where the disk has nothing.
+        // Removals need not be written while nothing is on disk.
         var changed = entries.Where(entry => !entry.Value.IsWritten && (_disk is not null || entry.Value.Value is not null));
         if (changed.Any())
         {
@@ -224,7 +225,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         }
     }
 
-    /// <param name="Value">Null where the entry was removed.</param>
+    /// <param name="Value">Null if the entry was removed.</param>
     /// <param name="IsWritten">Whether the disk has the same.</param>
     private readonly record struct Entry(T? Value, int Bytes, bool IsWritten);
 
@@ -247,12 +248,13 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     }
 }
 
-/// <summary>The order of brokers and disks.</summary>
+/// <summary>Orders keys by their bytes, as brokers and disks do.</summary>
 internal sealed class ByteOrder : IComparer<byte[]>
 {
     public static ByteOrder Instance { get; } = new();
 
-    public static bool IsWithin(byte[] key, byte[]? from, byte[]? to) => (from is null || key.AsSpan().SequenceCompareTo(from) >= 0) && (to is null || key.AsSpan().SequenceCompareTo(to) <= 0);
+    public static bool IsWithin(byte[] key, byte[]? from, byte[]? to) =>
+        (from is null || key.AsSpan().SequenceCompareTo(from) >= 0) && (to is null || key.AsSpan().SequenceCompareTo(to) <= 0);
 
     public int Compare(byte[]? x, byte[]? y) => x.AsSpan().SequenceCompareTo(y);
 }

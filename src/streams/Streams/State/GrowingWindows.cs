@@ -4,13 +4,13 @@ namespace Milena.Streams;
 
 /// <summary>Windows in memory, and on the disk as far as there is no room for them.</summary>
 /// <remarks>
-/// Time is cut into segments, each with entries and files of its own: what is too old goes with its segment, and nothing looks for it. An entry holds the windows of one key within a segment.
-/// The index by time stays in memory.
+/// Time is divided into segments, each with its own entries and files. Expired windows are dropped with their segment, without a search. An entry
+/// holds one key's windows within a segment. The time index stays in memory.
 /// </remarks>
 /// <param name="isOrderedByTime">As for <see cref="MemoryWindows"/>.</param>
 internal sealed class GrowingWindows(string name, StateMemory memory, long retentionMs, bool isOrderedByTime = false) : WindowEntries(retentionMs)
 {
-    /// <summary>What an entry of the index costs besides its key, about.</summary>
+    /// <summary>The approximate memory of an index entry, without its key.</summary>
     private const int IndexOverhead = 100;
 
     /// <summary>Shorter segments would cost more to begin and end than they save.</summary>
@@ -26,7 +26,8 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     {
         lock (Lock)
         {
-            return startMs >= FirstMs && _segments.GetValueOrDefault(startMs / _segmentMs)?.Get(key) is { } page && page.Windows.IndexOfWindow(startMs) is >= 0 and var index
+            return startMs >= FirstMs && _segments.GetValueOrDefault(startMs / _segmentMs)?.Get(key) is { } page
+                && page.Windows.IndexOfWindow(startMs) is >= 0 and var index
                 ? page.Windows[index].Value
                 : null;
         }
@@ -105,7 +106,8 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
 
             if (_byTime is not null)
             {
-                return [.. _byTime.GetViewBetween((first, []), (toMs, null)).ToList().Select(window => (window.Key!, window.StartMs, Get(window.Key, window.StartMs)!))];
+                return [.. _byTime.GetViewBetween((first, []), (toMs, null)).ToList()
+                    .Select(window => (window.Key!, window.StartMs, Get(window.Key, window.StartMs)!))];
             }
 
             var found = Between(first, toMs).SelectMany(segment => segment.Scan(null, null))
@@ -184,9 +186,10 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     }
 
     private List<Generations<WindowPage, WindowPage>> Between(long fromMs, long toMs) =>
-        fromMs > toMs ? [] : [.. _segments.Where(segment => segment.Key >= fromMs / _segmentMs && segment.Key <= toMs / _segmentMs).Select(segment => segment.Value)];
+        fromMs > toMs ? [] : [.. _segments.Where(segment => segment.Key >= fromMs / _segmentMs && segment.Key <= toMs / _segmentMs).Select(
+            segment => segment.Value)];
 
-    /// <summary>Most records are of the last segment: the others go to the disk first.</summary>
+    /// <summary>Moves other segments to disk first, because most records belong to the newest segment.</summary>
     private void MakeRoom(Generations<WindowPage, WindowPage> inUse)
     {
         if (memory.IsFull && _segments.Values.FirstOrDefault(segment => segment != inUse && segment.Bytes > memory.WorthWriting) is { } idle)
@@ -220,7 +223,10 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     }
 }
 
-/// <summary>The windows of one key within a segment of time. On the disk: for each its beginning as a 64-bit number, the length of its value as a 32-bit one, and the value.</summary>
+/// <summary>
+/// The windows of one key within a segment of time. On the disk: for each its beginning as a 64-bit number, the length of its value as a
+/// 32-bit one, and the value.
+/// </summary>
 internal sealed class WindowPage : IDiskFormat<WindowPage>
 {
     private const int HeaderBytes = sizeof(long) + sizeof(int);
@@ -259,8 +265,8 @@ internal sealed class WindowPage : IDiskFormat<WindowPage>
         return page;
     }
 
-    /// <param name="value">Null takes the window away.</param>
-    /// <returns>Whether it came or went.</returns>
+    /// <param name="value">Null removes the window.</param>
+    /// <returns>Whether a window was added or removed.</returns>
     public bool Put(long startMs, byte[]? value)
     {
         var count = Windows.Count;

@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>Says what is wrong when the disk fails. No record is to blame for it, so that none may be left out.</summary>
+/// <summary>Wraps disk errors in an exception that names the store. No record causes such an error, so no record may be skipped for it.</summary>
 /// <param name="name">The store and its task.</param>
 internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
 {
@@ -48,5 +48,6 @@ internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
 
     public void Dispose() => disk.Dispose();
 
-    private static StreamsException Failed(string name, Exception error) => new($"The disk fails that keeps the state store {name}: {error.Message}", error);
+    private static StreamsException Failed(string name, Exception error) =>
+        new($"The disk fails that keeps the state store {name}: {error.Message}", error);
 }

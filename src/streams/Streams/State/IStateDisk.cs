@@ -8,7 +8,7 @@ public interface IStateDisk
     IDiskMap Open(string name);
 
     /// <summary>
-    /// Where state stays over restarts unless <see cref="StreamsOptions.StateDirectory"/> says it; null for a disk that keeps nothing.
+    /// Where state is saved across restarts, unless <see cref="StreamsOptions.StateDirectory"/> is set; null for a disk that saves nothing.
     /// </summary>
     string? Folder => null;
 
@@ -17,7 +17,7 @@ public interface IStateDisk
     IDiskMap Reopen(string name, string path) => throw new NotSupportedException($"{GetType().Name} keeps no state over restarts.");
 }
 
-/// <summary>Bytes by bytes on a disk, for one writer and any number of readers.</summary>
+/// <summary>A map from byte keys to byte values on disk, for one writer and any number of readers.</summary>
 public interface IDiskMap : IDisposable
 {
     /// <summary>The number of entries, or an estimate.</summary>

@@ -8,7 +8,7 @@ public interface IStateStore
     string Name { get; }
 }
 
-/// <summary>A value for each key. Safe to read beside the task that writes.</summary>
+/// <summary>A value for each key. Safe to read while the task writes.</summary>
 public interface IReadOnlyKeyValueStore<TKey, TValue> : IStateStore
 {
     /// <summary>The number of entries.</summary>
@@ -19,7 +19,7 @@ public interface IReadOnlyKeyValueStore<TKey, TValue> : IStateStore
     /// <summary>All entries, in the order of their keys' bytes.</summary>
     IEnumerable<KeyValuePair<TKey, TValue>> All();
 
-    /// <summary>The entries from one key to another, both included, in the order of their bytes: negative numbers come behind the others.</summary>
+    /// <summary>The entries from one key to another, both included, in the order of their bytes: negative numbers sort after the others.</summary>
     IEnumerable<KeyValuePair<TKey, TValue>> Range(TKey from, TKey to);
 }
 
@@ -34,7 +34,7 @@ public interface IKeyValueStore<TKey, TValue> : IReadOnlyKeyValueStore<TKey, TVa
 /// <summary>The values of each key over time, for processors. What is read and written without a time is the latest.</summary>
 public interface IVersionedKeyValueStore<TKey, TValue> : IReadOnlyKeyValueStore<TKey, TValue>
 {
-    /// <summary>The value that held at a time. Times before the store's history know the latest value alone.</summary>
+    /// <summary>The value that was valid at a time. For a time before the store's history, only the key's latest value can be found.</summary>
     bool TryGet(TKey key, DateTimeOffset asOf, [MaybeNullWhen(false)] out TValue value);
 
     /// <summary>Sets the value from a time on, until the next one. A time before the store's history changes nothing.</summary>
@@ -44,7 +44,7 @@ public interface IVersionedKeyValueStore<TKey, TValue> : IReadOnlyKeyValueStore<
     void Delete(TKey key, DateTimeOffset timestamp);
 }
 
-/// <summary>A value for each key and window. Safe to read beside the task that writes.</summary>
+/// <summary>A value for each key and window. Safe to read while the task writes.</summary>
 public interface IReadOnlyWindowStore<TKey, TValue> : IStateStore
 {
     /// <param name="start">When the window begins.</param>
@@ -60,11 +60,11 @@ public interface IReadOnlyWindowStore<TKey, TValue> : IStateStore
 /// <summary>What a task does with each kind of store.</summary>
 internal interface IManagedStore : IStateStore
 {
-    /// <summary>Takes an entry of the changelog over.</summary>
-    /// <param name="value">Null where the entry is gone.</param>
+    /// <summary>Applies a changelog record.</summary>
+    /// <param name="value">Null if the entry is gone.</param>
     void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs);
 
-    /// <summary>The same with a value that <see cref="RoomyBytes"/> has read. The store may keep the array.</summary>
+    /// <summary>Applies a changelog record whose value <see cref="RoomyBytes"/> has read. The store may keep the array.</summary>
     void RestoreRoomy(ReadOnlySpan<byte> key, byte[]? value, long timestampMs) => Restore(key, value?[RoomyBytes.Room..], timestampMs);
 
     void Close();

@@ -6,18 +6,22 @@ namespace Milena.Streams;
 internal static class JoinStores
 {
     /// <summary>For the records of one side of a join of streams.</summary>
-    public static StoreDefinition Window<TKey, TValue, TThis, TOther>(string name, JoinWindows windows, ISerde<TKey> keys, ISerde<TValue> values, StreamJoined<TKey, TThis, TOther>? options)
+    public static StoreDefinition Window<TKey, TValue, TThis, TOther>(
+        string name, JoinWindows windows, ISerde<TKey> keys, ISerde<TValue> values, StreamJoined<TKey, TThis, TOther>? options)
     {
-        // At least one millisecond: records of one time meet also in a window of nothing. In Kafka Streams they do not.
+        // Keep records for at least one millisecond, so that records with equal timestamps also join in a zero-length window. In
+        // Kafka Streams they do not.
         var retention = TimeSpan.FromMilliseconds(Math.Max(1, windows.BeforeMs + windows.AfterMs + windows.GraceMs));
         return new StoreDefinition<JoinWindowStore<TKey, TValue>>(
             name,
-            (store, context, changelog) => new JoinWindowStore<TKey, TValue>(store, context.Memory.CreateWindows($"{store}-{context.Id}", (long)retention.TotalMilliseconds), keys, values, changelog))
+            (store, context, changelog) => new JoinWindowStore<TKey, TValue>(
+                store, context.Memory.CreateWindows($"{store}-{context.Id}", (long)retention.TotalMilliseconds), keys, values, changelog))
         {
             IsLogged = options?.IsLogged ?? true,
             Retention = retention,
-            // Each record has a key of its own there: compaction would find nothing.
-            TopicSettings = new Dictionary<string, string>(options?.TopicSettings ?? new Dictionary<string, string>()) { ["cleanup.policy"] = "delete" },
+            // Each changelog record has a unique key, so compaction would remove nothing.
+            TopicSettings =
+                new Dictionary<string, string>(options?.TopicSettings ?? new Dictionary<string, string>()) { ["cleanup.policy"] = "delete" },
         };
     }
 
@@ -31,10 +35,12 @@ internal static class JoinStores
 
     /// <summary>For records that wait for late changes of a table.</summary>
     public static StoreDefinition Buffer<TKey, TValue>(string name, ISerde<TKey> keys, ISerde<TValue> values) =>
-        new StoreDefinition<RecordBuffer<TKey, TValue>>(name, (store, _, changelog) => new RecordBuffer<TKey, TValue>(store, keys, values, changelog));
+        new StoreDefinition<RecordBuffer<TKey, TValue>>(
+            name, (store, _, changelog) => new RecordBuffer<TKey, TValue>(store, keys, values, changelog));
 
-    /// <summary>For the entries that refer to those of another table. Those of one key lie together.</summary>
+    /// <summary>For the subscriptions of a foreign-key join. Subscriptions to the same key are adjacent.</summary>
     public static StoreDefinition Subscribers<TKey>(string name, ISerde<Subscription<TKey>> subscriptions) =>
         new StoreDefinition<KeyValueStore<byte[], Subscription<TKey>>>(
-            name, (store, context, changelog) => new KeyValueStore<byte[], Subscription<TKey>>(store, new OrderedMap(), Serdes.For<byte[]>(), subscriptions, context, changelog));
+            name, (store, context, changelog) => new KeyValueStore<byte[], Subscription<TKey>>(store, new OrderedMap(), Serdes.For<byte[]>(),
+                subscriptions, context, changelog));
 }

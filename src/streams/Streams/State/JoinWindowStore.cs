@@ -8,7 +8,7 @@ internal sealed class JoinWindowStore<TKey, TValue>(
     string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
     : ExpiringStore(entries, changelog), IKeptStore
 {
-    /// <summary>Behind the key in the changelog: the time, and a number that tells equal ones apart.</summary>
+    /// <summary>The suffix of a changelog key: the timestamp, and a sequence number that makes the key unique.</summary>
     private const int WindowBytes = sizeof(long) + sizeof(int);
 
     private readonly SerdeBytes<TKey> _keys = new(keys, changelog?.Topic ?? name, isKey: true);
@@ -17,7 +17,7 @@ internal sealed class JoinWindowStore<TKey, TValue>(
 
     public string Name => name;
 
-    /// <param name="value">None is only told to the changelog, as Kafka Streams does: it has no partner.</param>
+    /// <param name="value">A missing value is written only to the changelog, as in Kafka Streams, because it never joins.</param>
     public void Add(TKey key, in Maybe<TValue> value, long timestampMs)
     {
         using var keyBytes = _keys.Write(key);
@@ -29,7 +29,7 @@ internal sealed class JoinWindowStore<TKey, TValue>(
             Entries.Add(keyBytes.Span, timestampMs, entry);
         }
 
-        // A changelog is cut from its beginning: an older change would stay for good behind a record of the far future.
+        // Do not log expired records: a changelog is purged from its start, so they would stay forever after a record with a far-future timestamp.
         if (Changelog is not null && timestampMs >= FirstLoggedMs)
         {
             _number = (_number + 1) & int.MaxValue;

@@ -6,7 +6,7 @@ namespace Milena.Streams;
 internal interface IKeptStore : IManagedStore
 {
     /// <summary>
-    /// Says how it writes and keeps its entries: it loads only what a store with the same text has saved. Null where it cannot be kept.
+    /// Identifies the store's saved format. A store loads only what a store with the same string has saved. Null if it cannot be saved.
     /// </summary>
     string? Shape { get; }
 

@@ -4,8 +4,9 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>A value with its time for each key.</summary>
-internal class KeyValueStore<TKey, TValue>(string name, ByteMap entries, ISerde<TKey> keys, ISerde<TValue> values, TaskContext context, Changelog? changelog)
+/// <summary>Stores a value and its timestamp for each key.</summary>
+internal class KeyValueStore<TKey, TValue>(
+    string name, ByteMap entries, ISerde<TKey> keys, ISerde<TValue> values, TaskContext context, Changelog? changelog)
     : IKeyValueStore<TKey, TValue>, IKeptStore
 {
     private protected const int TimeBytes = RoomyBytes.Room;
@@ -48,7 +49,8 @@ internal class KeyValueStore<TKey, TValue>(string name, ByteMap entries, ISerde<
         return result;
     }
 
-    public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs) => RestoreEntry(key, value is null ? null : Stamp(value, timestampMs), timestampMs);
+    public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs) =>
+        RestoreEntry(key, value is null ? null : Stamp(value, timestampMs), timestampMs);
 
     public void RestoreRoomy(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
     {
@@ -85,7 +87,8 @@ internal class KeyValueStore<TKey, TValue>(string name, ByteMap entries, ISerde<
     private protected virtual void Log(Changelog changelog, ReadOnlyMemory<byte> key, byte[]? entry, long timestampMs, PutResult result) =>
         changelog.Write(key, entry?.AsMemory(TimeBytes), timestampMs, isKept: true);
 
-    private protected Stamped<TValue> Read(byte[] entry) => new(new Maybe<TValue>(_values.Read(entry.AsSpan(TimeBytes))), BinaryPrimitives.ReadInt64BigEndian(entry));
+    private protected Stamped<TValue> Read(byte[] entry) =>
+        new(new Maybe<TValue>(_values.Read(entry.AsSpan(TimeBytes))), BinaryPrimitives.ReadInt64BigEndian(entry));
 
     bool IReadOnlyKeyValueStore<TKey, TValue>.TryGet(TKey key, [MaybeNullWhen(false)] out TValue value)
     {
@@ -107,7 +110,7 @@ internal class KeyValueStore<TKey, TValue>(string name, ByteMap entries, ISerde<
 
     void IKeyValueStore<TKey, TValue>.Delete(TKey key) => Put(key, default, NowMs);
 
-    /// <summary>Processors' entries have the time of the record in hand.</summary>
+    /// <summary>Processors' entries have the time of the current record.</summary>
     private long NowMs => context.RecordTimeMs;
 
     private static byte[] Stamp(ReadOnlySpan<byte> value, long timestampMs)

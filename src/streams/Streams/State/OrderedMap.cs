@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>A map in memory whose entries lie in the order of their keys' bytes, for stores that look at the first ones or at those that begin alike.</summary>
+/// <summary>A map in memory, sorted by key bytes, for stores that scan from the first key or by prefix.</summary>
 internal sealed class OrderedMap : ByteMap
 {
     private readonly SortedSet<Entry> _entries = new(Comparer<Entry>.Create(static (one, other) => one.Key.AsSpan().SequenceCompareTo(other.Key)));
@@ -57,7 +57,7 @@ internal sealed class OrderedMap : ByteMap
         }
     }
 
-    /// <summary>The entries in order, one by one. Only the writer may call this, and writes nothing until it has seen enough.</summary>
+    /// <summary>Enumerates the entries lazily, in order. Only the writer may call this, and it must not write during the enumeration.</summary>
     public IEnumerable<KeyValuePair<byte[], byte[]>> Walk() => _entries.Select(Pair);
 
     public override void Close()

@@ -8,8 +8,8 @@ namespace Milena.Streams;
 
 /// <summary>Records that wait, by their time.</summary>
 /// <remarks>
-/// The format is that of Kafka Streams. The key: 0, the time as a 64-bit number, the record's key, a number that tells equal ones apart. The value: what
-/// <see cref="Write(in Record{TKey, TValue}, ValueTuple{TopicPartition, long}?)"/> says.
+/// The format is that of Kafka Streams. The key: 0, the time as a 64-bit number, the record's key, a number that makes the key unique. The value:
+/// what <see cref="Write(in Record{TKey, TValue}, ValueTuple{TopicPartition, long}?)"/> says.
 /// </remarks>
 internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog) : IManagedStore
 {
@@ -25,7 +25,7 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
     /// <summary>The latest time of all records that came.</summary>
     public long LatestMs { get; private set; } = -1;
 
-    /// <returns>False where the record is so late that it need not wait.</returns>
+    /// <returns>False if the record is so late that it need not wait.</returns>
     public bool Add(in Record<TKey, TValue> record, (TopicPartition Partition, long Offset)? source, long graceMs)
     {
         if (record.TimestampMs < LatestMs - graceMs)
@@ -86,8 +86,8 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
     public void Close() => _entries.Close();
 
     /// <summary>
-    /// Time and offset as 64-bit numbers, topic, partition, number of headers, each header's name and value; then three values, of which only the last is there; then eight bytes that
-    /// mean nothing here. Texts and bytes have their length before them, -1 where there are none.
+    /// Serializes the timestamp and offset (64 bits each), topic, partition, header count, and each header's name and value. Three values follow, of
+    /// which only the last is present, and then eight unused bytes. Strings and byte arrays have a length prefix, which is -1 for null.
     /// </summary>
     private byte[] Write(in Record<TKey, TValue> record, (TopicPartition Partition, long Offset)? source)
     {
@@ -166,6 +166,6 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
 }
 
 /// <summary>A record that waits.</summary>
-/// <param name="Entry">By which it is taken away.</param>
+/// <param name="Entry">The key by which it is removed from the buffer.</param>
 /// <param name="Source">Where it comes from.</param>
 internal readonly record struct Buffered<TKey, TValue>(byte[] Entry, Record<TKey, TValue> Record, (TopicPartition Partition, long Offset)? Source);

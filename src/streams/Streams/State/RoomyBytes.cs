@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Reads values of changelogs with room before them, where a store writes the time of the entry without copying the value again.</summary>
+/// <summary>Reads changelog values with free bytes in front, so that a store can add the entry's timestamp without copying the value again.</summary>
 internal sealed class RoomyBytes : ISerde<byte[]>
 {
     public const int Room = sizeof(long);

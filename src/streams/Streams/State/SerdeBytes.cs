@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Turns values into bytes and back where a step cannot wait: in state stores, and between a topic and its first step.</summary>
+/// <summary>Serializes and deserializes synchronously, for code that cannot await: state stores, and the input of a source.</summary>
 /// <remarks>A serde that has to fetch a schema first is waited for. That happens once for each schema.</remarks>
 internal sealed class SerdeBytes<T>(ISerde<T> serde, string topic, bool isKey)
 {
@@ -13,7 +13,7 @@ internal sealed class SerdeBytes<T>(ISerde<T> serde, string topic, bool isKey)
     /// <summary>The bytes belong to the caller until the result is disposed.</summary>
     public Written Write(T value)
     {
-        // Readers of other threads may come meanwhile: they make a buffer of their own.
+        // Take the buffer out of its field while it is in use. Concurrent readers on other threads then create their own.
         var writer = Interlocked.Exchange(ref _writer, null) ?? new ArrayBufferWriter<byte>(64);
         writer.ResetWrittenCount();
         WriteTo(value, writer);

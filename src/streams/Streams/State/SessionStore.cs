@@ -4,7 +4,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>A value for each key and session. Safe to read beside the task that writes.</summary>
+/// <summary>A value for each key and session. Safe to read while the task writes.</summary>
 public interface IReadOnlySessionStore<TKey, TValue> : IStateStore
 {
     /// <param name="session">From its first record to its last.</param>
@@ -15,13 +15,15 @@ public interface IReadOnlySessionStore<TKey, TValue> : IStateStore
 }
 
 /// <summary>A value for each key and session.</summary>
-/// <remarks>Sessions of a key never overlap, so that each has an end of its own: entries are found by it, and hold the beginning in front of the value.</remarks>
+/// <remarks>
+/// A key's sessions never overlap, so their ends are unique. Entries are therefore indexed by the end, and store the start in front of the value.
+/// </remarks>
 internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
     : ExpiringStore(entries, changelog), IReadOnlySessionStore<TKey, TValue>, IKeptStore
 {
     private const int TimeBytes = sizeof(long);
 
-    /// <summary>Behind the key in the changelog: the end of the session, and its beginning.</summary>
+    /// <summary>The suffix of a changelog key: the end of the session, and its beginning.</summary>
     private const int WindowBytes = 2 * TimeBytes;
 
     private readonly SerdeBytes<TKey> _keys = new(keys, changelog?.Topic ?? name, isKey: true);
@@ -46,9 +48,10 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
     /// <summary>All sessions that end between two times, both included: by their ends, their beginnings and the bytes of their keys.</summary>
     public IEnumerable<(Windowed<TKey> Key, Maybe<TValue> Value)> FetchAll(long fromMs, long toMs) =>
         Entries.FetchAll(fromMs, toMs).OrderBy(entry => entry.StartMs).ThenBy(entry => StartOf(entry.Value))
-            .Select(entry => (new Windowed<TKey>(_keys.Read(entry.Key), new Window(StartOf(entry.Value), entry.StartMs)), new Maybe<TValue>(Read(entry.Value))));
+            .Select(entry =>
+                (new Windowed<TKey>(_keys.Read(entry.Key), new Window(StartOf(entry.Value), entry.StartMs)), new Maybe<TValue>(Read(entry.Value))));
 
-    /// <param name="value">None takes the session away.</param>
+    /// <param name="value">None removes the session.</param>
     public void Put(TKey key, Window session, in Maybe<TValue> value, long timestampMs)
     {
         using var keyBytes = _keys.Write(key);
@@ -66,7 +69,7 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
             keyBytes.Span.CopyTo(sessionKey);
             BinaryPrimitives.WriteInt64BigEndian(sessionKey.AsSpan(keyBytes.Span.Length), session.EndMs);
             BinaryPrimitives.WriteInt64BigEndian(sessionKey.AsSpan(keyBytes.Span.Length + TimeBytes), session.StartMs);
-            // The changelog is cut by the times of its records, and a session is kept by its end.
+            // Use at least the session's end as the timestamp: the changelog is purged by record timestamps, and a session expires by its end.
             Changelog.Write(sessionKey, entry?.AsMemory(TimeBytes), Math.Max(timestampMs, session.EndMs));
         }
     }
@@ -75,7 +78,7 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
     {
         var keyBytes = key[..^WindowBytes];
         var (end, start) = (BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]), BinaryPrimitives.ReadInt64BigEndian(key[^TimeBytes..]));
-        // A session that has grown backwards has the same end as the one that went.
+        // Apply a deletion only if the start matches too: a session that has grown backwards has the same end as the deleted one.
         if (value is not null || (Entries.Get(keyBytes, end) is { } found && StartOf(found) == start))
         {
             Entries.Put(keyBytes, end, value is null ? null : EntryOf(start, value));

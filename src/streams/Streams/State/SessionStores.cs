@@ -6,15 +6,18 @@ namespace Milena.Streams;
 internal static class SessionStores
 {
     /// <exception cref="ArgumentException">Sessions would be gone before they are closed.</exception>
-    public static StoreDefinition Describe<TKey, TValue>(string name, SessionWindows windows, ISerde<TKey> keys, ISerde<TValue> values, Materialized<TKey, TValue>? options, EmitStrategy emit)
+    public static StoreDefinition Describe<TKey, TValue>(
+        string name, SessionWindows windows, ISerde<TKey> keys, ISerde<TValue> values, Materialized<TKey, TValue>? options, EmitStrategy emit)
     {
         var retention = options?.Retention ?? windows.ClosesAfter;
         if (retention < windows.ClosesAfter)
         {
-            throw new ArgumentException($"The store {name} keeps sessions for {retention}, and they take records for {windows.ClosesAfter}: their gap and the time for late records.", nameof(options));
+            throw new ArgumentException(
+                $"The store {name} keeps sessions for {retention}, and they take records for {windows.ClosesAfter}: "
+                    + "their gap and the time for late records.", nameof(options));
         }
 
-        // The end of a session is part of it: a session takes records until so much time has passed, and a millisecond more.
+        // Add a millisecond, because a session's end is inclusive: it still accepts records at the last millisecond of the retention.
         var kept = Milliseconds.Add(Milliseconds.Of(retention), 1);
         return new StoreDefinition<SessionStore<TKey, TValue>>(
             name,

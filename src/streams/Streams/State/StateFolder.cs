@@ -2,16 +2,16 @@ using System.IO.Hashing;
 
 namespace Milena.Streams;
 
-/// <summary>What a store held, as its changelog says it.</summary>
-/// <param name="TopicId">That of the changelog: another topic of its name has other records.</param>
-/// <param name="Offset">The store holds what lies before it.</param>
+/// <summary>The changelog position that a saved store corresponds to.</summary>
+/// <param name="TopicId">The changelog's topic id. A recreated topic with the same name has other records.</param>
+/// <param name="Offset">The store contains all changes below this offset.</param>
 /// <param name="At">A time at which the changelog ended there.</param>
 internal sealed record KeptPosition(Guid TopicId, long Offset, DateTimeOffset At);
 
-/// <summary>The folder in which the stores of one application lie while no task has them. Several processes may share it.</summary>
+/// <summary>The folder for the saved stores of one application that no task is using. Several processes may share it.</summary>
 /// <remarks>
-/// A store is a folder that appears whole, by a rename, and is taken by a rename before it is read: what a task works with is never found after
-/// a crash. Nothing is flushed. A checksum tells of a power cut.
+/// Each store is a folder that is published by a rename, and claimed by a rename before it is read. So state that was in use is never found after a
+/// crash. Nothing is synced; a checksum detects damage from a power cut.
 /// </remarks>
 internal sealed class StateFolder(string directory, string applicationId)
 {
@@ -36,7 +36,8 @@ internal sealed class StateFolder(string directory, string applicationId)
         var folder = Directory.CreateDirectory(Temporary()).FullName;
         try
         {
-            // The file is smaller than the heap. Others need the disk too, such as the broker of a node that runs SQL.
+            // Require twice the heap size to be free: the file is smaller than the heap, and others need the disk too, such as a
+            // broker on the same node.
             if (new DriveInfo(folder).AvailableFreeSpace < 2 * GC.GetTotalMemory(forceFullCollection: false))
             {
                 throw new IOException($"The disk of {_path} has little room.");
@@ -62,9 +63,9 @@ internal sealed class StateFolder(string directory, string applicationId)
         }
     }
 
-    /// <summary>Takes away what lies there of a store, and fills the store with it if it fits.</summary>
+    /// <summary>Removes a store's saved state from the folder, and loads it if its position is usable.</summary>
     /// <param name="fits">Decides by the position. The store is emptied only after that.</param>
-    /// <returns>Null where the store is as it was.</returns>
+    /// <returns>Null if the store was left unchanged.</returns>
     /// <exception cref="Exception">The files are damaged. The store may hold a part of them.</exception>
     public async Task<KeptPosition?> TakeAsync(IKeptStore store, int partition, Func<KeptPosition, Task<bool>> fits)
     {

@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>What the stores of one instance may hold in memory together, and the disk for what is more.</summary>
+/// <summary>The memory budget that all stores of one instance share, and the disk for state that exceeds it.</summary>
 internal sealed class StateMemory(IStateDisk? disk, long maxBytes)
 {
     private long _bytes;
@@ -8,12 +8,12 @@ internal sealed class StateMemory(IStateDisk? disk, long maxBytes)
     /// <summary>Whether stores have to write something to the disk.</summary>
     public bool IsFull => Volatile.Read(ref _bytes) > maxBytes;
 
-    /// <summary>A store with less gains nothing by it.</summary>
+    /// <summary>The smallest amount of memory that is worth writing to disk.</summary>
     public long WorthWriting => maxBytes / 32;
 
     public void Add(long bytes) => Interlocked.Add(ref _bytes, bytes);
 
-    /// <param name="kept">The files to go on with; null for an empty map.</param>
+    /// <param name="kept">The files to continue with; null for an empty map.</param>
     public IDiskMap OpenDisk(string name, string? kept = null) => GuardedDisk.Open(disk!, name, kept);
 
     public ByteMap CreateMap(string name) => disk is null ? new MemoryMap() : new GrowingMap(name, this);

@@ -5,13 +5,13 @@ internal abstract class StoreDefinition(string name)
 {
     public string Name => name;
 
-    /// <summary>Whether a topic keeps what the store holds.</summary>
+    /// <summary>Whether the store has a changelog topic.</summary>
     public bool IsLogged { get; init; } = true;
 
     /// <summary>Whether each instance of the application has all of it.</summary>
     public bool IsGlobal { get; init; }
 
-    /// <summary>How long entries are kept; null for good.</summary>
+    /// <summary>How long entries are kept; null for ever.</summary>
     public TimeSpan? Retention { get; init; }
 
     /// <summary>For a table with windows: how long after its end a window is closed.</summary>
@@ -20,13 +20,15 @@ internal abstract class StoreDefinition(string name)
     /// <summary>For the buffer of a table: whether its changes wait until their windows close.</summary>
     public bool AwaitsWindows { get; init; }
 
-    /// <summary>Whether its step closes something as the times of records pass.</summary>
+    /// <summary>Whether its step closes windows or expires entries as stream time advances.</summary>
     public bool FollowsTime => Retention is not null || ClosesAfter is not null || AwaitsWindows;
 
-    /// <summary>Settings of that topic, besides those that follow from the kind of store.</summary>
+    /// <summary>Settings of the changelog topic, besides those that follow from the kind of store.</summary>
     public IReadOnlyDictionary<string, string> TopicSettings { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>Whether the application deletes what the store has let go of from that topic. Its settings may leave that to the brokers.</summary>
+    /// <summary>
+    /// Whether the application deletes expired entries from the changelog. The topic settings may leave that to the brokers instead.
+    /// </summary>
     public bool IsPurged => IsLogged && Retention is not null && !TopicSettings.ContainsKey("retention.ms")
         && TopicSettings.GetValueOrDefault("cleanup.policy", "delete").Contains("delete", StringComparison.Ordinal);
 

@@ -6,33 +6,43 @@ namespace Milena.Streams;
 /// <summary>Describes the stores of tables.</summary>
 internal static class Stores
 {
-    public static StoreDefinition KeyValue<TKey, TValue>(string name, ISerde<TKey> keys, ISerde<TValue> values, Materialized<TKey, TValue>? options, bool isGlobal = false) =>
+    public static StoreDefinition KeyValue<TKey, TValue>(
+        string name, ISerde<TKey> keys, ISerde<TValue> values, Materialized<TKey, TValue>? options, bool isGlobal = false) =>
         new StoreDefinition<KeyValueStore<TKey, TValue>>(
             name,
             (store, context, changelog) => options?.History is { } history
-                ? new VersionedStore<TKey, TValue>(store, new MemoryMap(), history, options.Keys ?? keys, options.Values ?? values, context, changelog)
-                : new KeyValueStore<TKey, TValue>(store, context.Memory.CreateMap($"{store}-{context.Id}"), options?.Keys ?? keys, options?.Values ?? values, context, changelog))
+                ? new VersionedStore<TKey, TValue>(
+                    store, new MemoryMap(), history, options.Keys ?? keys, options.Values ?? values, context, changelog)
+                : new KeyValueStore<TKey, TValue>(
+                    store, context.Memory.CreateMap($"{store}-{context.Id}"), options?.Keys ?? keys, options?.Values ?? values, context, changelog))
         {
             IsGlobal = isGlobal,
             IsLogged = options?.IsLogged ?? true,
-            TopicSettings = options?.History is { } kept ? KeepHistory(options.TopicSettings, kept) : options?.TopicSettings ?? new Dictionary<string, string>(),
+            TopicSettings = options?.History is { } kept
+                ? KeepHistory(options.TopicSettings, kept)
+                : options?.TopicSettings ?? new Dictionary<string, string>(),
         };
 
     /// <exception cref="ArgumentException">Windows would be gone before they are closed.</exception>
-    public static StoreDefinition Windows<TKey, TValue>(string name, Windows windows, ISerde<TKey> keys, ISerde<TValue> values, Materialized<TKey, TValue>? options, EmitStrategy emit = EmitStrategy.OnWindowUpdate)
+    public static StoreDefinition Windows<TKey, TValue>(
+        string name, Windows windows, ISerde<TKey> keys, ISerde<TValue> values, Materialized<TKey, TValue>? options,
+        EmitStrategy emit = EmitStrategy.OnWindowUpdate)
     {
         var least = windows.LeastRetention;
         var retention = options?.Retention ?? least;
         if (retention < least)
         {
-            throw new ArgumentException($"The store {name} keeps windows for {retention}, and they are needed for {least}: their size and the time for late records.", nameof(options));
+            throw new ArgumentException(
+                $"The store {name} keeps windows for {retention}, and they are needed for {least}: their size and the time for late records.",
+                nameof(options));
         }
 
         return new StoreDefinition<WindowStore<TKey, TValue>>(
             name,
             (store, context, changelog) => new WindowStore<TKey, TValue>(
                 store,
-                context.Memory.CreateWindows($"{store}-{context.Id}", Milliseconds.Of(retention), isOrderedByTime: emit == EmitStrategy.OnWindowClose),
+                context.Memory.CreateWindows(
+                    $"{store}-{context.Id}", Milliseconds.Of(retention), isOrderedByTime: emit == EmitStrategy.OnWindowClose),
                 windows.Length,
                 options?.Keys ?? keys,
                 options?.Values ?? values,

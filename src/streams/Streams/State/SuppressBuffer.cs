@@ -3,8 +3,9 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Changes of a table that wait to be told: the last one of each key.</summary>
-internal sealed class SuppressBuffer<TKey, TValue>(string name, BufferEntries entries, ISerde<TKey> keys, ISerde<TValue> values, TaskContext context, Changelog? changelog) : IManagedStore
+/// <summary>A table's updates that wait to be emitted: the last one of each key.</summary>
+internal sealed class SuppressBuffer<TKey, TValue>(
+    string name, BufferEntries entries, ISerde<TKey> keys, ISerde<TValue> values, TaskContext context, Changelog? changelog) : IManagedStore
 {
     private readonly SerdeBytes<TKey> _keys = new(keys, changelog?.Topic ?? name, isKey: true);
     private readonly SerdeBytes<TValue> _values = new(values, changelog?.Topic ?? name, isKey: false);
@@ -18,10 +19,10 @@ internal sealed class SuppressBuffer<TKey, TValue>(string name, BufferEntries en
 
     public long SizeBytes => entries.SizeBytes;
 
-    /// <summary>The time of the entry that leaves next; null where none waits.</summary>
+    /// <summary>The time of the entry that leaves next; null if none waits.</summary>
     public long? FirstTimeMs => entries.First?.TimeMs;
 
-    /// <param name="timeMs">By which the entry leaves. One that waits already keeps its own.</param>
+    /// <param name="timeMs">The time that decides when the entry is emitted. An entry that is already buffered keeps its time.</param>
     public void Put(long timeMs, in Record<TKey, Change<TValue>> record)
     {
         using var keyBytes = _keys.Write(record.Key);
@@ -39,7 +40,8 @@ internal sealed class SuppressBuffer<TKey, TValue>(string name, BufferEntries en
         var (_, key, value) = entries.First ?? throw new InvalidOperationException("Nothing waits.");
         var change = BufferedChange.Read(value, out _);
         return (new Record<TKey, Change<TValue>>(
-            new Maybe<TKey>(_keys.Read(key)), new Maybe<Change<TValue>>(new Change<TValue>(Read(change.New), Read(change.Old))), change.TimestampMs, change.Headers), change.Source);
+            new Maybe<TKey>(_keys.Read(key)), new Maybe<Change<TValue>>(new Change<TValue>(Read(change.New), Read(change.Old))), change.TimestampMs,
+            change.Headers), change.Source);
     }
 
     public void RemoveFirst()
@@ -51,8 +53,8 @@ internal sealed class SuppressBuffer<TKey, TValue>(string name, BufferEntries en
         }
     }
 
-    /// <summary>What was told last of a key whose change waits.</summary>
-    /// <returns>False where none waits.</returns>
+    /// <summary>The value that was last emitted for a key with a buffered update.</summary>
+    /// <returns>False if none waits.</returns>
     public bool TryGetPrior(TKey key, out Maybe<TValue> prior)
     {
         using var bytes = _keys.Write(key);
@@ -61,7 +63,7 @@ internal sealed class SuppressBuffer<TKey, TValue>(string name, BufferEntries en
         return waiting is not null;
     }
 
-    /// <summary>Writes what has changed to the changelog. What came and went since the last call shows as gone.</summary>
+    /// <summary>Writes the changes to the changelog. An entry that was added and removed since the last call is written as a tombstone.</summary>
     public void Log()
     {
         if (changelog is null || _changed.Count == 0)

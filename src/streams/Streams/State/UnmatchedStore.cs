@@ -3,10 +3,10 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Records of a join of streams that have no partner yet, until none can come any more.</summary>
+/// <summary>Holds the records of a stream join that have no partner yet, until their window closes.</summary>
 /// <remarks>
-/// The format is that of Kafka Streams. The key: the time as a 64-bit number, 1 for the side on which the join was called and 0 for the other, the record's key.
-/// The value is a list: 1, how many there are, and for each its length with the byte that follows, the side again, the record's value.
+/// The format is that of Kafka Streams. The key: the time as a 64-bit number, 1 for the side on which the join was called and 0 for the other, the
+/// record's key. The value is a list: 1, how many there are, and for each its length with the byte that follows, the side again, the record's value.
 /// </remarks>
 internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Changelog? changelog) : IManagedStore
 {
@@ -21,7 +21,7 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
     /// <summary>The latest time of both sides.</summary>
     public long LatestMs { get; set; } = -1;
 
-    /// <summary>While records of this time may find a partner, nothing is to be looked for.</summary>
+    /// <summary>No search for closed records is needed while records with this timestamp can still find a partner.</summary>
     public long NextMs { get; private set; } = long.MaxValue;
 
     public void Add(TKey key, long timestampMs, bool isThis, ReadOnlySpan<byte> value, long recordTimeMs)
@@ -55,12 +55,12 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
         changelog?.Write(entry, null, recordTimeMs);
     }
 
-    /// <summary>The records that no partner can come for any more.</summary>
+    /// <summary>The records that can no longer get a partner.</summary>
     /// <param name="thisMs">How long after a record's time one may come, for the side on which the join was called.</param>
     /// <param name="otherMs">As <paramref name="thisMs"/>, for the other side.</param>
     /// <remarks>
-    /// The next search comes when the last record that was looked at has no hope left, as in Kafka Streams. So results come in its order, and a record is looked at about twice,
-    /// however many wait.
+    /// As in Kafka Streams, the next search happens when the window of the last examined record has closed. So results have the same order as there,
+    /// and each record is examined about twice, however many wait.
     /// </remarks>
     public IReadOnlyList<Unmatched<TKey>> FindClosed(long nowMs, long thisMs, long otherMs)
     {
@@ -82,7 +82,7 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
                 isOtherOpen |= !isThis;
                 if (isThisOpen && isOtherOpen && BinaryPrimitives.ReadInt32BigEndian(list.AsSpan(1)) > 1)
                 {
-                    // Kafka Streams looks at one value after the other, and ends at the second.
+                    // Stop here as Kafka Streams does: it iterates over single values, and stops at the second value of this list.
                     break;
                 }
 
@@ -135,5 +135,5 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
 }
 
 /// <summary>Records of one key, time and side that stay without a partner.</summary>
-/// <param name="Entry">By which they are taken away.</param>
+/// <param name="Entry">The key by which they are removed from the store.</param>
 internal sealed record Unmatched<TKey>(byte[] Entry, TKey Key, long TimestampMs, bool IsThis, IReadOnlyList<byte[]> Values);

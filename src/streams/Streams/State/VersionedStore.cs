@@ -4,7 +4,8 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>The values of each key over time. Besides the latest, it knows those of its history.</summary>
-internal sealed class VersionedStore<TKey, TValue>(string name, ByteMap latest, TimeSpan history, ISerde<TKey> keys, ISerde<TValue> values, TaskContext context, Changelog? changelog)
+internal sealed class VersionedStore<TKey, TValue>(
+    string name, ByteMap latest, TimeSpan history, ISerde<TKey> keys, ISerde<TValue> values, TaskContext context, Changelog? changelog)
     : KeyValueStore<TKey, TValue>(name, latest, keys, values, context, changelog), IVersionedKeyValueStore<TKey, TValue>
 {
     private readonly Versions _versions = new((long)history.TotalMilliseconds);
@@ -23,7 +24,8 @@ internal sealed class VersionedStore<TKey, TValue>(string name, ByteMap latest, 
         base.Close();
     }
 
-    void IVersionedKeyValueStore<TKey, TValue>.Put(TKey key, TValue value, DateTimeOffset timestamp) => Put(key, Maybe.Of(value), timestamp.ToUnixTimeMilliseconds());
+    void IVersionedKeyValueStore<TKey, TValue>.Put(TKey key, TValue value, DateTimeOffset timestamp) => Put(
+        key, Maybe.Of(value), timestamp.ToUnixTimeMilliseconds());
 
     void IVersionedKeyValueStore<TKey, TValue>.Delete(TKey key, DateTimeOffset timestamp) => Put(key, default, timestamp.ToUnixTimeMilliseconds());
 
@@ -34,9 +36,11 @@ internal sealed class VersionedStore<TKey, TValue>(string name, ByteMap latest, 
         return found.Has;
     }
 
-    private protected override PutResult PutEntry(ReadOnlySpan<byte> key, byte[]? entry, long timestampMs) => PutEntry(key, entry, timestampMs, isRestored: false);
+    private protected override PutResult PutEntry(ReadOnlySpan<byte> key, byte[]? entry, long timestampMs) =>
+        PutEntry(key, entry, timestampMs, isRestored: false);
 
-    private protected override void RestoreEntry(ReadOnlySpan<byte> key, byte[]? entry, long timestampMs) => PutEntry(key, entry, timestampMs, isRestored: true);
+    private protected override void RestoreEntry(ReadOnlySpan<byte> key, byte[]? entry, long timestampMs) =>
+        PutEntry(key, entry, timestampMs, isRestored: true);
 
     private PutResult PutEntry(ReadOnlySpan<byte> key, byte[]? entry, long timestampMs, bool isRestored)
     {
@@ -50,7 +54,7 @@ internal sealed class VersionedStore<TKey, TValue>(string name, ByteMap latest, 
         changelog.WriteEach(key, entry?.AsMemory(TimeBytes), timestampMs);
         if (result != PutResult.Latest)
         {
-            // Compaction leaves the last record of a key in the end, which has to be the latest value.
+            // Write the latest value again afterwards, because compaction keeps only a key's last record.
             var (fromMs, latest) = _versions.LatestOf(key.Span);
             changelog.WriteLast(key.Span, latest?.AsMemory(TimeBytes), fromMs);
         }

@@ -6,21 +6,23 @@ internal enum PutResult
     /// <summary>It is the key's value now.</summary>
     Latest,
 
-    /// <summary>A later one is known: the entry is part of the history alone.</summary>
+    /// <summary>The key has a later value, so the entry only becomes part of the history.</summary>
     Older,
 
     /// <summary>It is older than the history, and left out.</summary>
     Refused,
 }
 
-/// <summary>Entries by key and the time from which they hold, for one writer and any number of readers. Each holds until the next one of its key.</summary>
+/// <summary>
+/// Entries by key and the time from which they hold, for one writer and any number of readers. Each holds until the next one of its key.
+/// </summary>
 /// <param name="historyMs">How far back from the latest time of all keys it reaches.</param>
 internal sealed class Versions(long historyMs)
 {
     private readonly Dictionary<byte[], List<(long FromMs, byte[]? Entry)>> _byKey = new(ByteKeys.Instance);
     private readonly Lock _lock = new();
 
-    /// <summary>Keys of which a changelog has told nothing yet but what was before the history then.</summary>
+    /// <summary>Keys for which the restore has so far seen only records that were older than the history.</summary>
     private readonly HashSet<byte[]> _doubtful = new(ByteKeys.Instance);
     private long _latestMs = -1;
     private long _sweptMs = -1;
@@ -28,7 +30,10 @@ internal sealed class Versions(long historyMs)
     private long FirstMs => _latestMs - historyMs;
 
     /// <param name="entry">Null says that the key has no value from then on.</param>
-    /// <param name="isRestored">Whether a changelog gives it. The latest value of a key may be older than the history, and stand there behind later times of other keys.</param>
+    /// <param name="isRestored">
+    /// Whether the entry comes from the changelog. There, a key's latest value may be older than the history, and follow later
+    /// timestamps of other keys.
+    /// </param>
     public PutResult Put(ReadOnlySpan<byte> key, byte[]? entry, long fromMs, bool isRestored = false)
     {
         lock (_lock)
@@ -36,13 +41,14 @@ internal sealed class Versions(long historyMs)
             var byKey = _byKey.GetAlternateLookup<ReadOnlySpan<byte>>();
             if (fromMs < FirstMs)
             {
-                // What was refused stands in the changelog too, and the latest value only behind it where the task came to its next commit.
+                // Refused entries are in the changelog too, and the latest value follows them only if the task reached its next commit. So do not let
+                // them replace a known value.
                 if (!isRestored || (byKey.ContainsKey(key) && !_doubtful.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(key)))
                 {
                     return PutResult.Refused;
                 }
 
-                // Compaction may have taken the value that was taken then. Of what is left, the last one counts.
+                // Compaction may have removed the value that was originally accepted. Of the remaining records, the last one counts.
                 _doubtful.GetAlternateLookup<ReadOnlySpan<byte>>().Add(key);
                 byKey[key] = [(fromMs, entry)];
                 return PutResult.Latest;
@@ -76,7 +82,7 @@ internal sealed class Versions(long historyMs)
         }
     }
 
-    /// <summary>The entry that held at a time; null where there was none, or the time is before the history and a later one is known.</summary>
+    /// <summary>The entry that held at a time; null if there was none, or the time is before the history and a later one is known.</summary>
     public byte[]? Find(ReadOnlySpan<byte> key, long atMs)
     {
         lock (_lock)
@@ -91,7 +97,7 @@ internal sealed class Versions(long historyMs)
         }
     }
 
-    /// <summary>The last entry of a key and the time from which it holds; where nothing is known, that there is none since the history began.</summary>
+    /// <summary>A key's last entry and the time from which it is valid. For an unknown key: no value, since the start of the history.</summary>
     public (long FromMs, byte[]? Entry) LatestOf(ReadOnlySpan<byte> key)
     {
         lock (_lock)
@@ -122,7 +128,7 @@ internal sealed class Versions(long historyMs)
         return index;
     }
 
-    /// <summary>Lets go of versions that ended before the history begins.</summary>
+    /// <summary>Removes versions that ended before the history begins.</summary>
     private void Trim(List<(long FromMs, byte[]? Entry)> versions)
     {
         var ended = 0;

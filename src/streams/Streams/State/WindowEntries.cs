@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>Bytes by a key and the beginning of a window, for one writer and any number of readers. What is older than the retention goes.</summary>
+/// <summary>Values by key and window start, for one writer and any number of readers. Entries older than the retention are removed.</summary>
 internal abstract class WindowEntries(long retentionMs)
 {
     private long _latestMs = -1;
@@ -22,7 +22,7 @@ internal abstract class WindowEntries(long retentionMs)
     /// <summary>What <see cref="FirstMs"/> would be with a later limit.</summary>
     public long FirstAt(long limitMs) => Math.Max(ReachedMs, Math.Min(_latestMs, limitMs)) - retentionMs + 1;
 
-    /// <summary>Keeps what is within the retention of this time, whatever later windows come.</summary>
+    /// <summary>Keeps all entries within the retention of this time, even if later windows are added.</summary>
     public void Limit(long timeMs)
     {
         if (timeMs != _limitMs)
@@ -38,17 +38,17 @@ internal abstract class WindowEntries(long retentionMs)
     public abstract byte[]? Get(ReadOnlySpan<byte> key, long startMs);
 
     /// <summary>The entries keep the array.</summary>
-    /// <param name="value">Null takes the entry away.</param>
-    /// <returns>False where the window is older than the retention.</returns>
+    /// <param name="value">Null removes the entry.</param>
+    /// <returns>False if the window is older than the retention.</returns>
     public abstract bool Put(ReadOnlySpan<byte> key, long startMs, byte[]? value);
 
-    /// <summary>As <see cref="Put"/>, beside what the window has already. An entry that is older than the retention is left out.</summary>
+    /// <summary>Like <see cref="Put"/>, but keeps the window's existing values. An entry that is older than the retention is ignored.</summary>
     public abstract void Add(ReadOnlySpan<byte> key, long startMs, byte[] value);
 
     /// <summary>Windows that begin between two times, both included, the earliest first, as they were at the call.</summary>
     public abstract IReadOnlyList<(long StartMs, byte[] Value)> Fetch(ReadOnlySpan<byte> key, long fromMs, long toMs);
 
-    /// <summary>As above, of all keys; those of one time in the order of their bytes.</summary>
+    /// <summary>The windows of all keys that begin between two times, both included, ordered by time and then by key bytes.</summary>
     public abstract IReadOnlyList<(byte[] Key, long StartMs, byte[] Value)> FetchAll(long fromMs, long toMs);
 
     /// <inheritdoc cref="IKeptStore.Save"/>
@@ -79,7 +79,7 @@ internal abstract class WindowEntries(long retentionMs)
 
     protected abstract void LoadEntries(StateReader reader);
 
-    /// <summary>Hears of a window, and lets go of what is too old now. Called under the lock.</summary>
+    /// <summary>Advances the time to a window's start, and removes expired entries. Called under the lock.</summary>
     /// <returns>False for a window that is too old itself.</returns>
     protected bool Take(long startMs)
     {
@@ -93,7 +93,9 @@ internal abstract class WindowEntries(long retentionMs)
 }
 
 /// <summary>Windows in memory.</summary>
-/// <param name="isOrderedByTime">Keeps an index by time, so that <see cref="FetchAll"/> costs as much as it finds, and not as much as there is.</param>
+/// <param name="isOrderedByTime">
+/// Keeps an index by time, so that the cost of <see cref="FetchAll"/> depends on the size of its result, not of the store.
+/// </param>
 internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = false) : WindowEntries(retentionMs)
 {
     private readonly SortedSet<(long StartMs, byte[]? Key)>? _byTime = isOrderedByTime ? new(WindowOrder.Instance) : null;
@@ -106,7 +108,8 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
     {
         lock (Lock)
         {
-            return startMs >= FirstMs && Find(key) is { } windows && windows.IndexOfWindow(startMs) is >= 0 and var index ? windows[index].Value : null;
+            return startMs >= FirstMs && Find(key) is { } windows
+                && windows.IndexOfWindow(startMs) is >= 0 and var index ? windows[index].Value : null;
         }
     }
 
@@ -187,13 +190,17 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
 
             if (_byTime is not null)
             {
-                return [.. _byTime.GetViewBetween((first, []), (toMs, null)).Select(window => (window.Key!, window.StartMs, ValueOf(window.Key!, window.StartMs)))];
+                return [.. _byTime.GetViewBetween((first, []), (toMs, null))
+                    .Select(window => (window.Key!, window.StartMs, ValueOf(window.Key!, window.StartMs)))];
             }
 
-            found = [.. _byKey.SelectMany(entry => entry.Value.Where(window => window.StartMs >= first && window.StartMs <= toMs).Select(window => (entry.Key, window.StartMs, window.Value)))];
+            found = [.. _byKey.SelectMany(entry => entry.Value.Where(window => window.StartMs >= first && window.StartMs <= toMs).Select(
+                window => (entry.Key, window.StartMs, window.Value)))];
         }
 
-        found.Sort(static (one, other) => one.StartMs != other.StartMs ? one.StartMs.CompareTo(other.StartMs) : one.Key.AsSpan().SequenceCompareTo(other.Key));
+        found.Sort(static (one, other) => one.StartMs != other.StartMs
+            ? one.StartMs.CompareTo(other.StartMs)
+            : one.Key.AsSpan().SequenceCompareTo(other.Key));
         return found;
     }
 
@@ -235,7 +242,7 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
         }
     }
 
-    /// <summary>The array that holds a key already: the index needs no copy.</summary>
+    /// <summary>Returns the key array that the dictionary already holds, so that the index needs no copy.</summary>
     private static byte[] KeyIn(Dictionary<byte[], List<(long StartMs, byte[] Value)>> byKey, ReadOnlySpan<byte> key) =>
         byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var held, out _) ? held : key.ToArray();
 
@@ -245,9 +252,10 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
         return windows[windows.IndexOfWindow(startMs)].Value;
     }
 
-    private List<(long StartMs, byte[] Value)>? Find(ReadOnlySpan<byte> key) => _byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var windows) ? windows : null;
+    private List<(long StartMs, byte[] Value)>? Find(ReadOnlySpan<byte> key) =>
+        _byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var windows) ? windows : null;
 
-    /// <summary>Lets go of what is too old, each time that a quarter of the retention has passed.</summary>
+    /// <summary>Removes what is too old, each time that a quarter of the retention has passed.</summary>
     protected override void LetGo()
     {
         if (ReachedMs - _sweptMs < Math.Max(1, RetentionMs / 4))

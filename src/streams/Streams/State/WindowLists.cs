@@ -5,14 +5,14 @@ internal static class WindowLists
 {
     extension(List<(long StartMs, byte[] Value)> windows)
     {
-        /// <returns>The last one of that time; without any, the complement of where it belongs.</returns>
+        /// <returns>The index of the last entry with this start. If there is none, the bitwise complement of the insertion index.</returns>
         public int IndexOfWindow(long startMs)
         {
             var count = windows.CountUntil(startMs);
             return count > 0 && windows[count - 1].StartMs == startMs ? count - 1 : ~count;
         }
 
-        /// <param name="value">Null takes the window away.</param>
+        /// <param name="value">Null removes the window.</param>
         public void PutWindow(long startMs, byte[]? value)
         {
             var index = windows.IndexOfWindow(startMs);
@@ -54,7 +54,7 @@ internal static class WindowLists
         /// <summary>How many begin at that time or before.</summary>
         private int CountUntil(long startMs)
         {
-            // Most records are of the last window.
+            // Probe the last window first, because most records belong to it.
             var (first, end) = (0, windows.Count);
             for (var next = end - 1; first < end; next = first + ((end - first) / 2))
             {
@@ -66,7 +66,7 @@ internal static class WindowLists
     }
 }
 
-/// <summary>By time, then by the bytes of the keys. Null is behind them all.</summary>
+/// <summary>Orders by time, then by key bytes. A null key sorts last.</summary>
 internal sealed class WindowOrder : IComparer<(long StartMs, byte[]? Key)>
 {
     public static WindowOrder Instance { get; } = new();

@@ -5,12 +5,13 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>A value with its time for each key and window.</summary>
-internal sealed class WindowStore<TKey, TValue>(string name, WindowEntries entries, TimeSpan size, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
+internal sealed class WindowStore<TKey, TValue>(
+    string name, WindowEntries entries, TimeSpan size, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
     : ExpiringStore(entries, changelog), IReadOnlyWindowStore<TKey, TValue>, IKeptStore
 {
     private const int TimeBytes = RoomyBytes.Room;
 
-    /// <summary>Behind the key in the changelog: the window's beginning, and a number that is 0 where a window has one value.</summary>
+    /// <summary>The suffix of a changelog key: the window's beginning, and a number that is 0 where a window has one value.</summary>
     private const int WindowBytes = sizeof(long) + sizeof(int);
 
     private readonly SerdeBytes<TKey> _keys = new(keys, changelog?.Topic ?? name, isKey: true);
@@ -24,7 +25,7 @@ internal sealed class WindowStore<TKey, TValue>(string name, WindowEntries entri
         return Entries.Get(bytes.Span, startMs) is { } found ? Read(found) : default;
     }
 
-    /// <param name="value">None takes the window's value away.</param>
+    /// <param name="value">None removes the window's value.</param>
     public void Put(TKey key, long startMs, in Maybe<TValue> value, long timestampMs)
     {
         using var keyBytes = _keys.Write(key);
@@ -77,7 +78,8 @@ internal sealed class WindowStore<TKey, TValue>(string name, WindowEntries entri
     }
 
     IEnumerable<KeyValuePair<DateTimeOffset, TValue>> IReadOnlyWindowStore<TKey, TValue>.Fetch(TKey key, DateTimeOffset from, DateTimeOffset to) =>
-        Fetch(key, from.ToUnixTimeMilliseconds(), to.ToUnixTimeMilliseconds()).Select(one => KeyValuePair.Create(WindowAt(one.StartMs).Start, one.Value.Value));
+        Fetch(key, from.ToUnixTimeMilliseconds(), to.ToUnixTimeMilliseconds())
+            .Select(one => KeyValuePair.Create(WindowAt(one.StartMs).Start, one.Value.Value));
 
     IEnumerable<KeyValuePair<Windowed<TKey>, TValue>> IReadOnlyWindowStore<TKey, TValue>.FetchAll(DateTimeOffset from, DateTimeOffset to) =>
         FetchAll(from.ToUnixTimeMilliseconds(), to.ToUnixTimeMilliseconds()).Select(one => KeyValuePair.Create(one.Key, one.Value.Value));
@@ -92,5 +94,6 @@ internal sealed class WindowStore<TKey, TValue>(string name, WindowEntries entri
 
     private Window WindowAt(long startMs) => new(startMs, Milliseconds.Add(startMs, Milliseconds.Of(size)));
 
-    private Stamped<TValue> Read(byte[] entry) => new(new Maybe<TValue>(_values.Read(entry.AsSpan(TimeBytes))), BinaryPrimitives.ReadInt64BigEndian(entry));
+    private Stamped<TValue> Read(byte[] entry) =>
+        new(new Maybe<TValue>(_values.Read(entry.AsSpan(TimeBytes))), BinaryPrimitives.ReadInt64BigEndian(entry));
 }

@@ -24,7 +24,7 @@ internal sealed class ProcessorDefinition(string name, Func<Node> create) : Node
     public override Node Create(TopicNames names) => create();
 }
 
-/// <summary>Fills a table that each instance of the application has whole.</summary>
+/// <summary>Fills a global table.</summary>
 internal sealed class GlobalTableDefinition(string name, Func<Node> create) : NodeDefinition(name)
 {
     public override Node Create(TopicNames names) => create();
@@ -33,7 +33,7 @@ internal sealed class GlobalTableDefinition(string name, Func<Node> create) : No
 /// <summary>The names of internal topics begin with the application's id, which a topology does not know yet.</summary>
 internal sealed class TopicNames(string applicationId, IReadOnlySet<string> internalTopics)
 {
-    /// <summary>The topics that the application makes for itself, those too of an earlier form of its topology.</summary>
+    /// <summary>Matches the application's internal topics, including those of earlier versions of its topology.</summary>
     private readonly Regex _own = new(
         $@"^{Regex.Escape(applicationId)}-.*-(?:changelog|repartition|(?:subscription-registration|subscription-response|SUBSCRIPTION-REGISTRATION-\d+|SUBSCRIPTION-RESPONSE-\d+)-topic)$");
 
@@ -41,18 +41,21 @@ internal sealed class TopicNames(string applicationId, IReadOnlySet<string> inte
 
     public string ChangelogOf(string store) => $"{applicationId}-{store}-changelog";
 
-    /// <summary>Whether a source with a pattern reads a topic. It never reads one of the application's own: its records would come back as input, without an end.</summary>
+    /// <summary>
+    /// Whether a pattern source reads a topic. It never reads internal topics, because their records would come back as input in an endless loop.
+    /// </summary>
     public bool Matches(Regex pattern, string topic) => pattern.IsMatch(topic) && !_own.IsMatch(topic);
 
-    /// <summary>What <see cref="Matches"/> says, as a part of a longer pattern.</summary>
+    /// <summary>A regular expression that is equivalent to <see cref="Matches"/>, for use inside a longer pattern.</summary>
     public string Embedded(Regex pattern)
     {
         (RegexOptions Option, char Letter)[] letters =
         [
-            (RegexOptions.IgnoreCase, 'i'), (RegexOptions.Multiline, 'm'), (RegexOptions.ExplicitCapture, 'n'), (RegexOptions.Singleline, 's'), (RegexOptions.IgnorePatternWhitespace, 'x'),
+            (RegexOptions.IgnoreCase, 'i'), (RegexOptions.Multiline, 'm'), (RegexOptions.ExplicitCapture, 'n'), (RegexOptions.Singleline, 's'),
+            (RegexOptions.IgnorePatternWhitespace, 'x'),
         ];
         var options = string.Concat(letters.Where(one => pattern.Options.HasFlag(one.Option)).Select(one => one.Letter));
-        // A pattern with white space may end in a comment, which goes on to the end of the line.
+        // With IgnorePatternWhitespace, the pattern may end in a comment, which only a line break ends.
         var end = pattern.Options.HasFlag(RegexOptions.IgnorePatternWhitespace) ? "\n" : "";
         return $"(?!{_own})^.*?(?{options}:{pattern}{end})";
     }
@@ -60,12 +63,13 @@ internal sealed class TopicNames(string applicationId, IReadOnlySet<string> inte
 
 internal abstract class SinkDefinition(string name, string? topic) : NodeDefinition(name)
 {
-    /// <summary>Null where each record names its topic.</summary>
+    /// <summary>Null if each record names its topic.</summary>
     public string? Topic => topic;
 }
 
 internal sealed class SinkDefinition<TKey, TValue>(
-    string name, string? topic, Func<Record<TKey, TValue>, string>? topicOf, ISerde<TKey> keys, ISerde<TValue> values, StreamPartitioner<TKey, TValue>? partitioner) : SinkDefinition(name, topic)
+    string name, string? topic, Func<Record<TKey, TValue>, string>? topicOf, ISerde<TKey> keys, ISerde<TValue> values,
+    StreamPartitioner<TKey, TValue>? partitioner) : SinkDefinition(name, topic)
 {
     public override Node Create(TopicNames names)
     {
@@ -76,7 +80,7 @@ internal sealed class SinkDefinition<TKey, TValue>(
 
 internal abstract class SourceDefinition(string name, IReadOnlyList<string> topics, Regex? pattern) : NodeDefinition(name)
 {
-    /// <summary>Empty where there is a pattern.</summary>
+    /// <summary>Empty if there is a pattern.</summary>
     public IReadOnlyList<string> Topics => topics;
 
     public Regex? Pattern => pattern;
@@ -84,7 +88,7 @@ internal abstract class SourceDefinition(string name, IReadOnlyList<string> topi
     /// <summary>Whether other streams of the same topics may begin here too.</summary>
     public bool IsShared { get; init; }
 
-    /// <summary>Whether it fills a table that each instance has whole. Other sources may read its topic.</summary>
+    /// <summary>Whether it fills a global table. Other sources may then read the same topic.</summary>
     public bool IsGlobal { get; init; }
 
     /// <summary>Whether it reads a topic of the cluster.</summary>
@@ -97,12 +101,14 @@ internal abstract class SourceDefinition(string name, IReadOnlyList<string> topi
 }
 
 internal sealed class SourceDefinition<TKey, TValue>(
-    string name, IReadOnlyList<string> topics, Regex? pattern, ISerde<TKey> keys, ISerde<TValue> values, TimestampExtractor<TKey, TValue>? timestamps) : SourceDefinition(name, topics, pattern)
+    string name, IReadOnlyList<string> topics, Regex? pattern, ISerde<TKey> keys, ISerde<TValue> values,
+    TimestampExtractor<TKey, TValue>? timestamps) : SourceDefinition(name, topics, pattern)
 {
     /// <summary>Whether another source would give the same records.</summary>
     public bool IsAs(SourceDefinition<TKey, TValue> other) =>
         Topics.ToHashSet().SetEquals(other.Topics) && (Pattern?.ToString(), Pattern?.Options) == (other.Pattern?.ToString(), other.Pattern?.Options)
-        && OffsetReset == other.OffsetReset && Equals(Timestamps, other.Timestamps) && (Keys.GetType(), Values.GetType()) == (other.Keys.GetType(), other.Values.GetType());
+        && OffsetReset == other.OffsetReset && Equals(Timestamps, other.Timestamps)
+        && (Keys.GetType(), Values.GetType()) == (other.Keys.GetType(), other.Values.GetType());
 
     private ISerde<TKey> Keys => keys;
 

@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>A topic of the application's own on the way to a window or join. Its records tell which task has written them.</summary>
+/// <summary>An internal topic upstream of a window or join. Its records identify the task that wrote them.</summary>
 /// <param name="Number">Tells it apart from the others of its topology.</param>
 /// <param name="Name">Without the application's id.</param>
 /// <param name="Feeds">The sources whose records reach it.</param>

@@ -6,36 +6,42 @@ namespace Milena.Streams;
 /// <content>Steps that are named and connected by hand.</content>
 public sealed partial class Topology
 {
-    /// <summary>What the steps that were added by hand give to those behind them.</summary>
+    /// <summary>The output key and value types of the steps that were added by hand.</summary>
     private readonly Dictionary<string, (Type Key, Type Value)> _gives = [];
 
     /// <summary>Adds a source of the records of a topic.</summary>
     /// <returns>This topology.</returns>
     /// <exception cref="StreamsException">The name is taken.</exception>
     public Topology AddSource<TKey, TValue>(
-        string name, string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null, OffsetReset? offsetReset = null) =>
+        string name, string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null,
+        OffsetReset? offsetReset = null) =>
         AddSource(name, [topic], keys, values, timestamps, offsetReset);
 
     /// <summary>Adds a source of the records of several topics.</summary>
     /// <inheritdoc cref="AddSource{TKey, TValue}(string, string, ISerde{TKey}, ISerde{TValue}, TimestampExtractor{TKey, TValue}, OffsetReset?)" path="/*[not(self::summary)]"/>
     public Topology AddSource<TKey, TValue>(
-        string name, IReadOnlyList<string> topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null, OffsetReset? offsetReset = null) =>
-        AddSource(name, topics.Count > 0 ? topics : throw new ArgumentException("A source needs a topic.", nameof(topics)), null, keys, values, timestamps, offsetReset);
+        string name, IReadOnlyList<string> topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null,
+        TimestampExtractor<TKey, TValue>? timestamps = null, OffsetReset? offsetReset = null) =>
+        AddSource(name, topics.Count > 0 ? topics : throw new ArgumentException("A source needs a topic.", nameof(topics)), null, keys,
+            values, timestamps, offsetReset);
 
-    /// <summary>Adds a source of the records of all topics whose names match, those too that come later.</summary>
+    /// <summary>Adds a source of the records of all topics whose names match, including topics created later.</summary>
     /// <inheritdoc cref="AddSource{TKey, TValue}(string, string, ISerde{TKey}, ISerde{TValue}, TimestampExtractor{TKey, TValue}, OffsetReset?)" path="/*[not(self::summary)]"/>
     public Topology AddSource<TKey, TValue>(
-        string name, Regex topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null, OffsetReset? offsetReset = null) =>
+        string name, Regex topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null,
+        OffsetReset? offsetReset = null) =>
         AddSource(name, [], topics, keys, values, timestamps, offsetReset);
 
     /// <summary>Adds a processor behind other steps.</summary>
-    /// <param name="create">Makes one for each task.</param>
+    /// <param name="create">Creates one processor for each task.</param>
     /// <param name="parents">The names of sources and processors that give their records to it.</param>
     /// <returns>This topology.</returns>
     /// <exception cref="StreamsException">The name is taken, there is no such parent, or it gives records of other types.</exception>
-    public Topology AddProcessor<TKeyIn, TValueIn, TKeyOut, TValueOut>(string name, Func<Processor<TKeyIn, TValueIn, TKeyOut, TValueOut>> create, params string[] parents)
+    public Topology AddProcessor<TKeyIn, TValueIn, TKeyOut, TValueOut>(
+        string name, Func<Processor<TKeyIn, TValueIn, TKeyOut, TValueOut>> create, params string[] parents)
     {
-        Add(new ProcessorDefinition(name, () => new ProcessorNode<TKeyIn, TValueIn, TKeyOut, TValueOut>(create())), ParentsOf<TKeyIn, TValueIn>(name, parents));
+        Add(new ProcessorDefinition(name, () => new ProcessorNode<TKeyIn, TValueIn, TKeyOut, TValueOut>(create())),
+            ParentsOf<TKeyIn, TValueIn>(name, parents));
         _gives[name] = (typeof(TKeyOut), typeof(TValueOut));
         return this;
     }
@@ -44,10 +50,12 @@ public sealed partial class Topology
     /// <param name="parents">The names of sources and processors that give their records to it.</param>
     /// <inheritdoc cref="AddProcessor{TKeyIn, TValueIn, TKeyOut, TValueOut}" path="/*[self::returns or self::exception]"/>
     public Topology AddSink<TKey, TValue>(
-        string name, string topic, IReadOnlyList<string> parents, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, StreamPartitioner<TKey, TValue>? partitioner = null)
+        string name, string topic, IReadOnlyList<string> parents, ISerde<TKey>? keys = null, ISerde<TValue>? values = null,
+        StreamPartitioner<TKey, TValue>? partitioner = null)
     {
         Add(
-            new SinkDefinition<TKey, TValue>(name, topic, null, keys ?? SerdeSource.Default.For<TKey>(), values ?? SerdeSource.Default.For<TValue>(), partitioner),
+            new SinkDefinition<TKey, TValue>(
+                name, topic, null, keys ?? SerdeSource.Default.For<TKey>(), values ?? SerdeSource.Default.For<TValue>(), partitioner),
             ParentsOf<TKey, TValue>(name, parents));
         return this;
     }
@@ -56,10 +64,12 @@ public sealed partial class Topology
     /// <param name="parents">The names of sources and processors that give their records to it.</param>
     /// <inheritdoc cref="AddProcessor{TKeyIn, TValueIn, TKeyOut, TValueOut}" path="/*[self::returns or self::exception]"/>
     public Topology AddSink<TKey, TValue>(
-        string name, Func<Record<TKey, TValue>, string> topicOf, IReadOnlyList<string> parents, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, StreamPartitioner<TKey, TValue>? partitioner = null)
+        string name, Func<Record<TKey, TValue>, string> topicOf, IReadOnlyList<string> parents, ISerde<TKey>? keys = null,
+        ISerde<TValue>? values = null, StreamPartitioner<TKey, TValue>? partitioner = null)
     {
         Add(
-            new SinkDefinition<TKey, TValue>(name, null, topicOf, keys ?? SerdeSource.Default.For<TKey>(), values ?? SerdeSource.Default.For<TValue>(), partitioner),
+            new SinkDefinition<TKey, TValue>(
+                name, null, topicOf, keys ?? SerdeSource.Default.For<TKey>(), values ?? SerdeSource.Default.For<TValue>(), partitioner),
             ParentsOf<TKey, TValue>(name, parents));
         return this;
     }
@@ -71,7 +81,8 @@ public sealed partial class Topology
     public Topology AddStateStore<TKey, TValue>(Materialized<TKey, TValue> store, params string[] processors)
     {
         var name = store.Name ?? throw new ArgumentException("A store that processors use needs a name.", nameof(store));
-        AddStore(Milena.Streams.Stores.KeyValue(name, SerdeSource.Default.For<TKey>(), SerdeSource.Default.For<TValue>(), store), processors.Select(Find).ToList());
+        AddStore(Milena.Streams.Stores.KeyValue(name, SerdeSource.Default.For<TKey>(), SerdeSource.Default.For<TValue>(), store),
+            processors.Select(Find).ToList());
         return this;
     }
 
@@ -85,9 +96,11 @@ public sealed partial class Topology
     }
 
     private Topology AddSource<TKey, TValue>(
-        string name, IReadOnlyList<string> topics, Regex? pattern, ISerde<TKey>? keys, ISerde<TValue>? values, TimestampExtractor<TKey, TValue>? timestamps, OffsetReset? offsetReset)
+        string name, IReadOnlyList<string> topics, Regex? pattern, ISerde<TKey>? keys, ISerde<TValue>? values,
+        TimestampExtractor<TKey, TValue>? timestamps, OffsetReset? offsetReset)
     {
-        Add(new SourceDefinition<TKey, TValue>(name, topics, pattern, keys ?? SerdeSource.Default.For<TKey>(), values ?? SerdeSource.Default.For<TValue>(), timestamps) { OffsetReset = offsetReset });
+        Add(new SourceDefinition<TKey, TValue>(name, topics, pattern, keys ?? SerdeSource.Default.For<TKey>(),
+            values ?? SerdeSource.Default.For<TValue>(), timestamps) { OffsetReset = offsetReset });
         _gives[name] = (typeof(TKey), typeof(TValue));
         return this;
     }
@@ -104,12 +117,14 @@ public sealed partial class Topology
             if (_gives.TryGetValue(parent, out var given) && given != (typeof(TKey), typeof(TValue)))
             {
                 throw new StreamsException(
-                    $"{name} takes keys of {typeof(TKey).Name} and values of {typeof(TValue).Name}, and {parent} gives keys of {given.Key.Name} and values of {given.Value.Name}.");
+                    $"{name} takes keys of {typeof(TKey).Name} and values of {typeof(TValue).Name}, "
+                        + $"and {parent} gives keys of {given.Key.Name} and values of {given.Value.Name}.");
             }
         }
 
         return [.. parents.Select(Find)];
     }
 
-    private NodeDefinition Find(string name) => _nodes.GetValueOrDefault(name) ?? throw new StreamsException($"There is no step '{name}'. Add it before those that name it.");
+    private NodeDefinition Find(string name) =>
+        _nodes.GetValueOrDefault(name) ?? throw new StreamsException($"There is no step '{name}'. Add it before those that name it.");
 }

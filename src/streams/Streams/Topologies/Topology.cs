@@ -13,7 +13,7 @@ public sealed partial class Topology
 
     internal IReadOnlyDictionary<string, StoreDefinition> Stores => _stores;
 
-    /// <summary>Topics that the application makes for records whose key has changed, with their number of partitions where it was given.</summary>
+    /// <summary>The repartition topics, each with its partition count if one was given.</summary>
     internal IReadOnlyDictionary<string, int?> InternalTopics => _internalTopics;
 
     /// <summary>Names of sources whose topics must have as many partitions as each other.</summary>
@@ -33,10 +33,12 @@ public sealed partial class Topology
         where T : NodeDefinition
     {
         if (node is SourceDefinition { IsGlobal: false } source
-            && _nodes.Values.OfType<SourceDefinition>().FirstOrDefault(other => !other.IsGlobal && other.Topics.Intersect(source.Topics).Any()) is { } before)
+            && _nodes.Values.OfType<SourceDefinition>()
+                .FirstOrDefault(other => !other.IsGlobal && other.Topics.Intersect(source.Topics).Any()) is { } before)
         {
             throw new StreamsException(
-                $"The topic {before.Topics.Intersect(source.Topics).First()} is read twice, by {before.Name} and {node.Name}, and not in the same way. "
+                $"The topic {before.Topics.Intersect(source.Topics).First()} is read twice, by {before.Name} and {node.Name}, "
+                    + "and not in the same way. "
                 + "Read it once, and use the result for both: ToTable makes a table of a stream, and ToStream a stream of a table.");
         }
 
@@ -81,7 +83,7 @@ public sealed partial class Topology
         }
     }
 
-    /// <param name="partitions">Null for as many as the topics have that its records come from.</param>
+    /// <param name="partitions">Null for the partition count of the source topics.</param>
     internal void AddInternalTopic(string name, int? partitions) => _internalTopics[name] = partitions;
 
     internal void Copartition(IReadOnlySet<string> sources)

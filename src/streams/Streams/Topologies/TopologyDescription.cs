@@ -32,7 +32,7 @@ internal static class TopologyDescription
         return text.ToString();
     }
 
-    /// <summary>Counts each way from a step to those behind it.</summary>
+    /// <summary>Adds one to a step and to each of its ancestors, once for each path.</summary>
     private static void Count(NodeDefinition node, Dictionary<NodeDefinition, int> sizes)
     {
         sizes[node]++;
@@ -60,7 +60,7 @@ internal static class TopologyDescription
         }
     }
 
-    /// <summary>Stores stand in the order in which Java goes through a set of texts: by the low bits of their hashes.</summary>
+    /// <summary>Sorts stores in the iteration order of a Java set of strings: by the low bits of their hashes.</summary>
     private static IEnumerable<string> InOrderOfHashes(IReadOnlyCollection<string> names)
     {
         var places = BitOperations.RoundUpToPowerOf2((uint)Math.Max(16, (int)(names.Count / 0.75f) + 1));
@@ -71,5 +71,6 @@ internal static class TopologyDescription
         });
     }
 
-    private static string NamesOf(IEnumerable<NodeDefinition> nodes) => nodes.Any() ? string.Join(", ", nodes.Select(node => node.Name).Distinct()) : "none";
+    private static string NamesOf(IEnumerable<NodeDefinition> nodes) =>
+        nodes.Any() ? string.Join(", ", nodes.Select(node => node.Name).Distinct()) : "none";
 }

@@ -1,7 +1,7 @@
 namespace Milena.Streams;
 
 /// <summary>Steps that are connected by records or state, so that one task runs them. Parts are connected by topics alone.</summary>
-/// <param name="IsGlobal">Keeps the tables that each instance has whole.</param>
+/// <param name="IsGlobal">Whether the part fills global tables.</param>
 internal sealed record TopologyPart(int Id, IReadOnlyList<NodeDefinition> Nodes, bool IsGlobal)
 {
     public IEnumerable<SourceDefinition> Sources => Nodes.OfType<SourceDefinition>();
@@ -13,7 +13,8 @@ internal sealed record TopologyPart(int Id, IReadOnlyList<NodeDefinition> Nodes,
     {
         var parts = new List<TopologyPart>();
         var seen = new HashSet<NodeDefinition>();
-        var users = topology.Nodes.SelectMany(node => node.Stores.Select(store => (Store: store, Node: node))).ToLookup(one => one.Store, one => one.Node);
+        var users = topology.Nodes.SelectMany(node => node.Stores.Select(store => (Store: store, Node: node)))
+            .ToLookup(one => one.Store, one => one.Node);
         foreach (var first in topology.Nodes)
         {
             if (!seen.Add(first))
@@ -27,7 +28,8 @@ internal sealed record TopologyPart(int Id, IReadOnlyList<NodeDefinition> Nodes,
             {
                 nodes.Add(node);
                 // Global stores are read from every part, and connect none.
-                var others = node.Parents.Concat(node.Children).Concat(node.Stores.Where(store => !topology.Stores[store].IsGlobal).SelectMany(store => users[store]));
+                var others = node.Parents.Concat(node.Children)
+                    .Concat(node.Stores.Where(store => !topology.Stores[store].IsGlobal).SelectMany(store => users[store]));
                 foreach (var other in others.Where(seen.Add))
                 {
                     waiting.Push(other);

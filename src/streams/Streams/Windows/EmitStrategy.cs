@@ -1,11 +1,11 @@
 namespace Milena.Streams;
 
-/// <summary>When a table with windows tells of them.</summary>
+/// <summary>When a windowed table emits its results.</summary>
 public enum EmitStrategy
 {
     /// <summary>With each record that a window takes.</summary>
     OnWindowUpdate,
 
-    /// <summary>Once, when a window takes no more records. It shows by the times of later records.</summary>
+    /// <summary>Once, when the window closes. Windows close as the timestamps of later records advance.</summary>
     OnWindowClose,
 }

@@ -10,16 +10,16 @@ public sealed record JoinWindows
         (Before, After, Grace) = (before, after, grace);
     }
 
-    /// <summary>How much earlier than a record of this stream its partner may be. Less than nothing asks for a later one.</summary>
+    /// <summary>How much earlier than a record of this stream its partner may be. A negative value requires a later partner.</summary>
     public TimeSpan Before { get; }
 
-    /// <summary>How much later than a record of this stream its partner may be. Less than nothing asks for an earlier one.</summary>
+    /// <summary>How much later than a record of this stream its partner may be. A negative value requires an earlier partner.</summary>
     public TimeSpan After { get; }
 
     /// <summary>How long after its window has ended a record still finds late partners.</summary>
     public TimeSpan Grace { get; }
 
-    /// <summary>Whether records without a partner go on at once, and again when one comes.</summary>
+    /// <summary>Whether unmatched records are emitted at once, and again when a partner arrives.</summary>
     public bool TellsAtOnce { get; private init; }
 
     internal long BeforeMs => (long)Before.TotalMilliseconds;
@@ -34,6 +34,8 @@ public sealed record JoinWindows
     /// <summary>Partners that are at most so much earlier, and at most so much later.</summary>
     public static JoinWindows Of(TimeSpan before, TimeSpan after, TimeSpan grace) => new(before, after, grace);
 
-    /// <summary>Has left and outer joins tell of a record as soon as it comes, though it has no partner yet, as Kafka Streams did before it waited for the end of windows.</summary>
+    /// <summary>
+    /// Makes left and outer joins emit an unmatched record at once instead of when its window closes, like older versions of Kafka Streams.
+    /// </summary>
     public JoinWindows TellingAtOnce() => this with { TellsAtOnce = true };
 }

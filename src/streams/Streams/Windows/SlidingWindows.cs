@@ -1,6 +1,8 @@
 namespace Milena.Streams;
 
-/// <summary>A window for each different set of records whose times differ by at most so much. Both its beginning and its end are part of it.</summary>
+/// <summary>
+/// A window for each different set of records whose times differ by at most so much. Both its beginning and its end are part of it.
+/// </summary>
 public sealed record SlidingWindows : Windows
 {
     /// <param name="timeDifference">Between the first and the last record of a window, at most.</param>
@@ -16,8 +18,9 @@ public sealed record SlidingWindows : Windows
 
     internal override TimeSpan Length => TimeDifference;
 
-    /// <summary>A late record's windows are made of those up to twice the difference before it.</summary>
-    internal override TimeSpan LeastRetention => Milliseconds.Sum(TimeDifference, Milliseconds.Of(TimeDifference) > 0 ? TimeDifference : TimeSpan.FromMilliseconds(1), Grace);
+    /// <summary>Twice the time difference, because a late record's windows are built from windows that start up to that long before it.</summary>
+    internal override TimeSpan LeastRetention =>
+        Milliseconds.Sum(TimeDifference, Milliseconds.Of(TimeDifference) > 0 ? TimeDifference : TimeSpan.FromMilliseconds(1), Grace);
 
     internal override Node CreateStep<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation) =>
         new SlidingAggregate<TKey, TValue, TResult>(aggregation, Milliseconds.Of(TimeDifference), Milliseconds.Of(Grace));

@@ -31,6 +31,7 @@ public sealed record TimeWindows : Windows
     {
         var (size, advance) = (Milliseconds.Of(Size), Milliseconds.Of(Advance));
         // No window begins before 1970.
-        return new WindowAggregate<TKey, TValue, TResult>(aggregation, size, Milliseconds.Of(Grace), advance, time => Math.Max(0, time - size + advance) / advance * advance);
+        return new WindowAggregate<TKey, TValue, TResult>(
+            aggregation, size, Milliseconds.Of(Grace), advance, time => Math.Max(0, time - size + advance) / advance * advance);
     }
 }

@@ -3,7 +3,7 @@ namespace Milena.Streams;
 /// <summary>One window that never ends.</summary>
 public sealed record UnlimitedWindows : Windows
 {
-    /// <param name="start">Earlier records are left out; null for none.</param>
+    /// <param name="start">Earlier records are ignored; null for no lower bound.</param>
     public UnlimitedWindows(DateTimeOffset? start = null)
         : base(TimeSpan.Zero)
     {
@@ -20,6 +20,7 @@ public sealed record UnlimitedWindows : Windows
     internal override Node CreateStep<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation)
     {
         var start = Start.ToUnixTimeMilliseconds();
-        return new WindowAggregate<TKey, TValue, TResult>(aggregation, long.MaxValue, 0, long.MaxValue - start, time => time < start ? long.MaxValue : start);
+        return new WindowAggregate<TKey, TValue, TResult>(
+            aggregation, long.MaxValue, 0, long.MaxValue - start, time => time < start ? long.MaxValue : start);
     }
 }

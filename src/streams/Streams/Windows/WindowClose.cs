@@ -3,7 +3,7 @@ namespace Milena.Streams;
 /// <summary>Finds the windows that a table comes from.</summary>
 internal static class WindowClose
 {
-    /// <returns>How long after its end each of them is closed; null where a way to the step has none.</returns>
+    /// <returns>How long after their end the windows close; null if a path to the step has no windows.</returns>
     public static TimeSpan? After(Topology topology, NodeDefinition node) => After(topology, node, []);
 
     private static TimeSpan? After(Topology topology, NodeDefinition node, Dictionary<NodeDefinition, TimeSpan?> known)
@@ -18,9 +18,10 @@ internal static class WindowClose
         return time;
     }
 
-    /// <summary>Those too that write to the application's own topic which a source reads.</summary>
+    /// <summary>The parents of a step. For the source of an internal topic, these are the sinks that write to that topic.</summary>
     private static IEnumerable<NodeDefinition> ParentsOf(Topology topology, NodeDefinition node) =>
         node is SourceDefinition source
-            ? topology.Nodes.OfType<SinkDefinition>().Where(sink => sink.Topic is { } topic && topology.InternalTopics.ContainsKey(topic) && source.Topics.Contains(topic))
+            ? topology.Nodes.OfType<SinkDefinition>()
+                .Where(sink => sink.Topic is { } topic && topology.InternalTopics.ContainsKey(topic) && source.Topics.Contains(topic))
             : node.Parents;
 }

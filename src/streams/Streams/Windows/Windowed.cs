@@ -98,6 +98,7 @@ public sealed class SessionWindowedSerde<TKey>(ISerde<TKey> keys) : ISerde<Windo
         }
 
         var window = bytes[^WindowBytes..];
-        return new Windowed<TKey>(_keys.Read(bytes[..^WindowBytes]), new Window(BinaryPrimitives.ReadInt64BigEndian(window[sizeof(long)..]), BinaryPrimitives.ReadInt64BigEndian(window)));
+        return new Windowed<TKey>(_keys.Read(bytes[..^WindowBytes]),
+            new Window(BinaryPrimitives.ReadInt64BigEndian(window[sizeof(long)..]), BinaryPrimitives.ReadInt64BigEndian(window)));
     }
 }

@@ -1,6 +1,8 @@
 namespace Milena.Streams;
 
-/// <summary>How the records of a stream are divided by their times. Sessions, which follow from the records themselves, are <see cref="SessionWindows"/>.</summary>
+/// <summary>
+/// How the records of a stream are divided by their times. Sessions, which follow from the records themselves, are <see cref="SessionWindows"/>.
+/// </summary>
 public abstract record Windows
 {
     private protected Windows(TimeSpan grace)
@@ -15,13 +17,13 @@ public abstract record Windows
     /// <summary>From a window's beginning to its end; <see cref="TimeSpan.MaxValue"/> for no end.</summary>
     internal abstract TimeSpan Length { get; }
 
-    /// <summary>How long windows are needed; <see cref="TimeSpan.MaxValue"/> for good.</summary>
+    /// <summary>How long windows are needed; <see cref="TimeSpan.MaxValue"/> for ever.</summary>
     internal abstract TimeSpan LeastRetention { get; }
 
     internal abstract Node CreateStep<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation);
 }
 
-/// <summary>Arithmetic with times in milliseconds that ends at the largest number instead of going round.</summary>
+/// <summary>Arithmetic on milliseconds that saturates at the largest value instead of overflowing.</summary>
 internal static class Milliseconds
 {
     /// <summary><see cref="TimeSpan.MaxValue"/> stands for ever.</summary>
