@@ -47,11 +47,65 @@ internal sealed partial class PartitionFetch(
     /// <returns>Whether newer metadata is needed.</returns>
     public async Task<bool> AskAsync(int broker, List<PartitionPosition> positions)
     {
+        if (!AreTopicsTheSame(positions, cluster.View))
+        {
+            return true;
+        }
+
         var needsView = await FindOffsetsAsync(
             broker, [.. positions.Where(position => position.Stage == PositionStage.Timestamp)]).ConfigureAwait(false);
         needsView |= await CheckEpochsAsync(broker, positions).ConfigureAwait(false);
         var ready = positions.Where(position => position is { Stage: PositionStage.Known, IsDropped: false, PausedUntil: < long.MaxValue }).ToList();
         return ready.Count > 0 && !needsView ? await FetchAsync(broker, ready).ConfigureAwait(false) : needsView;
+    }
+
+    /// <summary>
+    /// An offset is valid only in the topic where it was found. In a topic that was made again under the same name it would skip records, so
+    /// such a partition is read from its beginning.
+    /// </summary>
+    /// <returns>False when a position cannot be used with this view.</returns>
+    private bool AreTopicsTheSame(List<PartitionPosition> positions, ClusterView view)
+    {
+        var areSame = true;
+        foreach (var position in positions.Where(position => position.Stage == PositionStage.Known))
+        {
+            var id = view.Topics.GetValueOrDefault(position.Partition.Topic)?.Id ?? Guid.Empty;
+            if (id == Guid.Empty || id == position.TopicId)
+            {
+                continue;
+            }
+
+            if (id == position.FormerTopicId)
+            {
+                // The view is from a broker that does not know the new topic yet.
+                areSame = false;
+            }
+            else if (position.TopicId == Guid.Empty)
+            {
+                position.TopicId = id;
+            }
+            else
+            {
+                areSame = false;
+                BeginNewTopic(position, id);
+            }
+        }
+
+        return areSame;
+    }
+
+    private void BeginNewTopic(PartitionPosition position, Guid id)
+    {
+        if (options.OffsetReset == OffsetReset.None)
+        {
+            Reset(position, position.FetchOffset, null, $"The topic of {position.Partition} was deleted and made again");
+            return;
+        }
+
+        MadeAgain(_logger, position.Partition);
+        var first = PartitionPosition.InPlaceOf(position, new CommittedOffset(0));
+        (first.TopicId, first.FormerTopicId) = (id, position.TopicId);
+        fetcher.Replace(position, first);
     }
 
     private async Task<bool> FindOffsetsAsync(int broker, List<PartitionPosition> lost)
@@ -152,6 +206,13 @@ internal sealed partial class PartitionFetch(
 
     private async Task<bool> FetchAsync(int broker, List<PartitionPosition> positions)
     {
+        // The view may have changed while offsets were looked up.
+        var view = cluster.View;
+        if (!AreTopicsTheSame(positions, view))
+        {
+            return true;
+        }
+
         var session = _sessions.GetOrAdd(broker, _ => new FetchSession());
         var request = new FetchRequest
         {
@@ -161,7 +222,7 @@ internal sealed partial class PartitionFetch(
             IsolationLevel = options.ReadCommitted ? (sbyte)1 : (sbyte)0,
             RackId = options.Rack ?? "",
         };
-        session.Fill(request, positions, cluster.View, options.MaxPartitionBytes);
+        session.Fill(request, positions, view, options.MaxPartitionBytes);
         SharedAnswer answer;
         try
         {
@@ -321,6 +382,9 @@ internal sealed partial class PartitionFetch(
     [LoggerMessage(Level = LogLevel.Warning,
         Message = "{Partition}: records from offset {EndOffset} on were lost with their leader, this consumer had come to {Offset}")]
     private static partial void Truncated(ILogger logger, TopicPartition partition, long offset, long endOffset);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "{Partition}: the topic was deleted and made again, and is read from its beginning")]
+    private static partial void MadeAgain(ILogger logger, TopicPartition partition);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "{Reason}, so reading begins at {Reset}")]
     private static partial void Resetting(ILogger logger, string reason, OffsetReset reset);

@@ -27,6 +27,12 @@ internal sealed class PartitionPosition
 
     public TopicPartition Partition { get; }
 
+    /// <summary>The topic that the offsets belong to. Empty before the first fetch, and with brokers that have no topic ids.</summary>
+    public Guid TopicId { get; set; }
+
+    /// <summary>The deleted topic of the same name that was read before, if there was one.</summary>
+    public Guid FormerTopicId { get; set; }
+
     /// <summary>Written under the fetcher's lock, like all properties down to <see cref="EndOffset"/>.</summary>
     public PositionStage Stage { get; private set; }
 
@@ -110,7 +116,7 @@ internal sealed class PartitionPosition
     public static PartitionPosition InPlaceOf(PartitionPosition before, CommittedOffset offset)
     {
         var position = At(before.Partition, offset);
-        position.HasGiven = before.HasGiven;
+        (position.HasGiven, position.TopicId, position.FormerTopicId) = (before.HasGiven, before.TopicId, before.FormerTopicId);
         if (before.ProcessedOffset >= 0 && before.ProcessedOffset < offset.Offset)
         {
             (position.ProcessedOffset, position.ProcessedEpoch) = (before.ProcessedOffset, before.ProcessedEpoch);
