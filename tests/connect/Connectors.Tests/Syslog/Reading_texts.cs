@@ -38,6 +38,8 @@ public class Reading_texts
     [InlineData("<13>", "RFC3164|1.5|||||")]
     [InlineData("", "UNKNOWN|.|||||")]
     [InlineData("<13>Jun 45 99:59:59 web a: x", "RFC3164|1.5|||||Jun 45 99:59:59 web a: x")]
+    [InlineData("<13>Jun 15 0000 10:00:00 web a: x", "RFC3164|1.5|||||Jun 15 0000 10:00:00 web a: x")]
+    [InlineData("<13>Jan 01 0001 00:00:00 web a: x", "RFC3164|1.5|||||Jan 01 0001 00:00:00 web a: x")]
     public void Messages_are_read_as_devices_send_them(string text, string expected)
     {
         var value = Parser.Parse(Encoding.UTF8.GetBytes(text), Received).ToStruct("10.0.0.1", Received);

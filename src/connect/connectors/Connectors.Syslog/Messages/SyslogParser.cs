@@ -157,7 +157,8 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
         // Without a year, choose the latest such day that is not in the future, allowing for fast clocks. At New Year, a message from
         // December is from the old year.
         int[] years = given.Length > 0 ? [int.Parse(given, CultureInfo.InvariantCulture)] : [received.Year + 1, received.Year, received.Year - 1];
-        foreach (var year in years.Where(year => day >= 1 && day <= DateTime.DaysInMonth(year, month)))
+        // In the first and the last year of the calendar, a zone can move the time out of it.
+        foreach (var year in years.Where(year => year is > 1 and < 9999 && day >= 1 && day <= DateTime.DaysInMonth(year, month)))
         {
             var time = In(new DateOnly(year, month, day).ToDateTime(clock), named);
             if (given.Length > 0 || time - received < FastClock)
