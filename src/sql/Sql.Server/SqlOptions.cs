@@ -3,10 +3,14 @@ using Milena.Sql.Server.Entities;
 
 namespace Milena.Sql.Server;
 
-/// <summary>How a node runs SQL. Names in parentheses are those of ksqlDB's settings, whose defaults these are unless the text says otherwise.</summary>
+/// <summary>
+/// How a node runs SQL. Names in parentheses are those of ksqlDB's settings, whose defaults these are unless the text says otherwise.
+/// </summary>
 public sealed record SqlOptions
 {
-    /// <summary>Nodes of one id run the same statements. It stands in the names of their topics and groups (<c>ksql.service.id</c>).</summary>
+    /// <summary>
+    /// Nodes with the same id run the same statements. The id is part of the names of their topics and groups (<c>ksql.service.id</c>).
+    /// </summary>
     public string ServiceId { get; init; } = "default_";
 
     /// <summary>How long a request waits until its statement is carried out (<c>ksql.server.command.response.timeout.ms</c>).</summary>
@@ -15,62 +19,75 @@ public sealed record SqlOptions
     /// <summary>The pause before a query that has failed starts again (<c>ksql.query.retry.backoff.initial.ms</c>). It doubles each time.</summary>
     public TimeSpan FirstRetryPause { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>(<c>ksql.query.retry.backoff.max.ms</c>)</summary>
+    /// <summary>The longest pause before a failed query starts again (<c>ksql.query.retry.backoff.max.ms</c>).</summary>
     public TimeSpan LongestRetryPause { get; init; } = TimeSpan.FromMinutes(15);
 
-    /// <summary>Replicas of the topic with the statements; null for as many as there are brokers, up to 3 (<c>ksql.internal.topic.replicas</c>, there 1).</summary>
+    /// <summary>
+    /// Replicas of the command topic; null for one per broker, up to 3 (<c>ksql.internal.topic.replicas</c>, which is 1 in ksqlDB).
+    /// </summary>
     public int? InternalReplicas { get; init; }
 
-    /// <summary>Where others reach this server, if not where it listens (<c>ksql.advertised.listener</c>). By it, nodes know each other.</summary>
+    /// <summary>
+    /// The address at which others reach this server, if it is not the listen address (<c>ksql.advertised.listener</c>). Nodes
+    /// identify each other by it.
+    /// </summary>
     public Uri? AdvertisedAddress { get; init; }
 
-    /// <summary>Names this server for good, and no other of its service id; null for no name.</summary>
-    /// <remarks>A server that comes back by its name ends the members and transactions that it has left, which hold queries up otherwise.</remarks>
+    /// <summary>A permanent name for this server, unique within its service id; null for no name.</summary>
+    /// <remarks>
+    /// A server that restarts with the same name fences its old group members and transactions, which would otherwise delay queries.
+    /// </remarks>
     public string? NodeName { get; init; }
 
-    /// <summary>Queries that may go on for readers at once (<c>ksql.max.push.queries</c>). Each reads its topics by itself.</summary>
+    /// <summary>The maximum number of concurrent push queries (<c>ksql.max.push.queries</c>). Each reads its topics separately.</summary>
     public int MaxReaders { get; init; } = 100;
 
     /// <summary>The worker of Kafka Connect that statements about connectors go to (<c>ksql.connect.url</c>).</summary>
     public Uri ConnectUrl { get; init; } = new("http://localhost:8083");
 
-    /// <summary>Sends the requests to that worker, for one that asks for a login. Disposed with the server; null for plain ones.</summary>
+    /// <summary>Sends the requests to a Connect worker that requires a login. Disposed with the server; null for plain requests.</summary>
     public HttpMessageHandler? ConnectHandler { get; init; }
 
-    /// <summary>Makes what sends the requests to other nodes, where these have certificates that the system does not trust.</summary>
+    /// <summary>Creates the handler for requests to other nodes. Needed if the system does not trust their certificates.</summary>
     public Func<HttpMessageHandler>? NodesHandler { get; init; }
 
-    /// <summary>Has the statements that the server runs, in the place of those that users send (<c>ksql.queries.file</c>).</summary>
+    /// <summary>A file with the statements that the server runs instead of statements from users (<c>ksql.queries.file</c>).</summary>
     public string? QueriesFile { get; init; }
 
-    /// <summary>Where the state of queries stays while the server is stopped (<c>ksql.streams.state.dir</c>); null for nowhere.</summary>
+    /// <summary>The directory that keeps the state of queries while the server is stopped (<c>ksql.streams.state.dir</c>); null for none.</summary>
     public string? StateDirectory { get; init; }
 
-    /// <summary>Holds the assemblies with functions of users (<c>ksql.extension.dir</c>). Null for the folder <c>ext</c> beside the program.</summary>
+    /// <summary>
+    /// The folder with the assemblies of user-defined functions (<c>ksql.extension.dir</c>). Null for the folder <c>ext</c> beside the program.
+    /// </summary>
     public string? ExtensionFolder { get; init; }
 
-    /// <summary>Whether they are loaded (<c>ksql.udfs.enabled</c>).</summary>
+    /// <summary>Whether user-defined functions are loaded (<c>ksql.udfs.enabled</c>).</summary>
     public bool HasExtensions { get; init; } = true;
 
     /// <summary>All settings by ksqlDB's names, for statements that come without settings of their own.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>What other nodes have to show here, where clients log in; null where they need not. They find it where they find this node's address: in the groups of its queries.</summary>
+    /// <summary>
+    /// The secret that other nodes must present if clients have to log in; otherwise null. They read it from the queries' consumer groups, together
+    /// with this node's address.
+    /// </summary>
     internal string? NodeSecret { get; init; }
 
     /// <summary>Whether the nodes are served over TLS.</summary>
     internal bool HasTls { get; init; }
 
-    /// <summary>The topic that decides which statements there are.</summary>
+    /// <summary>The topic that stores all statements.</summary>
     public string CommandTopic => $"_confluent-ksql-{ServiceId}_command_topic";
 
-    /// <summary>The consumer group of a query that goes on.</summary>
+    /// <summary>The consumer group of a persistent query.</summary>
     /// <remarks>
-    /// It is that of ksqlDB, where a query that was taken over goes on at once. One with state begins anew in another group: ksqlDB's state has other bytes, and would be missing.
+    /// The name is the same as in ksqlDB, so that a query that was taken over continues at its committed offsets. If such a query has state, it
+    /// starts over in another group: ksqlDB's state has a different encoding, and would be missing.
     /// </remarks>
     internal string GroupOf(Plan plan) => $"{GroupBefore(plan)}{(plan is { Begins: null, Topology.Stores.Count: > 0 } ? "_anew" : "")}";
 
-    /// <summary>The group that ksqlDB had for the query, where that was taken over.</summary>
+    /// <summary>The group that ksqlDB used for the query, if the query was taken over.</summary>
     internal string GroupBefore(Plan plan) => $"_confluent-ksql-{ServiceId}query_{plan.Group}";
 
     /// <param name="settings">By ksqlDB's names. Those that begin with <c>ksql.streams.</c> are those of Kafka Streams.</param>
@@ -93,14 +110,16 @@ public sealed record SqlOptions
             StateDirectory = settings.GetValueOrDefault("ksql.streams.state.dir"),
             ExtensionFolder = settings.GetValueOrDefault("ksql.extension.dir"),
             HasExtensions = !"false".Equals(settings.GetValueOrDefault("ksql.udfs.enabled"), StringComparison.OrdinalIgnoreCase),
-            // They are kept with each statement, in a topic.
+            // Omit secrets, because these settings are written to the command topic with each statement.
             Settings = settings.Where(one => !PropertyAnswers.IsSecret(one.Key)).ToDictionary(),
         };
 
         Uri? Url(string name) => !settings.TryGetValue(name, out var text) ? null
-            : Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Host.Length > 0 ? url : throw new FormatException($"'{text}' is no value for {name}: it takes a URL such as http://localhost:8083.");
+            : Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Host.Length > 0 ? url
+            : throw new FormatException($"'{text}' is no value for {name}: it takes a URL such as http://localhost:8083.");
         TimeSpan Time(string name, TimeSpan usual) => Number(name) is { } ms ? TimeSpan.FromMilliseconds(ms) : usual;
         long? Number(string name) => !settings.TryGetValue(name, out var text) ? null
-            : long.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number) && number > 0 ? number : throw new FormatException($"'{text}' is no value for {name}: it takes a whole number above 0.");
+            : long.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number) && number > 0 ? number
+            : throw new FormatException($"'{text}' is no value for {name}: it takes a whole number above 0.");
     }
 }

@@ -25,9 +25,10 @@ public sealed class SqlServer : IAsyncDisposable
     /// <inheritdoc cref="HttpHost.Routes"/>
     public IEnumerable<string> Routes => _host.Routes;
 
-    /// <summary>Takes the address. Requests are refused until <see cref="Open"/> was called and the statements are read.</summary>
+    /// <summary>Binds the address. Requests are refused until <see cref="Open"/> was called and the statements are read.</summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
-    public static async Task<SqlServer> BindAsync(IPEndPoint listen, SqlOptions? options = null, ILoggerFactory? logs = null, HttpSecurity? security = null)
+    public static async Task<SqlServer> BindAsync(
+        IPEndPoint listen, SqlOptions? options = null, ILoggerFactory? logs = null, HttpSecurity? security = null)
     {
         options ??= new SqlOptions();
         options = security?.Logins is null ? options : options with { NodeSecret = Convert.ToHexString(RandomNumberGenerator.GetBytes(32)) };
@@ -37,14 +38,14 @@ public sealed class SqlServer : IAsyncDisposable
         return server;
     }
 
-    /// <summary>Begins to work. Called once.</summary>
-    /// <param name="client">The way to the cluster. The caller disposes it after the server.</param>
-    /// <param name="schemas">For the formats that have schemas.</param>
-    /// <param name="schemasOf">The same with the rights of a client that has logged in; null where each may use all.</param>
+    /// <summary>Starts to read and run statements. Call it once.</summary>
+    /// <param name="client">The client for the cluster. The caller disposes it after the server.</param>
+    /// <param name="schemas">The schema registry, for the formats that have schemas.</param>
+    /// <param name="schemasOf">Returns the schema registry with the rights of a logged-in client; null if every client may use all schemas.</param>
     public void Open(MilenaClient client, ISchemaRegistry schemas, Func<HttpCaller, ISchemaRegistry>? schemasOf = null) =>
         _opened.SetResult(new SqlNode(client, schemas, schemasOf, _options, AddressOf(_host.Address), _logs));
 
-    /// <summary>Ends its part of the queries. Other servers go on with them.</summary>
+    /// <summary>Stops this server's part of the queries. The other servers continue to run them.</summary>
     public async ValueTask DisposeAsync()
     {
         await _host.DisposeAsync();
@@ -56,9 +57,13 @@ public sealed class SqlServer : IAsyncDisposable
 
     /// <summary>Others reach a server that listens on all addresses of its machine by the machine's name.</summary>
     private string AddressOf(Uri listen) => _options.AdvertisedAddress?.Authority
-        ?? (IPAddress.TryParse(listen.Host.Trim('[', ']'), out var ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)) ? $"{Environment.MachineName}:{listen.Port}" : listen.Authority);
+        ?? (IPAddress.TryParse(listen.Host.Trim('[', ']'), out var ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any))
+            ? $"{Environment.MachineName}:{listen.Port}"
+            : listen.Authority);
 
-    /// <summary>Waits a little: a node that has just started reads its statements in less than that.</summary>
+    /// <summary>
+    /// Waits for the node to be ready, up to the response timeout. A node that has just started usually reads its statements in less time.
+    /// </summary>
     private async Task<SqlNode> NodeAsync(CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);

@@ -1,7 +1,7 @@
 namespace Milena.Sql.Server.Api;
 
-/// <summary>Ends a request with an error body of ksqlDB.</summary>
-/// <param name="code">The HTTP status and two digits.</param>
+/// <summary>Ends a request with an error body in ksqlDB's format.</summary>
+/// <param name="code">The HTTP status followed by two digits.</param>
 internal sealed class ApiException(int code, string message, Exception? inner = null) : Exception(message, inner)
 {
     public const int BadRequest = 40000;
@@ -18,7 +18,7 @@ internal sealed class ApiException(int code, string message, Exception? inner = 
 
     public int Code => code;
 
-    /// <summary>The statement that is wrong; null where the whole request is.</summary>
+    /// <summary>The statement that failed; null if the error concerns the whole request.</summary>
     public string? Statement { get; init; }
 
     /// <summary>The answers to the statements before it, as JSON.</summary>

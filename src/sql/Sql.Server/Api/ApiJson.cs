@@ -28,7 +28,10 @@ internal static class ApiJson
         var accept = context.Request.Headers.Accept.ToString();
         var response = context.Response;
         (response.StatusCode, response.ContentLength) = (status, json.Length);
-        response.ContentType = accept.Contains("application/json", StringComparison.OrdinalIgnoreCase) && !accept.Contains(MediaType, StringComparison.OrdinalIgnoreCase) ? "application/json" : MediaType;
+        response.ContentType = accept.Contains("application/json", StringComparison.OrdinalIgnoreCase)
+                && !accept.Contains(MediaType, StringComparison.OrdinalIgnoreCase)
+            ? "application/json"
+            : MediaType;
         return response.Body.WriteAsync(json, context.RequestAborted).AsTask();
     }
 

@@ -6,7 +6,9 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary>Values as ksqlDB's clients read them: times are texts, and everything else is as in records.</summary>
+/// <summary>
+/// Converts values to and from the JSON of ksqlDB's clients: dates and times are strings, and all other values are written as in records.
+/// </summary>
 internal static class ApiValues
 {
     public static void Write(Utf8JsonWriter writer, object? value, SqlType type)
@@ -51,22 +53,27 @@ internal static class ApiValues
         }
     }
     /// <summary>Reads a value that a client inserts.</summary>
-    /// <exception cref="ApiException">It is none of the column's type.</exception>
+    /// <exception cref="ApiException">The value does not fit the column's type.</exception>
     public static object? Read(JsonElement json, Column column)
     {
         try
         {
             CheckNumbers(json, column.Type);
             var isTime = column.Type == SqlType.Date || column.Type == SqlType.Time || column.Type == SqlType.Timestamp;
-            return isTime && json.ValueKind == JsonValueKind.String ? Casts.Find(SqlType.String, column.Type)!(json.GetString()!) : JsonValues.Read(json, column.Type);
+            return isTime && json.ValueKind == JsonValueKind.String
+                ? Casts.Find(SqlType.String, column.Type)!(json.GetString()!)
+                : JsonValues.Read(json, column.Type);
         }
         catch (Exception e) when (e is FormatException or OverflowException or ArithmeticException or InvalidCastException or ArgumentException)
         {
-            throw new ApiException(ApiException.BadRequest, $"Can't coerce the value {json.GetRawText()} of column `{column.Name}` to {column.Type}: {e.Message}", e);
+            throw new ApiException(
+                ApiException.BadRequest, $"Can't coerce the value {json.GetRawText()} of column `{column.Name}` to {column.Type}: {e.Message}", e);
         }
     }
 
-    /// <summary>Formats of records cut off what does not fit, as ksqlDB does. A client that inserts is told.</summary>
+    /// <summary>
+    /// Refuses numbers that do not fit their type. Record formats truncate them, as ksqlDB does, but a client that inserts must get an error.
+    /// </summary>
     private static void CheckNumbers(JsonElement json, SqlType type)
     {
         switch (type)

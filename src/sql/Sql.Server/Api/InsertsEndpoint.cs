@@ -12,23 +12,27 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary><c>POST /inserts-stream</c>: a line that names the stream, then a line for each row. Each row is acknowledged when it is written.</summary>
+/// <summary>
+/// <c>POST /inserts-stream</c>: a line that names the stream, then a line for each row. Each row is acknowledged when it is written.
+/// </summary>
 internal static class InsertsEndpoint
 {
     private const int MostBytesOfLine = 16 << 20;
 
-    /// <summary>Rows that may be on their way.</summary>
+    /// <summary>The maximum number of rows in flight.</summary>
     private const int MostWaiting = 1000;
 
     public static async Task HandleAsync(HttpContext context, SqlNode node)
     {
-        // The client sends for as long as it likes, and as slowly.
+        // The client may send any amount of data, at any speed.
         context.Features.Get<IHttpMaxRequestBodySizeFeature>()?.MaxRequestBodySize = null;
         context.Features.Get<IHttpMinRequestBodyDataRateFeature>()?.MinDataRate = null;
         var lines = context.Request.BodyReader;
-        var first = await NextLineAsync(lines, context.RequestAborted) ?? throw new ApiException(ApiException.BadRequest, "The first line must name the target, as in {\"target\":\"orders\"}.");
+        var first = await NextLineAsync(lines, context.RequestAborted)
+            ?? throw new ApiException(ApiException.BadRequest, "The first line must name the target, as in {\"target\":\"orders\"}.");
         var target = TargetOf(first);
-        var sink = node.Engine.Catalog.Sources.GetValueOrDefault(target) ?? throw new ApiException(ApiException.BadStatement, $"Cannot insert values into an unknown stream/table: `{target}`");
+        var sink = node.Engine.Catalog.Sources.GetValueOrDefault(target)
+            ?? throw new ApiException(ApiException.BadStatement, $"Cannot insert values into an unknown stream/table: `{target}`");
         var rights = context.Rights();
         rights.Require(Operation.Write, sink.Topic);
         var isArray = context.Request.Headers.Accept.ToString().Contains("application/json", StringComparison.OrdinalIgnoreCase);
@@ -86,7 +90,7 @@ internal static class InsertsEndpoint
         }
     }
 
-    /// <summary>In the order of the rows. The first that fails ends the answer.</summary>
+    /// <summary>Acknowledges the rows in order. The first row that fails ends the answer.</summary>
     private static async Task AcknowledgeAsync(HttpContext context, Channel<Task> sent, PipeReader lines, bool isArray)
     {
         var output = context.Response.BodyWriter;
@@ -109,7 +113,7 @@ internal static class InsertsEndpoint
                 }
                 catch (Exception e)
                 {
-                    // No further row is taken, also where the client sends none before it has the end of the answer.
+                    // Stop reading rows, and cancel the pending read: the client may send nothing more until it has the end of the answer.
                     sent.Writer.TryComplete();
                     lines.CancelPendingRead();
                     (error, hasFailed) = (SqlRoutes.ErrorOf(e), true);
@@ -159,10 +163,10 @@ internal static class InsertsEndpoint
         }
     }
 
-    /// <summary>As in statements, names count without regard to case unless they stand in back-ticks.</summary>
+    /// <summary>As in statements, names are case-insensitive unless they are in backticks.</summary>
     private static string NameOf(string name) => name is ['`', .., '`'] && name.Length > 2 ? name[1..^1] : name.ToUpperInvariant();
 
-    /// <returns>Null at the end, and where a row has failed. Empty lines are left out.</returns>
+    /// <returns>Null at the end of the body, and after a row has failed. Empty lines are skipped.</returns>
     private static async Task<byte[]?> NextLineAsync(PipeReader input, CancellationToken cancellation)
     {
         while (true)

@@ -6,7 +6,7 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary>What nodes tell each other, and what each tells of all.</summary>
+/// <summary>The endpoints that nodes call on each other, and the status of the whole cluster.</summary>
 internal static class NodesEndpoint
 {
     /// <summary><c>GET /clusterStatus</c>: the nodes that take part in queries, and what each of them reads.</summary>
@@ -51,14 +51,15 @@ internal static class NodesEndpoint
         });
     }
 
-    /// <summary>Keeps out what is no node, where clients have to log in.</summary>
+    /// <summary>Wraps a handler so that only other nodes can call it, if clients have to log in.</summary>
     public static Func<HttpContext, SqlNode, Task> OfNodes(Func<HttpContext, SqlNode, Task> handle) => (context, node) =>
         node.Options.NodeSecret is not { } secret
-        || CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(context.Request.Headers.Authorization.ToString()), Encoding.UTF8.GetBytes($"{OtherNodes.Scheme} {secret}"))
+        || CryptographicOperations.FixedTimeEquals(
+            Encoding.UTF8.GetBytes(context.Request.Headers.Authorization.ToString()), Encoding.UTF8.GetBytes($"{OtherNodes.Scheme} {secret}"))
             ? handle(context, node)
             : throw new ApiException(ApiException.NotLoggedIn, "This path is for other nodes of the cluster.");
 
-    /// <summary><c>POST /heartbeat</c>: another node asks whether this one lives.</summary>
+    /// <summary><c>POST /heartbeat</c>: another node checks whether this node is alive.</summary>
     public static async Task BeatAsync(HttpContext context, SqlNode node)
     {
         if ((await Requests.ReadAsync(context, ReportJson.Default.Heartbeat)).Host is null)
@@ -69,15 +70,19 @@ internal static class NodesEndpoint
         await AcceptAsync(context);
     }
 
-    /// <summary><c>POST /lag</c>: another node tells how far its state is.</summary>
+    /// <summary><c>POST /lag</c>: another node reports how far it has restored its state.</summary>
     public static async Task LagAsync(HttpContext context, SqlNode node)
     {
         var report = await Requests.ReadAsync(context, ReportJson.Default.LagReport);
-        await node.Lags.TakeAsync(report.Host ?? throw NoHost("ksqlHost"), report.Lags ?? throw new ApiException(ApiException.BadRequest, "The request has no lags. They are the member \"hostStoreLags\" of the body."), context.RequestAborted);
+        await node.Lags.TakeAsync(
+            report.Host ?? throw NoHost("ksqlHost"),
+            report.Lags
+                ?? throw new ApiException(ApiException.BadRequest, "The request has no lags. They are the member \"hostStoreLags\" of the body."),
+            context.RequestAborted);
         await AcceptAsync(context);
     }
 
-    /// <summary><c>GET /queryErrors</c>: for other nodes, which show them with the query.</summary>
+    /// <summary><c>GET /queryErrors</c>: the errors of this node's queries. Other nodes show them when they describe a query.</summary>
     public static Task ErrorsAsync(HttpContext context, SqlNode node) =>
         ApiJson.AnswerAsync(context, JsonSerializer.SerializeToUtf8Bytes(node.Failures, ErrorsJson.Default.IReadOnlyDictionaryStringQueryError));
 
@@ -94,5 +99,6 @@ internal static class NodesEndpoint
 
     private static Task AcceptAsync(HttpContext context) => ServerEndpoints.AnswerAsync(context, writer => writer.WriteBoolean("isOk", true));
 
-    private static ApiException NoHost(string member) => new(ApiException.BadRequest, $"The request does not say which node sends it. That is the member \"{member}\" of the body, as host:port.");
+    private static ApiException NoHost(string member) =>
+        new(ApiException.BadRequest, $"The request does not say which node sends it. That is the member \"{member}\" of the body, as host:port.");
 }

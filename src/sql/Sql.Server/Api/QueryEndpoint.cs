@@ -6,7 +6,7 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary>A SELECT, whose rows come one after the other; and PRINT.</summary>
+/// <summary>Streams the results of SELECT and PRINT.</summary>
 internal static class QueryEndpoint
 {
     /// <summary><c>POST /query</c></summary>
@@ -34,19 +34,24 @@ internal static class QueryEndpoint
         }
     }
 
-    /// <exception cref="ApiException">The text is no query, or makes no sense.</exception>
-    /// <exception cref="RefusedException">The user may not read a topic that it reads.</exception>
-    public static async Task<RowStream> AskAsync(SqlNode node, string? text, IReadOnlyDictionary<string, string> settings, UserRights rights, CancellationToken cancellation)
+    /// <exception cref="ApiException">The text is not a valid query.</exception>
+    /// <exception cref="RefusedException">The user may not read a topic that the query reads.</exception>
+    public static async Task<RowStream> AskAsync(
+        SqlNode node, string? text, IReadOnlyDictionary<string, string> settings, UserRights rights, CancellationToken cancellation)
     {
         try
         {
             return node.Engine.Parse(text ?? "") switch
             {
                 [Select { Expression: null }] when node.Readers.Running.Count >= node.Options.MaxReaders =>
-                    throw new ApiException(ApiException.TooManyReaders, $"Maximum number of push queries exceeded: {node.Options.MaxReaders} run on this node. End one of them, or raise ksql.max.push.queries."),
+                    throw new ApiException(
+                        ApiException.TooManyReaders,
+                        $"Maximum number of push queries exceeded: {node.Options.MaxReaders} run on this node. "
+                            + "End one of them, or raise ksql.max.push.queries."),
                 [Select select] => await node.AskAsync(select, settings, rights, cancellation),
                 [_] => throw new ApiException(ApiException.BadRequest, "Only SELECT statements are taken here. Send others to /ksql."),
-                var statements => throw new ApiException(ApiException.BadRequest, $"Expected exactly one KSQL statement; found {statements.Count} instead"),
+                var statements =>
+                    throw new ApiException(ApiException.BadRequest, $"Expected exactly one KSQL statement; found {statements.Count} instead"),
             };
         }
         catch (SqlException e)
@@ -55,7 +60,7 @@ internal static class QueryEndpoint
         }
     }
 
-    /// <summary>Null where the text is something else, or wrong.</summary>
+    /// <summary>The parsed PRINT statement; null if the text is another statement or is invalid.</summary>
     public static PrintTopic? PrintOf(SqlNode node, string? text)
     {
         try
@@ -64,7 +69,7 @@ internal static class QueryEndpoint
         }
         catch (SqlException)
         {
-            // It is told where the text is read as a query.
+            // The error is reported when the text is parsed as a query.
             return null;
         }
     }
@@ -86,12 +91,12 @@ internal static class QueryEndpoint
         }
     }
 
-    /// <summary>Lines of text, each at once.</summary>
+    /// <summary>Sends the records as lines of text, and flushes after each line.</summary>
     private static async Task PrintAsync(HttpContext context, SqlNode node, PrintTopic print)
     {
         var lines = await PrintAsync(node, print, context.Rights(), context.RequestAborted);
         context.Response.ContentType = "text/plain; charset=utf-8";
-        // The client hears that the topic is read, also while no records come.
+        // Send the headers now, so that the client knows that PRINT has started even if no records arrive.
         await context.Response.StartAsync(context.RequestAborted);
         await context.Response.Body.FlushAsync(context.RequestAborted);
         try
@@ -104,12 +109,13 @@ internal static class QueryEndpoint
         }
         catch (RefusedException e)
         {
-            // The status was sent before the user lost its right.
+            // The status is already sent, so the loss of the right is reported in the body.
             await context.Response.WriteAsync(e.Message + "\n", context.RequestAborted);
         }
     }
 
-    private static async Task AnswerAsync(HttpContext context, SqlNode node, string? text, IReadOnlyDictionary<string, string> settings, RowFormat format)
+    private static async Task AnswerAsync(
+        HttpContext context, SqlNode node, string? text, IReadOnlyDictionary<string, string> settings, RowFormat format)
     {
         if (PrintOf(node, text) is { } print)
         {
@@ -117,7 +123,7 @@ internal static class QueryEndpoint
             return;
         }
 
-        // What a query reads may have to be looked up in the schema registry, which is waited for.
+        // Use another thread, because planning may block on a lookup in the schema registry.
         var stream = await Task.Run(() => AskAsync(node, text, settings, context.Rights(), context.RequestAborted), context.RequestAborted);
         try
         {
@@ -129,7 +135,7 @@ internal static class QueryEndpoint
         }
     }
 
-    /// <summary>The first that the client names, in the order of preference.</summary>
+    /// <summary>The first of the formats that the client accepts. The default is the first format.</summary>
     private static RowFormat FormatOf(HttpContext context, params RowFormat[] formats)
     {
         var accept = context.Request.Headers.Accept.ToString();

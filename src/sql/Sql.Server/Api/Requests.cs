@@ -7,12 +7,14 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary>The body of <c>POST /ksql</c>, <c>/query</c> and <c>/query-stream</c>. The last one has other names for its members, and each path takes both.</summary>
+/// <summary>
+/// The body of <c>POST /ksql</c>, <c>/query</c> and <c>/query-stream</c>. The last path has other member names; every path accepts both sets.
+/// </summary>
 /// <param name="Ksql">One or more statements.</param>
-/// <param name="Sql">The same.</param>
-/// <param name="StreamsProperties">Settings for them.</param>
-/// <param name="Properties">The same.</param>
-/// <param name="CommandSequenceNumber">The statement that this node is to have carried out before.</param>
+/// <param name="Sql">Another name for <c>ksql</c>.</param>
+/// <param name="StreamsProperties">Settings for the statements.</param>
+/// <param name="Properties">Another name for <c>streamsProperties</c>.</param>
+/// <param name="CommandSequenceNumber">The number of a statement that this node must have applied first.</param>
 internal sealed record KsqlRequest(
     [property: JsonPropertyName("ksql")] string? Ksql,
     [property: JsonPropertyName("sql")] string? Sql,
@@ -23,15 +25,18 @@ internal sealed record KsqlRequest(
 {
     public Dictionary<string, string> Settings => TextsOf(StreamsProperties ?? Properties);
 
-    /// <summary>The statement with the variables of its request.</summary>
-    /// <exception cref="SqlException">One is missing.</exception>
+    /// <summary>The statement, with the request's variables substituted.</summary>
+    /// <exception cref="SqlException">A variable is not defined.</exception>
     public string Text => StatementTexts.Substitute(Given, TextsOf(Variables));
 
     /// <exception cref="ApiException">There is no statement.</exception>
-    public string Given => Ksql ?? Sql ?? throw new ApiException(ApiException.BadRequest, "The request has no statement. It is the member \"ksql\" of the body, or \"sql\".");
+    public string Given => Ksql ?? Sql
+        ?? throw new ApiException(ApiException.BadRequest, "The request has no statement. It is the member \"ksql\" of the body, or \"sql\".");
 
     public static Dictionary<string, string> TextsOf(IReadOnlyDictionary<string, JsonElement>? values) =>
-        (values ?? new Dictionary<string, JsonElement>()).Where(one => one.Value.ValueKind != JsonValueKind.Null).ToDictionary(one => one.Key, one => one.Value.ToString(), StringComparer.OrdinalIgnoreCase);
+        (values ?? new Dictionary<string, JsonElement>())
+            .Where(one => one.Value.ValueKind != JsonValueKind.Null)
+            .ToDictionary(one => one.Key, one => one.Value.ToString(), StringComparer.OrdinalIgnoreCase);
 
     public static Task<KsqlRequest> ReadAsync(HttpContext context) => Requests.ReadAsync(context, RequestJson.Default.KsqlRequest);
 }
@@ -43,7 +48,7 @@ internal sealed record CloseRequest([property: JsonPropertyName("queryId")] stri
 }
 
 /// <summary>The body of <c>POST /ksql/terminate</c>.</summary>
-/// <param name="Topics">Patterns for the names of topics that go too.</param>
+/// <param name="Topics">Patterns for the names of topics to delete as well.</param>
 internal sealed record TerminateRequest([property: JsonPropertyName("deleteTopicList")] IReadOnlyList<string>? Topics)
 {
     public static Task<TerminateRequest> ReadAsync(HttpContext context) => Requests.ReadAsync(context, RequestJson.Default.TerminateRequest);
@@ -51,12 +56,13 @@ internal sealed record TerminateRequest([property: JsonPropertyName("deleteTopic
 
 internal static class Requests
 {
-    /// <exception cref="ApiException">The body is no such request.</exception>
+    /// <exception cref="ApiException">The body is not a valid request of this type.</exception>
     public static async Task<T> ReadAsync<T>(HttpContext context, JsonTypeInfo<T> type)
     {
         try
         {
-            return await JsonSerializer.DeserializeAsync(context.Request.Body, type, context.RequestAborted) ?? throw new ApiException(ApiException.BadRequest, "The request's body is null. It must be a JSON object.");
+            return await JsonSerializer.DeserializeAsync(context.Request.Body, type, context.RequestAborted)
+                ?? throw new ApiException(ApiException.BadRequest, "The request's body is null. It must be a JSON object.");
         }
         catch (JsonException e)
         {

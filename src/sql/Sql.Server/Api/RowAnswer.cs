@@ -25,7 +25,7 @@ internal static class RowAnswer
         {
             if (!stream.GoesOn)
             {
-                // What is wrong with a query that ends shows at its first row, and then still gets a status of its own.
+                // Compute the first row of a pull query before sending the headers, so that an error in it still gets its own HTTP status.
                 await (next = rows.MoveNextAsync().AsTask());
             }
 
@@ -33,22 +33,23 @@ internal static class RowAnswer
         }
         finally
         {
-            // Rows can be given up only when none is being computed.
+            // The enumerator can be disposed only when no row is being computed.
             await ending.CancelAsync();
             await ((Task?)next ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    /// <param name="next">Whether there is a first row, where that is asked for already.</param>
-    /// <param name="move">Goes on to the next row.</param>
-    private static async Task SendAsync(HttpContext context, RowStream stream, RowFormat format, Task<bool>? next, Func<Task<bool>> move, Func<ResultRow> current)
+    /// <param name="next">The pending move to the first row, if it was already started.</param>
+    /// <param name="move">Moves to the next row.</param>
+    private static async Task SendAsync(
+        HttpContext context, RowStream stream, RowFormat format, Task<bool>? next, Func<Task<bool>> move, Func<ResultRow> current)
     {
         var cancellation = context.RequestAborted;
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
         context.Response.ContentType = format.MediaType;
         var output = context.Response.BodyWriter;
         using var writer = new Utf8JsonWriter(output, Options);
-        // A reader of lines is to see a row before the next one has come, so that the separator follows it where there may be a next.
+        // A client that reads lines must see a row before the next row arrives. So a push query writes the separator after each row, not before.
         var separatesBehind = stream.GoesOn && format.Farewell("") is not null;
         void Write(Action<Utf8JsonWriter> part, bool isFirst = false)
         {

@@ -6,10 +6,10 @@ namespace Milena.Sql.Server.Api;
 /// <summary>How the rows of an answer are written.</summary>
 internal abstract class RowFormat
 {
-    /// <summary>Each part is an object that says what it is, all in one array.</summary>
+    /// <summary>One JSON array of objects. Each object names its kind: header, row or message.</summary>
     public static RowFormat Objects { get; } = new ObjectFormat();
 
-    /// <summary>A line with the columns, and one for each row.</summary>
+    /// <summary>One line with the columns, then one line per row.</summary>
     public static RowFormat Lines { get; } = new LineFormat();
 
     /// <summary>The columns and the rows in one array.</summary>
@@ -19,10 +19,10 @@ internal abstract class RowFormat
 
     public virtual string Begin => "[";
 
-    /// <summary>Whether the reader also gets the keys of rows that the table has lost.</summary>
+    /// <summary>Whether the client also gets tombstones: the keys of rows that were deleted from the table.</summary>
     public virtual bool HasGoneRows => false;
 
-    /// <summary>Between two parts of an answer that ends.</summary>
+    /// <summary>The separator between two parts of an answer.</summary>
     public virtual string Between => ",";
 
     public virtual string End => "]";
@@ -33,7 +33,7 @@ internal abstract class RowFormat
 
     public virtual void WriteError(Utf8JsonWriter writer, ApiException error) => ApiJson.WriteError(writer, error);
 
-    /// <summary>What is written when a query that goes on has ended; null for nothing.</summary>
+    /// <summary>Writes the final message of a push query; null if the format has none.</summary>
     public virtual Action<Utf8JsonWriter>? Farewell(string message) => null;
 
     private static void WriteValues(Utf8JsonWriter writer, RowStream stream, ResultRow row)

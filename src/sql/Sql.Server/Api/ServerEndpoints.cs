@@ -6,10 +6,10 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary>What the server tells about itself and its statements.</summary>
+/// <summary>The endpoints that report on the server and on the status of statements.</summary>
 internal static class ServerEndpoints
 {
-    /// <summary>The version of ksqlDB whose interface this is: its clients look at it.</summary>
+    /// <summary>The version of ksqlDB whose API this server implements. Clients of ksqlDB check it.</summary>
     private const string Version = "0.29.0";
 
     /// <summary><c>GET /info</c></summary>
@@ -102,7 +102,8 @@ internal static class ServerEndpoints
     public static Task StatusAsync(HttpContext context, SqlNode node)
     {
         var (type, entity, action) = (context.PathValue("type"), context.PathValue("entity"), context.PathValue("action"));
-        var outcome = node.Outcomes.GetValueOrDefault($"{type}/{entity}/{action}") ?? node.Outcomes.GetValueOrDefault($"{type}/`{entity}`/{action}") ?? throw new ApiException(ApiException.NotFound, "Command not found");
+        var outcome = node.Outcomes.GetValueOrDefault($"{type}/{entity}/{action}") ?? node.Outcomes.GetValueOrDefault($"{type}/`{entity}`/{action}")
+            ?? throw new ApiException(ApiException.NotFound, "Command not found");
         return AnswerAsync(context, writer => StatementsEndpoint.WriteStatus(writer, outcome));
     }
 
@@ -110,7 +111,9 @@ internal static class ServerEndpoints
     public static Task IsValidAsync(HttpContext context, SqlNode node)
     {
         var name = context.PathValue("property")!;
-        return KnownSettings.Has(name) ? ApiJson.AnswerAsync(context, "true"u8.ToArray()) : throw new ApiException(ApiException.BadRequest, $"Not recognizable as ksql, streams, consumer, or producer property: '{name}'");
+        return KnownSettings.Has(name)
+            ? ApiJson.AnswerAsync(context, "true"u8.ToArray())
+            : throw new ApiException(ApiException.BadRequest, $"Not recognizable as ksql, streams, consumer, or producer property: '{name}'");
     }
 
     internal static Task AnswerAsync(HttpContext context, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) => ApiJson.AnswerAsync(

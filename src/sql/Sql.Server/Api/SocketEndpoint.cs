@@ -9,7 +9,7 @@ namespace Milena.Sql.Server.Api;
 /// <summary><c>GET /ws/query</c>: a SELECT in the parameter <c>request</c>. The first message has the columns, and each further one a row.</summary>
 internal static class SocketEndpoint
 {
-    /// <summary>The most that a reason may have (RFC 6455).</summary>
+    /// <summary>The maximum length of a close reason (RFC 6455).</summary>
     private const int MostBytesOfReason = 123;
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(5);
@@ -39,7 +39,8 @@ internal static class SocketEndpoint
                 return;
             }
 
-            var stream = await Task.Run(() => QueryEndpoint.AskAsync(node, request?.Text, request?.Settings ?? [], context.Rights(), ending.Token), ending.Token);
+            var stream = await Task.Run(
+                () => QueryEndpoint.AskAsync(node, request?.Text, request?.Settings ?? [], context.Rights(), ending.Token), ending.Token);
             await SendAsync(socket, writer => WriteColumns(writer, stream), ending.Token);
             var count = 0;
             await foreach (var row in stream.Rows.WithCancellation(ending.Token))
@@ -55,7 +56,7 @@ internal static class SocketEndpoint
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)
         {
-            // The client has closed it.
+            // The client has closed the socket.
             await CloseAsync(socket, WebSocketCloseStatus.NormalClosure, "done");
         }
         catch (JsonException e)
@@ -64,13 +65,16 @@ internal static class SocketEndpoint
         }
         catch (Exception e) when (SqlRoutes.ErrorOf(e) is { } error)
         {
-            await CloseAsync(socket, error.Code < ApiException.ServerError ? WebSocketCloseStatus.InvalidMessageType : WebSocketCloseStatus.InternalServerError, error.Message);
+            await CloseAsync(
+                socket,
+                error.Code < ApiException.ServerError ? WebSocketCloseStatus.InvalidMessageType : WebSocketCloseStatus.InternalServerError,
+                error.Message);
         }
 
         await EndAsync(listening, ending);
     }
 
-    /// <summary>A socket that is given up before the client has answered may lose what was sent last.</summary>
+    /// <summary>Waits for the client to answer the close frame. If the socket is disposed earlier, the last messages may be lost.</summary>
     private static async Task EndAsync(Task listening, CancellationTokenSource ending)
     {
         await Task.WhenAny(listening, Task.Delay(CloseTimeout));
@@ -78,7 +82,7 @@ internal static class SocketEndpoint
         await listening;
     }
 
-    /// <summary>Hears when the client closes the socket. It sends nothing else.</summary>
+    /// <summary>Cancels the query when the client closes the socket. The client sends nothing else.</summary>
     private static async Task ListenAsync(WebSocket socket, CancellationTokenSource ending)
     {
         var buffer = new byte[1024];
@@ -90,7 +94,7 @@ internal static class SocketEndpoint
         }
         catch (Exception e) when (e is OperationCanceledException or WebSocketException)
         {
-            // It is gone.
+            // The connection is gone, or the query has ended.
         }
 
         await ending.CancelAsync();
@@ -131,7 +135,7 @@ internal static class SocketEndpoint
         }
         catch (WebSocketException)
         {
-            // The client was faster.
+            // The client has already closed the connection.
         }
     }
 }

@@ -8,16 +8,16 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary>The paths of ksqlDB.</summary>
+/// <summary>Maps ksqlDB's HTTP paths to their handlers.</summary>
 internal static class SqlRoutes
 {
     /// <summary>The rights of the client that has sent a request.</summary>
     public static UserRights Rights(this HttpContext context) => new(context.Caller());
 
-    /// <param name="node">Answers when the node can work.</param>
+    /// <param name="node">Returns the node once it is ready.</param>
     public static void Map(IEndpointRouteBuilder routes, Func<CancellationToken, Task<SqlNode>> node)
     {
-        // Statements ask for rights on their topics, and what a server tells of itself is no secret.
+        // These paths need no right on the cluster: statements check rights on their topics, and information about the server is not secret.
         var asksItself = new ClusterRight(null);
         routes.MapPost("/ksql", context => HandleAsync(context, node, StatementsEndpoint.HandleAsync)).WithMetadata(asksItself);
         routes.MapPost("/query", context => HandleAsync(context, node, QueryEndpoint.QueryAsync)).WithMetadata(asksItself);
@@ -41,9 +41,12 @@ internal static class SqlRoutes
         routes.MapGet("/status", context => HandleAsync(context, node, ServerEndpoints.StatusesAsync));
         routes.MapGet("/status/{type}/{entity}/{action}", context => HandleAsync(context, node, ServerEndpoints.StatusAsync));
         routes.MapGet("/clusterStatus", context => HandleAsync(context, node, NodesEndpoint.ClusterAsync));
-        routes.MapPost(OtherNodes.HeartbeatPath, context => HandleAsync(context, node, NodesEndpoint.OfNodes(NodesEndpoint.BeatAsync))).WithMetadata(new OpenToEverybody());
-        routes.MapPost(OtherNodes.LagPath, context => HandleAsync(context, node, NodesEndpoint.OfNodes(NodesEndpoint.LagAsync))).WithMetadata(new OpenToEverybody());
-        routes.MapGet(OtherNodes.ErrorsPath, context => HandleAsync(context, node, NodesEndpoint.OfNodes(NodesEndpoint.ErrorsAsync))).WithMetadata(new OpenToEverybody());
+        routes.MapPost(OtherNodes.HeartbeatPath, context => HandleAsync(context, node, NodesEndpoint.OfNodes(NodesEndpoint.BeatAsync)))
+            .WithMetadata(new OpenToEverybody());
+        routes.MapPost(OtherNodes.LagPath, context => HandleAsync(context, node, NodesEndpoint.OfNodes(NodesEndpoint.LagAsync)))
+            .WithMetadata(new OpenToEverybody());
+        routes.MapGet(OtherNodes.ErrorsPath, context => HandleAsync(context, node, NodesEndpoint.OfNodes(NodesEndpoint.ErrorsAsync)))
+            .WithMetadata(new OpenToEverybody());
         routes.MapGet("/is_valid_property/{property}", context => HandleAsync(context, node, ServerEndpoints.IsValidAsync)).WithMetadata(asksItself);
     }
 
@@ -59,11 +62,14 @@ internal static class SqlRoutes
         }
     }
 
-    /// <summary>Null for what is no fault of the request or the cluster: the host logs it, and answers with status 500.</summary>
+    /// <summary>
+    /// The API error for an exception. Null if neither the request nor the cluster caused it: the host then logs it and answers with status 500.
+    /// </summary>
     internal static ApiException? ErrorOf(Exception e) => e switch
     {
         ApiException known => known,
-        RefusedException refused => new ApiException(refused.ErrorCode >= ApiException.BadRequest ? refused.ErrorCode : refused.Status * 100, e.Message, e),
+        RefusedException refused =>
+            new ApiException(refused.ErrorCode >= ApiException.BadRequest ? refused.ErrorCode : refused.Status * 100, e.Message, e),
         Schemas.RegistryException { ErrorCode: HttpAccess.Forbidden } => new ApiException(ApiException.Forbidden, e.Message, e),
         ClientException { Code: ErrorCode.MessageTooLarge } =>
             new ApiException(ApiException.TooLarge, "The statement or row is larger than its topic takes (max.message.bytes).", e),

@@ -15,7 +15,7 @@ namespace Milena.Sql.Server.Api;
 /// <summary><c>POST /ksql</c>: all statements but queries.</summary>
 internal static class StatementsEndpoint
 {
-    /// <summary>Rows of one request that may be on their way.</summary>
+    /// <summary>The maximum number of rows in flight for one request.</summary>
     private const int MostWaitingRows = 1000;
 
     public static async Task HandleAsync(HttpContext context, SqlNode node)
@@ -23,14 +23,15 @@ internal static class StatementsEndpoint
         var request = await KsqlRequest.ReadAsync(context);
         if (request.CommandSequenceNumber is { } number && !await node.HasCarriedOutAsync(number, context.RequestAborted))
         {
-            throw new ApiException(ApiException.CatchUpTimeout, $"Timed out while waiting for a previous command to execute. command sequence number: {number}");
+            throw new ApiException(
+                ApiException.CatchUpTimeout, $"Timed out while waiting for a previous command to execute. command sequence number: {number}");
         }
 
         var session = new Session(request.Settings, KsqlRequest.TextsOf(request.Variables));
         var entities = new List<byte[]>();
         var texts = StatementTexts.Split(request.Given);
         CheckAll(texts, node, session);
-        // Rows for one stream or table that follow each other share batches. Any other statement waits until they are written.
+        // Consecutive rows for one stream or table share batches. Any other statement waits until they are written.
         var rows = new List<(InsertValues Insert, Task Written)>();
         async Task WriteRowsAsync()
         {
@@ -45,7 +46,7 @@ internal static class StatementsEndpoint
 
         try
         {
-            // Each is read when those before it are done: it may need a type or variable of theirs.
+            // Parse each statement only after the earlier ones have run: it may need a type or variable that they define.
             foreach (var statement in texts.SelectMany(text => Parse(node, text, session, entities)))
             {
                 if (rows is [var (first, _), ..] && ((statement as InsertValues)?.Name != first.Name || rows.Count == MostWaitingRows))
@@ -68,7 +69,7 @@ internal static class StatementsEndpoint
         }
         finally
         {
-            // Also after a refusal: the rows before it are written, or the first that is not is named in its place.
+            // Wait for the earlier rows even if a statement was refused. If one of them fails, its error replaces the refusal.
             await WriteRowsAsync();
         }
 
@@ -80,7 +81,7 @@ internal static class StatementsEndpoint
         }));
     }
 
-    /// <summary>Has an error of the work name its statement.</summary>
+    /// <summary>Runs the work, and attaches the statement to any error.</summary>
     private static async Task BlameAsync(Statement statement, List<byte[]> entities, Func<Task> work)
     {
         try
@@ -103,7 +104,10 @@ internal static class StatementsEndpoint
         return node.InsertAsync(RowInsertion.RecordOf(insert, sink, node.Engine.Settings.With(session.Settings)), cancellation);
     }
 
-    /// <summary>Finds mistakes in the text of later statements before the first one is carried out, as far as they do not depend on it.</summary>
+    /// <summary>
+    /// Finds syntax errors in later statements before the first one runs. Stops at a statement that changes types or variables, because later
+    /// statements may depend on it.
+    /// </summary>
     private static void CheckAll(IReadOnlyList<string> texts, SqlNode node, Session session)
     {
         foreach (var text in texts)
@@ -128,15 +132,23 @@ internal static class StatementsEndpoint
     }
 
     /// <returns>The answer; null for statements that have none.</returns>
-    private static async Task<byte[]?> ExecuteAsync(Statement statement, SqlNode node, Session session, UserRights rights, CancellationToken cancellation)
+    private static async Task<byte[]?> ExecuteAsync(
+        Statement statement, SqlNode node, Session session, UserRights rights, CancellationToken cancellation)
     {
         switch (statement)
         {
             case Select or PrintTopic:
-                throw new ApiException(ApiException.QueryEndpoint, "The following statement types should be issued to the websocket endpoint '/query':\n\t* PRINT\n\t* SELECT") { Statement = statement.Text + ";" };
-            case TerminateQuery { Id: { } id } when node.Readers.Running.FirstOrDefault(query => query.Id.Equals(id, StringComparison.OrdinalIgnoreCase)) is { } query:
+                throw new ApiException(
+                    ApiException.QueryEndpoint,
+                    "The following statement types should be issued to the websocket endpoint '/query':\n\t* PRINT\n\t* SELECT")
+                {
+                    Statement = statement.Text + ";"
+                };
+            case TerminateQuery { Id: { } id }
+                when node.Readers.Running.FirstOrDefault(query => query.Id.Equals(id, StringComparison.OrdinalIgnoreCase)) is { } query:
                 rights.CheckEnd(node.Readers.UserOf(query.Id));
-                return JsonSerializer.SerializeToUtf8Bytes(new TerminatedQuery(ShownText.Of(statement), query.Id, node.Readers.Close(query.Id)), EntityJson.Relaxed.Entity);
+                return JsonSerializer.SerializeToUtf8Bytes(
+                    new TerminatedQuery(ShownText.Of(statement), query.Id, node.Readers.Close(query.Id)), EntityJson.Relaxed.Entity);
             case var _ when StatementAnswers.Answers(statement):
                 return await node.AnswerAsync(statement, session, rights, cancellation) is { } entity
                     ? JsonSerializer.SerializeToUtf8Bytes(entity, EntityJson.Relaxed.Entity)
@@ -147,27 +159,28 @@ internal static class StatementsEndpoint
     }
 
     /// <exception cref="SqlException">The statement could not be carried out.</exception>
-    private static byte[] EntityOf(Statement statement, Outcome outcome) => outcome.Status == Outcome.Error ? throw new SqlException(outcome.Message) : ApiJson.Bytes(writer =>
-    {
-        writer.WriteStartObject();
-        writer.WriteString("@type", "currentStatus");
-        writer.WriteString("statementText", ShownText.Of(statement));
-        writer.WriteString("commandId", outcome.CommandId);
-        writer.WriteStartObject("commandStatus");
-        WriteStatus(writer, outcome);
-        writer.WriteEndObject();
-        writer.WriteNumber("commandSequenceNumber", outcome.Number);
-        writer.WriteStartArray("warnings");
-        if (outcome.Warning is { } warning)
+    private static byte[] EntityOf(Statement statement, Outcome outcome) =>
+        outcome.Status == Outcome.Error ? throw new SqlException(outcome.Message) : ApiJson.Bytes(writer =>
         {
             writer.WriteStartObject();
-            writer.WriteString("message", warning);
+            writer.WriteString("@type", "currentStatus");
+            writer.WriteString("statementText", ShownText.Of(statement));
+            writer.WriteString("commandId", outcome.CommandId);
+            writer.WriteStartObject("commandStatus");
+            WriteStatus(writer, outcome);
             writer.WriteEndObject();
-        }
+            writer.WriteNumber("commandSequenceNumber", outcome.Number);
+            writer.WriteStartArray("warnings");
+            if (outcome.Warning is { } warning)
+            {
+                writer.WriteStartObject();
+                writer.WriteString("message", warning);
+                writer.WriteEndObject();
+            }
 
-        writer.WriteEndArray();
-        writer.WriteEndObject();
-    });
+            writer.WriteEndArray();
+            writer.WriteEndObject();
+        });
 
     public static void WriteStatus(Utf8JsonWriter writer, Outcome outcome)
     {

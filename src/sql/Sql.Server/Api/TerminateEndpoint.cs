@@ -28,7 +28,7 @@ internal static class TerminateEndpoint
         bool Deletes(Source source) => !source.IsReadOnly && patterns.Exists(pattern => pattern.IsMatch(source.Topic));
         foreach (var source in catalog.Sources.Values.Where(Deletes))
         {
-            // Before anything is ended.
+            // Check the rights before anything is terminated.
             rights.Require(Operation.Delete, source.Topic);
         }
 
@@ -37,16 +37,19 @@ internal static class TerminateEndpoint
             await RunAsync("TERMINATE ALL;");
         }
 
-        // First those that nothing else was made of.
+        // Drop a stream or table only after those that are derived from it.
         for (var left = catalog.Sources.Values.ToList(); left.Count > 0;)
         {
             var source = left.Find(one => !catalog.MadeFrom(one.Name).Any(name => left.Exists(other => other.Name == name))) ?? left[0];
             left.Remove(source);
-            await RunAsync($"DROP {(source.IsTable ? "TABLE" : "STREAM")} IF EXISTS `{source.Name}`{(Deletes(source) && !left.Exists(other => other.Topic == source.Topic) ? " DELETE TOPIC" : "")};");
+            await RunAsync(
+                $"DROP {(source.IsTable ? "TABLE" : "STREAM")} IF EXISTS "
+                    + $"`{source.Name}`{(Deletes(source) && !left.Exists(other => other.Topic == source.Topic) ? " DELETE TOPIC" : "")};");
         }
 
         await ApiJson.AnswerAsync(context, """{"@type":"currentStatus","message":"Cluster terminated"}"""u8.ToArray());
 
-        async Task RunAsync(string statement) => await node.SubmitAsync(node.Engine.Parse(statement)[0], new Dictionary<string, string>(), rights, context.RequestAborted);
+        async Task RunAsync(string statement) =>
+            await node.SubmitAsync(node.Engine.Parse(statement)[0], new Dictionary<string, string>(), rights, context.RequestAborted);
     }
 }

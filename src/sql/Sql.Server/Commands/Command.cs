@@ -4,10 +4,10 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.Server.Commands;
 
-/// <summary>A statement as the topic keeps it, in the JSON of ksqlDB.</summary>
+/// <summary>A statement as the command topic stores it, in ksqlDB's JSON.</summary>
 /// <param name="Statement">With its semicolon.</param>
 /// <param name="Properties">The settings that came with it. ksqlDB writes numbers and booleans too.</param>
-/// <param name="ServerProperties">The settings of the server that took it.</param>
+/// <param name="ServerProperties">The settings of the server that accepted the statement.</param>
 /// <param name="Plan">ksqlDB's own plan. It is neither read nor written here.</param>
 internal sealed record Command(
     [property: JsonPropertyName("statement"), JsonRequired] string Statement,
@@ -16,22 +16,26 @@ internal sealed record Command(
     [property: JsonPropertyName("plan")] JsonElement? Plan,
     [property: JsonPropertyName("version")] int? Version)
 {
-    /// <summary>The newest that ksqlDB knows, and may read.</summary>
+    /// <summary>The newest command version that ksqlDB can read.</summary>
     private const int CurrentVersion = 18;
 
-    public static Command Of(string statement, IReadOnlyDictionary<string, string> properties, IReadOnlyDictionary<string, string> serverProperties) =>
+    public static Command Of(
+        string statement, IReadOnlyDictionary<string, string> properties, IReadOnlyDictionary<string, string> serverProperties) =>
         new(statement.EndsWith(';') ? statement : statement + ";", ToJson(properties), ToJson(serverProperties), null, CurrentVersion);
 
     /// <summary>The settings that the statement is carried out with.</summary>
-    public IEnumerable<KeyValuePair<string, string>> Settings => (ServerProperties ?? Empty).Concat(Properties ?? Empty).Where(one => one.Value.ValueKind != JsonValueKind.Null)
-        .Select(one => KeyValuePair.Create(one.Key, one.Value.ToString()));
+    public IEnumerable<KeyValuePair<string, string>> Settings =>
+        (ServerProperties ?? Empty).Concat(Properties ?? Empty).Where(one => one.Value.ValueKind != JsonValueKind.Null)
+            .Select(one => KeyValuePair.Create(one.Key, one.Value.ToString()));
 
-    /// <summary>Whether a setting has this value only because the server had it that took the statement.</summary>
-    public bool IsOfServer(string name, string? value) => value is not null && Read(Properties)[name] is null && Read(ServerProperties)[name] == value;
+    /// <summary>Whether a setting got this value from the server that accepted the statement, and not from the client.</summary>
+    public bool IsOfServer(string name, string? value) =>
+        value is not null && Read(Properties)[name] is null && Read(ServerProperties)[name] == value;
 
     private static Dictionary<string, JsonElement> Empty => [];
 
-    private static SqlSettings Read(IReadOnlyDictionary<string, JsonElement>? settings) => new((settings ?? Empty).Select(one => KeyValuePair.Create(one.Key, one.Value.ToString())));
+    private static SqlSettings Read(IReadOnlyDictionary<string, JsonElement>? settings) =>
+        new((settings ?? Empty).Select(one => KeyValuePair.Create(one.Key, one.Value.ToString())));
 
     private static Dictionary<string, JsonElement> ToJson(IReadOnlyDictionary<string, string> settings) =>
         settings.ToDictionary(one => one.Key, one => JsonSerializer.SerializeToElement(one.Value, CommandJson.Default.String));

@@ -2,7 +2,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Commands;
 
-/// <summary>Names a statement by what it does, as ksqlDB does: the key of its record, and the path of its status.</summary>
+/// <summary>Identifies a statement by what it does, as ksqlDB does. The id is the key of the statement's record and the path of its status.</summary>
 internal static class CommandId
 {
     /// <returns>Null for a statement that is not written to the topic.</returns>

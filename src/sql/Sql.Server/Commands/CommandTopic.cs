@@ -8,7 +8,7 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Commands;
 
-/// <summary>The topic of one partition that has every statement, in the order that counts for all nodes. Nothing in it is ever deleted.</summary>
+/// <summary>The single-partition topic that holds every statement, in the order in which all nodes apply them. No record is ever deleted.</summary>
 internal sealed partial class CommandTopic(MilenaClient client, string topic, int? replicas, ILogger logger) : IAsyncDisposable
 {
     private const int MostReplicas = 3;
@@ -18,16 +18,20 @@ internal sealed partial class CommandTopic(MilenaClient client, string topic, in
     private readonly TopicPartition _partition = new(topic, 0);
     private readonly Producer _producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
 
-    /// <summary>ksqlDB writes in transactions.</summary>
-    private readonly Consumer<string, byte[]> _consumer = client.CreateConsumer<string, byte[]>(options: new ConsumerOptions { ReadCommitted = true });
+    /// <summary>Reads only committed records, because ksqlDB writes to this topic in transactions.</summary>
+    private readonly Consumer<string, byte[]> _consumer = client.CreateConsumer<string, byte[]>(
+        options: new ConsumerOptions { ReadCommitted = true });
 
-    /// <summary>Null until the topic is open.</summary>
+    /// <summary>The end offset at the time when the topic was opened; null before that.</summary>
     private long? _end;
 
-    /// <summary>Whether all is read that was written before this node started. After the last statement, there may be offsets without a record.</summary>
+    /// <summary>
+    /// Whether all records written before this node started are read. Uses the position, because offsets without a record may
+    /// follow the last statement.
+    /// </summary>
     public bool IsAtEnd => _consumer.Position(_partition) >= _end;
 
-    /// <summary>Creates the topic where it is missing, and begins to read it, once. Does not give up while the cluster does not answer.</summary>
+    /// <summary>Creates the topic if it is missing, and starts to read it. Retries until the cluster answers. Later calls do nothing.</summary>
     public async Task OpenAsync(CancellationToken cancellation)
     {
         for (var tries = 1; _end is null; tries++)
@@ -46,7 +50,9 @@ internal sealed partial class CommandTopic(MilenaClient client, string topic, in
         }
     }
 
-    /// <summary>The next records, in order. Waits for the cluster, and for some records once it <see cref="IsAtEnd"/>.</summary>
+    /// <summary>
+    /// The next records, in order. Retries until the cluster answers. Once <see cref="IsAtEnd"/> is true, also waits for at least one record.
+    /// </summary>
     public async Task<IReadOnlyList<ConsumedRecord<string, byte[]>>> NextAsync(CancellationToken cancellation)
     {
         for (var tries = 1; ; tries++)
@@ -63,8 +69,8 @@ internal sealed partial class CommandTopic(MilenaClient client, string topic, in
         }
     }
 
-    /// <returns>The offset that the record has.</returns>
-    /// <exception cref="ClientException">The cluster does not take it.</exception>
+    /// <returns>The offset of the record.</returns>
+    /// <exception cref="ClientException">The cluster does not accept the record.</exception>
     /// <exception cref="RefusedException">The record is too large.</exception>
     public async Task<long> WriteAsync(string key, byte[] value, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
     {
@@ -80,7 +86,7 @@ internal sealed partial class CommandTopic(MilenaClient client, string topic, in
         await _producer.DisposeAsync();
     }
 
-    /// <summary>A right that is missing stays so until it is given: each line comes after twice as many tries as the one before.</summary>
+    /// <summary>Logs only attempts 1, 2, 4, 8 and so on, because an error such as a missing right can last for a long time.</summary>
     private void Tell(int tries, ClientException reason)
     {
         if (BitOperations.IsPow2(tries))
@@ -106,11 +112,12 @@ internal sealed partial class CommandTopic(MilenaClient client, string topic, in
         try
         {
             await client.Admin.CreateTopicAsync(
-                topic, 1, replicas ?? Math.Min(MostReplicas, brokers.Brokers.Count), new Dictionary<string, string> { ["cleanup.policy"] = "delete", ["retention.ms"] = "-1", ["retention.bytes"] = "-1" }, cancellation);
+                topic, 1, replicas ?? Math.Min(MostReplicas, brokers.Brokers.Count),
+                new Dictionary<string, string> { ["cleanup.policy"] = "delete", ["retention.ms"] = "-1", ["retention.bytes"] = "-1" }, cancellation);
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAlreadyExists)
         {
-            // Another node was faster.
+            // Another node has just created the topic.
         }
     }
 

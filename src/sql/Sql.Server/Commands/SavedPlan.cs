@@ -7,20 +7,26 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Server.Commands;
 
-/// <summary>What a statement came to when it was taken: columns, formats, schemas, topic, the query's name. A later version carries that out, whatever it would infer itself.</summary>
+/// <summary>
+/// What a statement resolved to when it was accepted: columns, formats, schemas, topic and query id. Later versions apply this plan, even if they
+/// would infer something else.
+/// </summary>
 /// <remarks>
-/// It stands in a header of the statement's record, since ksqlDB refuses members that it does not know. What is added here must be optional: plans of all earlier versions are read for ever.
+/// The plan is stored in a header of the statement's record, because ksqlDB refuses unknown JSON members. New members must be optional: the plans of
+/// all earlier versions must stay readable.
 /// </remarks>
 /// <param name="Change">
 /// source, alter, query, replace, drop, terminate, pause, resume, type, drop-type or setting. "replace" is a query with
-/// <see cref="AddQuery.KeepsColumns"/>. It is a kind of its own so that a node of an earlier version refuses it, and goes on with the replaced
-/// query: the new one would have other columns there.
+/// <see cref="AddQuery.KeepsColumns"/>. It is a separate kind so that a node of an earlier version refuses it and keeps running the replaced query.
+/// On such a node, the new query would have different columns.
 /// </param>
-/// <param name="Sink">The source that is made, or that a query fills.</param>
-/// <param name="Begins">For topics that a query reads from their end: the offset of each partition that was the end when the statement came.</param>
-/// <param name="Topics">The ids of these topics, or of the one that is deleted.</param>
-/// <param name="Expected">The columns of the streams and tables that a query was worked out for.</param>
-/// <param name="MovesStreams">Whether its joins move streams to tables, and not tables to streams as those of the first version.</param>
+/// <param name="Sink">The source that the statement creates, or that its query writes to.</param>
+/// <param name="Begins">For topics that a query reads from their end: the end offset of each partition when the statement was accepted.</param>
+/// <param name="Topics">The ids of these topics, or the id of the topic to delete.</param>
+/// <param name="Expected">The columns of the streams and tables that the query was planned for.</param>
+/// <param name="MovesStreams">
+/// Whether joins repartition streams to match tables. In plans of the first version, they repartition tables to match streams.
+/// </param>
 /// <param name="BindsAll">As <see cref="AddQuery.BindsAll"/>.</param>
 internal sealed record SavedPlan(
     [property: JsonRequired] string Change,
@@ -40,12 +46,12 @@ internal sealed record SavedPlan(
     bool MovesStreams = false,
     bool BindsAll = false)
 {
-    /// <summary>The record's header that has it.</summary>
+    /// <summary>The name of the record header that holds the plan.</summary>
     public const string Header = "milena.plan";
 
     public static byte[] Write(Change change) => JsonSerializer.SerializeToUtf8Bytes(Of(change), SavedPlanJson.Default.SavedPlan);
 
-    /// <param name="statement">The one that the plan was made for. It has the query itself.</param>
+    /// <param name="statement">The statement that the plan was made for. The query is taken from it.</param>
     /// <exception cref="JsonException">The plan is unreadable.</exception>
     /// <exception cref="LaterVersionException">A later version has written it.</exception>
     public static Change Read(byte[] json, Statement statement)
@@ -59,7 +65,11 @@ internal sealed record SavedPlan(
             ("alter", _) => new AlterColumns(plan.Sink!.ToSource(statement.Text)),
             ("pause" or "resume", _) => new PauseOrResume(plan.Id, plan.Change == "pause"),
             ("setting", _) => new ChangeSetting(plan.Name!, plan.Value!),
-            ("drop", _) => new RemoveSource(plan.Name!, plan.IsTable, plan.DeletesTopic, plan.Topics?.Select(topic => ((string, Guid)?)(topic.Key, topic.Value)).FirstOrDefault()),
+            ("drop", _) => new RemoveSource(
+                plan.Name!,
+                plan.IsTable,
+                plan.DeletesTopic,
+                plan.Topics?.Select(topic => ((string, Guid)?)(topic.Key, topic.Value)).FirstOrDefault()),
             ("terminate", _) => new EndQuery(plan.Id),
             ("type", _) => new AddType(plan.Name!, SavedSource.TypeOf(plan.Type!)),
             ("drop-type", _) => new RemoveType(plan.Name!),
@@ -71,7 +81,14 @@ internal sealed record SavedPlan(
     private static SavedPlan Of(Change change) => change switch
     {
         AddSource add => new SavedPlan("source", Sink: SavedSource.Of(add.Source), OrReplace: add.OrReplace),
-        AddQuery add => new SavedPlan("query", add.Id, SavedSource.Of(add.Sink), add.CreatesSink, add.OrReplace, add.Settings.All, add.Begins?.ToDictionary(topic => topic.Key, topic => topic.Value.Offsets))
+        AddQuery add => new SavedPlan(
+            "query",
+            add.Id,
+            SavedSource.Of(add.Sink),
+            add.CreatesSink,
+            add.OrReplace,
+            add.Settings.All,
+            add.Begins?.ToDictionary(topic => topic.Key, topic => topic.Value.Offsets))
         {
             Change = add.KeepsColumns ? "replace" : "query",
             Topics = add.Begins?.Where(topic => topic.Value.Id is not null).ToDictionary(topic => topic.Key, topic => topic.Value.Id!.Value),
@@ -95,7 +112,9 @@ internal sealed record SavedPlan(
     private AddQuery QueryOf(Query query, string text) =>
         new(Id, query, Sink!.ToSource(CreatesSink ? text : ""), CreatesSink, OrReplace, new SqlSettings(Settings ?? new Dictionary<string, string>()))
         {
-            Begins = Begins?.ToDictionary(topic => topic.Key, topic => new BeginOfTopic(topic.Value, Topics is not null && Topics.TryGetValue(topic.Key, out var id) ? id : null)),
+            Begins = Begins?.ToDictionary(
+                topic => topic.Key,
+                topic => new BeginOfTopic(topic.Value, Topics is not null && Topics.TryGetValue(topic.Key, out var id) ? id : null)),
             Expected = Expected,
             MovesStreams = MovesStreams,
             BindsAll = BindsAll,
@@ -103,17 +122,17 @@ internal sealed record SavedPlan(
         };
 }
 
-/// <summary>Nodes of a later version carry a statement out that this node does not understand.</summary>
+/// <summary>This node does not understand a statement that nodes of a later version apply.</summary>
 internal sealed class LaterVersionException(string kind)
     : Exception($"The plan of the statement is of a kind that this version does not know: {kind}. Update this node.");
 
 /// <summary>A column and its type, as SQL writes it.</summary>
-/// <param name="Header">The header that it comes from.</param>
+/// <param name="Header">The record header that the column is read from.</param>
 internal sealed record SavedColumn(string Name, string Type, string? Header = null);
 
 internal sealed record SavedSchema(int? Id, string? Name, string? Nulls);
 
-/// <param name="AdvanceMs">Of hopping windows; the size for others.</param>
+/// <param name="AdvanceMs">The advance of hopping windows; for other windows, their size.</param>
 internal sealed record SavedWindow(string Kind, long SizeMs, long AdvanceMs, long? RetentionMs, long? GraceMs);
 
 /// <summary>A stream or table in a <see cref="SavedPlan"/>.</summary>
@@ -149,7 +168,14 @@ internal sealed record SavedSource(
         source.KeyDelimiter,
         source.ValueDelimiter,
         source.WrapsSingleValue,
-        source.Window is not { } window ? null : new SavedWindow(window.Kind, Ms(window.Size), Ms(window.Advance), window.Retention is { } retention ? Ms(retention) : null, window.Grace is { } grace ? Ms(grace) : null),
+        source.Window is not { } window
+            ? null
+            : new SavedWindow(
+                window.Kind,
+                Ms(window.Size),
+                Ms(window.Advance),
+                window.Retention is { } retention ? Ms(retention) : null,
+                window.Grace is { } grace ? Ms(grace) : null),
         [.. source.Headers.Select(header => Of(header.Column) with { Header = header.Header })],
         source.TimeColumn,
         source.TimeFormat,
@@ -166,7 +192,8 @@ internal sealed record SavedSource(
         ValueDelimiter = ValueDelimiter ?? ",",
         WrapsSingleValue = WrapsSingleValue ?? true,
         Window = Window is null ? null : new WindowClause(
-            Window.Kind, TimeSpan.FromMilliseconds(Window.SizeMs), TimeSpan.FromMilliseconds(Window.AdvanceMs), TimeOf(Window.RetentionMs), TimeOf(Window.GraceMs)),
+            Window.Kind, TimeSpan.FromMilliseconds(Window.SizeMs), TimeSpan.FromMilliseconds(Window.AdvanceMs), TimeOf(Window.RetentionMs),
+            TimeOf(Window.GraceMs)),
         Headers = [.. (Headers ?? []).Select(header => (ColumnOf(header), header.Header))],
         TimeColumn = TimeColumn,
         TimeFormat = TimeFormat,

@@ -7,7 +7,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>Waits until a topic or schema is there, or gone.</summary>
+/// <summary>Runs ASSERT TOPIC and ASSERT SCHEMA: waits until a topic or schema exists, or no longer exists.</summary>
 internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, TimeProvider time)
 {
     private const int AssertionFailed = 41700;
@@ -20,26 +20,34 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
 
     public async Task<Entity> AssertAsync(string text, AssertTopic assert, SqlSettings settings, CancellationToken cancellation)
     {
-        await HoldsAsync(() => ProblemAsync(assert, cancellation), assert.Timeout ?? Usual("ksql.assert.topic.default.timeout.ms", settings), cancellation);
+        await HoldsAsync(
+            () => ProblemAsync(assert, cancellation), assert.Timeout ?? Usual("ksql.assert.topic.default.timeout.ms", settings), cancellation);
         return new AssertedTopic(text, assert.Topic, assert.Exists);
     }
 
     public async Task<Entity> AssertAsync(string text, AssertSchema assert, SqlSettings settings, CancellationToken cancellation)
     {
         var registry = schemas ?? throw new SqlException("There is no schema registry that could be asked.");
-        await HoldsAsync(() => ProblemAsync(assert, registry, cancellation), assert.Timeout ?? Usual("ksql.assert.schema.default.timeout.ms", settings), cancellation);
+        await HoldsAsync(
+            () => ProblemAsync(assert, registry, cancellation),
+            assert.Timeout ?? Usual("ksql.assert.schema.default.timeout.ms", settings),
+            cancellation);
         return new AssertedSchema(text, assert.Subject, assert.Id, assert.Exists);
     }
 
-    private static TimeSpan Usual(string setting, SqlSettings settings) => TimeSpan.FromMilliseconds(settings[setting] is not { } text ? UsualTimeoutMs
-        : int.TryParse(text, CultureInfo.InvariantCulture, out var ms) && ms >= 0 ? ms : throw new SqlException($"Invalid value {text} for configuration {setting}: it takes a number of milliseconds."));
+    private static TimeSpan Usual(string setting, SqlSettings settings) =>
+        TimeSpan.FromMilliseconds(settings[setting] is not { } text ? UsualTimeoutMs
+            : int.TryParse(text, CultureInfo.InvariantCulture, out var ms) && ms >= 0 ? ms
+            : throw new SqlException($"Invalid value {text} for configuration {setting}: it takes a number of milliseconds."));
 
     private static async Task<string?> ProblemAsync(AssertSchema assert, ISchemaRegistry registry, CancellationToken cancellation)
     {
         bool exists;
         try
         {
-            exists = assert.Subject is null ? await registry.GetAsync(assert.Id!.Value, cancellation: cancellation) is not null : await HasAsync(registry, assert.Subject, assert.Id, cancellation);
+            exists = assert.Subject is null
+                ? await registry.GetAsync(assert.Id!.Value, cancellation: cancellation) is not null
+                : await HasAsync(registry, assert.Subject, assert.Id, cancellation);
         }
         catch (RegistryException e) when (IsNotFound(e))
         {
@@ -50,7 +58,10 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
             return $"Cannot check schema existence: {e.Message}";
         }
 
-        return exists == assert.Exists ? null : $"Schema with{(assert.Subject is null ? "" : $" subject name {assert.Subject}")}{(assert.Id is null ? "" : $" id {assert.Id}")} {(exists ? "exists" : "does not exist")}";
+        return exists == assert.Exists
+            ? null
+            : $"Schema with{(assert.Subject is null ? "" : $" subject name {assert.Subject}")}{(assert.Id is null ? "" : $" id {assert.Id}")} "
+                + $"{(exists ? "exists" : "does not exist")}";
     }
 
     /// <param name="id">Null for any schema.</param>
@@ -89,7 +100,10 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
 
         return !assert.Exists ? topic is null ? null : $"Topic {assert.Topic} exists"
             : topic is null ? $"Topic {assert.Topic} does not exist"
-            : string.Join('\n', assert.Properties.Select(property => ProblemOf(property.Key, property.Value, topic)).OfType<string>()) is { Length: > 0 } problems ? problems : null;
+            : string.Join('\n', assert.Properties.Select(property => ProblemOf(property.Key, property.Value, topic)).OfType<string>())
+                    is { Length: > 0 } problems
+                ? problems
+            : null;
     }
 
     private static string? ProblemOf(string property, object? expected, TopicView topic)
@@ -105,8 +119,8 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
             : $"Mismatched configuration for topic {topic.Name}: For config {property.ToLowerInvariant()}, expected {expected} got {actual}";
     }
 
-    /// <param name="findProblem">Gives null where all is as it should be.</param>
-    /// <exception cref="RefusedException">It still is not at the end of the time.</exception>
+    /// <param name="findProblem">Returns null if the assertion holds.</param>
+    /// <exception cref="RefusedException">The assertion still fails after the timeout.</exception>
     private async Task HoldsAsync(Func<Task<string?>> findProblem, TimeSpan timeout, CancellationToken cancellation)
     {
         var start = time.GetTimestamp();

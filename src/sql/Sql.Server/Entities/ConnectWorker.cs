@@ -8,7 +8,7 @@ using Milena.Http;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>Reaches a worker over its REST interface.</summary>
+/// <summary>Calls a Kafka Connect worker through its REST API.</summary>
 internal sealed class ConnectWorker : IConnectWorker, IDisposable
 {
     private const int Unavailable = 50300;
@@ -17,29 +17,43 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
     private readonly HttpClient _http;
     private readonly Uri _address;
 
-    /// <param name="address">Such as <c>http://127.0.0.1:8083</c>; a path in it stays before those of the interface, and a user and a password are sent along.</param>
+    /// <param name="address">
+    /// For example <c>http://127.0.0.1:8083</c>. A path in it is put before the API's paths. A user and password in it are sent
+    /// as basic authentication.
+    /// </param>
     /// <param name="timeout">Null for 5 seconds, which is the default of <c>ksql.connect.request.timeout.ms</c>.</param>
-    /// <param name="handler">Sends the requests, and is disposed with this; null for the usual one.</param>
+    /// <param name="handler">Sends the requests, and is disposed with this object; null for the default handler.</param>
     public ConnectWorker(Uri address, TimeSpan? timeout = null, HttpMessageHandler? handler = null)
     {
         // A worker that listens on all addresses is reached on this machine.
-        _address = new Uri(new UriBuilder(address) { UserName = "", Password = "", Host = address.Host is "0.0.0.0" or "[::]" ? "127.0.0.1" : address.Host }.Uri.AbsoluteUri.TrimEnd('/') + "/");
-        _http = new HttpClient(handler ?? new SocketsHttpHandler()) { Timeout = timeout ?? TimeSpan.FromSeconds(5), MaxResponseContentBufferSize = MaxAnswerBytes };
+        _address = new Uri(
+            new UriBuilder(address) { UserName = "", Password = "", Host = address.Host is "0.0.0.0" or "[::]" ? "127.0.0.1" : address.Host }
+                .Uri.AbsoluteUri.TrimEnd('/') + "/");
+        _http = new HttpClient(handler ?? new SocketsHttpHandler())
+        {
+            Timeout = timeout ?? TimeSpan.FromSeconds(5),
+            MaxResponseContentBufferSize = MaxAnswerBytes
+        };
         if (address.UserInfo.Length > 0)
         {
-            _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(Uri.UnescapeDataString(address.UserInfo))));
+            _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue(
+                "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(Uri.UnescapeDataString(address.UserInfo))));
         }
     }
 
-    public Task<IReadOnlyList<string>> ListAsync(CancellationToken cancellation) => SendAsync(HttpMethod.Get, "connectors", null, ConnectJson.Default.IReadOnlyListString, cancellation);
+    public Task<IReadOnlyList<string>> ListAsync(CancellationToken cancellation) =>
+        SendAsync(HttpMethod.Get, "connectors", null, ConnectJson.Default.IReadOnlyListString, cancellation);
 
-    public Task<ConnectorInfo> DescribeAsync(string connector, CancellationToken cancellation) => SendAsync(HttpMethod.Get, PathOf(connector), null, ConnectJson.Default.ConnectorInfo, cancellation);
+    public Task<ConnectorInfo> DescribeAsync(string connector, CancellationToken cancellation) =>
+        SendAsync(HttpMethod.Get, PathOf(connector), null, ConnectJson.Default.ConnectorInfo, cancellation);
 
-    public Task<ConnectorStatus> StatusAsync(string connector, CancellationToken cancellation) => SendAsync(HttpMethod.Get, PathOf(connector) + "/status", null, ConnectJson.Default.ConnectorStatus, cancellation);
+    public Task<ConnectorStatus> StatusAsync(string connector, CancellationToken cancellation) =>
+        SendAsync(HttpMethod.Get, PathOf(connector) + "/status", null, ConnectJson.Default.ConnectorStatus, cancellation);
 
     public async Task<IReadOnlyList<string>> TopicsAsync(string connector, CancellationToken cancellation)
     {
-        var answer = await SendAsync(HttpMethod.Get, PathOf(connector) + "/topics", null, ConnectJson.Default.DictionaryStringUsedTopics, cancellation);
+        var answer = await SendAsync(
+            HttpMethod.Get, PathOf(connector) + "/topics", null, ConnectJson.Default.DictionaryStringUsedTopics, cancellation);
         return answer.GetValueOrDefault(connector)?.Topics ?? [];
     }
 
@@ -50,7 +64,12 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
     }
 
     public Task<ConnectorInfo> CreateAsync(string connector, IReadOnlyDictionary<string, string> config, CancellationToken cancellation) =>
-        SendAsync(HttpMethod.Post, "connectors", JsonContent.Create(new NewConnector(connector, config), ConnectJson.Default.NewConnector), ConnectJson.Default.ConnectorInfo, cancellation);
+        SendAsync(
+            HttpMethod.Post,
+            "connectors",
+            JsonContent.Create(new NewConnector(connector, config), ConnectJson.Default.NewConnector),
+            ConnectJson.Default.ConnectorInfo,
+            cancellation);
 
     public Task DeleteAsync(string connector, CancellationToken cancellation) => SendAsync(HttpMethod.Delete, PathOf(connector), null, cancellation);
 
@@ -78,11 +97,18 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
             using var request = new HttpRequestMessage(method, new Uri(_address, path)) { Content = body };
             using var response = await _http.SendAsync(request, cancellation);
             var answer = await response.Content.ReadAsByteArrayAsync(cancellation);
-            return response.IsSuccessStatusCode ? answer : throw new RefusedException((int)response.StatusCode * 100, MessageOf(answer) ?? $"The worker answers with status {(int)response.StatusCode}.");
+            return response.IsSuccessStatusCode
+                ? answer
+                : throw new RefusedException(
+                    (int)response.StatusCode * 100, MessageOf(answer) ?? $"The worker answers with status {(int)response.StatusCode}.");
         }
         catch (Exception e) when (e is HttpRequestException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            throw new RefusedException(Unavailable, $"Kafka Connect does not answer at {_address}: {(e is HttpRequestException ? e.Message : $"it took longer than {_http.Timeout.TotalSeconds:0.#} seconds")}", e);
+            throw new RefusedException(
+                Unavailable,
+                $"Kafka Connect does not answer at {_address}: "
+                    + $"{(e is HttpRequestException ? e.Message : $"it took longer than {_http.Timeout.TotalSeconds:0.#} seconds")}",
+                e);
         }
     }
 
@@ -94,7 +120,7 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
         }
         catch (JsonException)
         {
-            // A proxy between may answer in other formats; the status says enough then.
+            // A proxy may answer in another format. The status is then enough.
             return null;
         }
     }

@@ -5,7 +5,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>Manages connectors, and tells of them.</summary>
+/// <summary>Answers the statements that create, drop, list and describe connectors.</summary>
 internal sealed class ConnectorAnswers(IConnectWorker worker)
 {
     private const string ClassSetting = "connector.class";
@@ -16,14 +16,17 @@ internal sealed class ConnectorAnswers(IConnectWorker worker)
     public async Task<Entity> CreateAsync(string text, CreateConnector create, CancellationToken cancellation)
     {
         var config = create.Properties.Where(property => property.Value is not null)
-            .ToDictionary(property => property.Key, property => property.Value is bool flag ? flag ? "true" : "false" : Convert.ToString(property.Value, CultureInfo.InvariantCulture)!);
+            .ToDictionary(
+                property => property.Key,
+                property => property.Value is bool flag ? flag ? "true" : "false" : Convert.ToString(property.Value, CultureInfo.InvariantCulture)!);
         if (string.IsNullOrWhiteSpace(config.GetValueOrDefault(ClassSetting)))
         {
             throw new SqlException($"The connector {create.Name} needs the property '{ClassSetting}'. SHOW CONNECTOR PLUGINS lists what there is.");
         }
 
         // Names that differ in upper and lower case only would be hard to tell apart in statements.
-        if ((await TryAsync("Failed to check for existing connector", () => worker.ListAsync(cancellation))).Any(name => name.Equals(create.Name, StringComparison.OrdinalIgnoreCase)))
+        if ((await TryAsync("Failed to check for existing connector", () => worker.ListAsync(cancellation)))
+            .Any(name => name.Equals(create.Name, StringComparison.OrdinalIgnoreCase)))
         {
             var message = $"Connector {create.Name} already exists";
             return create.IfNotExists ? new WarningEntity(text, message) : throw new RefusedException(Conflict, message);
@@ -32,7 +35,12 @@ internal sealed class ConnectorAnswers(IConnectWorker worker)
         config["name"] = create.Name;
         var info = await TryAsync("Failed to create connector", () => worker.CreateAsync(create.Name, config, cancellation));
         var wanted = create.IsSource ? "source" : "sink";
-        return new CreatedConnector(text, info) { Warnings = info.Type is "source" or "sink" && info.Type != wanted ? [new Warning($"{create.Name} is a {info.Type} connector, and no {wanted}.")] : [] };
+        return new CreatedConnector(text, info)
+        {
+            Warnings = info.Type is "source" or "sink" && info.Type != wanted
+                ? [new Warning($"{create.Name} is a {info.Type} connector, and no {wanted}.")]
+                : []
+        };
     }
 
     public async Task<Entity> DropAsync(string text, DropConnector drop, CancellationToken cancellation)
@@ -63,12 +71,13 @@ internal sealed class ConnectorAnswers(IConnectWorker worker)
                 var info = await worker.DescribeAsync(name, cancellation);
                 if (show.IsSource is null || info.Type == (show.IsSource.Value ? "source" : "sink"))
                 {
-                    connectors.Add(new ConnectorEntity(name, info.Type, info.Config.GetValueOrDefault(ClassSetting), Summary(await worker.StatusAsync(name, cancellation))));
+                    connectors.Add(new ConnectorEntity(
+                        name, info.Type, info.Config.GetValueOrDefault(ClassSetting), Summary(await worker.StatusAsync(name, cancellation))));
                 }
             }
             catch (RefusedException e)
             {
-                // One that was just deleted, for example. The others are listed.
+                // The connector may just have been deleted. The others are still listed.
                 warnings.Add(new Warning($"Could not describe connector {name}: {e.Message}"));
                 if (show.IsSource is null)
                 {
@@ -95,12 +104,16 @@ internal sealed class ConnectorAnswers(IConnectWorker worker)
         }
         catch (RefusedException e)
         {
-            // Workers before Kafka 2.5 do not know them, and others may have been told not to.
+            // Workers before Kafka 2.5 do not track topics, and later workers may have tracking disabled.
             warnings = e.Status == NotFound ? [] : [new Warning($"Could not list related topics due to error: {e.Message}")];
         }
 
-        var sources = catalog.Sources.Values.Where(source => topics.Contains(source.Topic)).Select(source => SourceAnswers.Describe(source, [], [], null));
-        return new ConnectorDescription(text, info.Config.GetValueOrDefault(ClassSetting) ?? "", status, [.. sources], topics) { Warnings = warnings };
+        var sources = catalog.Sources.Values.Where(source => topics.Contains(source.Topic))
+            .Select(source => SourceAnswers.Describe(source, [], [], null));
+        return new ConnectorDescription(text, info.Config.GetValueOrDefault(ClassSetting) ?? "", status, [.. sources], topics)
+        {
+            Warnings = warnings
+        };
     }
 
     private static string Summary(ConnectorStatus status)

@@ -2,39 +2,46 @@ using System.Text.Json.Serialization;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>Here the warnings come first, as in <see cref="ConnectorPluginList"/>.</summary>
-internal sealed record ConnectorList(string StatementText, [property: JsonPropertyOrder(101)] IReadOnlyList<ConnectorEntity> Connectors) : Entity(StatementText);
+/// <summary>The warnings are written before the list, as in <see cref="ConnectorPluginList"/>.</summary>
+internal sealed record ConnectorList(string StatementText, [property: JsonPropertyOrder(101)] IReadOnlyList<ConnectorEntity> Connectors)
+    : Entity(StatementText);
 
-/// <param name="Type">source, sink or unknown; null like the rest where the connector could not be asked.</param>
+/// <param name="Type">source, sink or unknown. It is unknown, and class and state are null, if the connector could not be described.</param>
 internal sealed record ConnectorEntity(
     string Name,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Type,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? ClassName,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? State);
 
-internal sealed record ConnectorPluginList(string StatementText, [property: JsonPropertyOrder(101)] IReadOnlyList<ConnectorPluginEntity> ConnectorsPlugins) : Entity(StatementText);
+internal sealed record ConnectorPluginList(
+    string StatementText, [property: JsonPropertyOrder(101)] IReadOnlyList<ConnectorPluginEntity> ConnectorsPlugins) : Entity(StatementText);
 
-internal sealed record ConnectorPluginEntity(string ClassName, string Type, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Version);
+internal sealed record ConnectorPluginEntity(
+    string ClassName, string Type, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Version);
 
 internal sealed record CreatedConnector(string StatementText, ConnectorInfo Info) : Entity(StatementText);
 
 internal sealed record DroppedConnector(string StatementText, string ConnectorName) : Entity(StatementText);
 
 /// <param name="Sources">The streams and tables on its topics.</param>
-internal sealed record ConnectorDescription(string StatementText, string ConnectorClass, ConnectorStatus Status, IReadOnlyList<SourceDescription> Sources, IReadOnlyList<string> Topics) : Entity(StatementText);
+internal sealed record ConnectorDescription(
+    string StatementText, string ConnectorClass, ConnectorStatus Status, IReadOnlyList<SourceDescription> Sources, IReadOnlyList<string> Topics)
+    : Entity(StatementText);
 
-/// <summary>As Kafka Connect tells it.</summary>
+/// <summary>A connector's configuration and tasks, as Kafka Connect reports them.</summary>
 internal sealed record ConnectorInfo(string Name, IReadOnlyDictionary<string, string> Config, IReadOnlyList<ConnectorTask> Tasks, string? Type);
 
 internal sealed record ConnectorTask(string Connector, int Task);
 
-/// <summary>As Kafka Connect tells it.</summary>
+/// <summary>A connector's status, as Kafka Connect reports it.</summary>
 internal sealed record ConnectorStatus(string Name, WorkState Connector, IReadOnlyList<TaskWorkState> Tasks, string? Type);
 
 /// <param name="State">RUNNING, PAUSED, FAILED and so on.</param>
 /// <param name="Trace">Why it failed.</param>
 internal sealed record WorkState(
-    string State, [property: JsonPropertyName("worker_id")] string WorkerId, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Trace);
+    string State, [property: JsonPropertyName("worker_id")] string WorkerId,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Trace);
 
 internal sealed record TaskWorkState(
-    int Id, string State, [property: JsonPropertyName("worker_id")] string WorkerId, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Trace);
+    int Id, string State, [property: JsonPropertyName("worker_id")] string WorkerId,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Trace);

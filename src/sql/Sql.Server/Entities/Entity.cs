@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>The answer to one statement, with the names and the order of ksqlDB, which its clients read.</summary>
+/// <summary>The answer to one statement. Members have ksqlDB's names and order, which its clients depend on.</summary>
 /// <param name="StatementText">With its semicolon.</param>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "@type")]
 [JsonDerivedType(typeof(AssertedSchema), "assert_schema")]
@@ -36,16 +36,17 @@ internal abstract record Entity([property: JsonPropertyOrder(-1)] string Stateme
     public IReadOnlyList<Warning> Warnings { get; init; } = [];
 }
 
-/// <summary>The statement was carried out, with something that its user should know.</summary>
+/// <summary>A warning for the user about a statement that succeeded.</summary>
 internal sealed record Warning(string Message);
 
-/// <summary>The statement had nothing to do, and this is why.</summary>
+/// <summary>Explains why a statement had nothing to do.</summary>
 internal sealed record WarningEntity(string StatementText, string Message) : Entity(StatementText);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(IReadOnlyList<Entity>))]
 internal sealed partial class EntityJson : JsonSerializerContext
 {
-    /// <summary>Leaves quotes and letters readable: no answer is put into a web page.</summary>
-    public static EntityJson Relaxed { get; } = new(new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.CamelCase, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+    /// <summary>Does not escape quotes and non-ASCII letters. This is safe because no answer is embedded in a web page.</summary>
+    public static EntityJson Relaxed { get; } = new(
+        new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.CamelCase, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
 }

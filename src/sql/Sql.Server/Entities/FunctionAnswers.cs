@@ -2,17 +2,26 @@ using Milena.Sql.Functions;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>Tells of functions.</summary>
+/// <summary>Answers SHOW FUNCTIONS and DESCRIBE FUNCTION.</summary>
 internal static class FunctionAnswers
 {
-    public static Entity List(string text, FunctionCatalog functions) => new FunctionList(text, [.. functions.Descriptions.Select(function => new FunctionEntity(function.Name, KindOf(function), function.Category))]);
+    public static Entity List(string text, FunctionCatalog functions) => new FunctionList(
+        text, [.. functions.Descriptions.Select(function => new FunctionEntity(function.Name, KindOf(function), function.Category))]);
 
     /// <exception cref="SqlException">There is no such function.</exception>
     public static Entity Describe(string text, string name, FunctionCatalog functions)
     {
         var function = functions.Descriptions.FirstOrDefault(one => one.Name == name)
             ?? throw new SqlException($"Can't find any functions with the name '{name}'");
-        return new FunctionDescriptionEntity(text, function.Name, function.Text, function.Origin.Author, function.Origin.Version, function.Origin.Path, [.. function.Forms.Select(FormOf)], KindOf(function));
+        return new FunctionDescriptionEntity(
+            text,
+            function.Name,
+            function.Text,
+            function.Origin.Author,
+            function.Origin.Version,
+            function.Origin.Path,
+            [.. function.Forms.Select(FormOf)],
+            KindOf(function));
     }
 
     private static string KindOf(FunctionDescription function) => function.Kind.ToString().ToUpperInvariant();
@@ -20,7 +29,8 @@ internal static class FunctionAnswers
     private static FunctionForm FormOf(Signature form)
     {
         var arguments = form.Parameters
-            .Select((type, index) => new FunctionArgument(form.Names[index], type.ToString(), "", form.IsVariadic && index == form.Parameters.Count - 1))
+            .Select((type, index) =>
+                new FunctionArgument(form.Names[index], type.ToString(), "", form.IsVariadic && index == form.Parameters.Count - 1))
             .ToList();
         return new FunctionForm(arguments, form.Result.ToString(), "", [.. arguments.Select(argument => argument.Type)]);
     }

@@ -3,7 +3,10 @@ using Milena.Http;
 namespace Milena.Sql.Server.Entities;
 
 /// <summary>A worker of Kafka Connect, which runs the connectors that statements manage.</summary>
-/// <remarks>All methods throw a <see cref="RefusedException"/> with the worker's own message and status where it refuses, and with status 503 where it does not answer.</remarks>
+/// <remarks>
+/// All methods throw a <see cref="RefusedException"/>: with the worker's message and status if the worker refuses, and with status
+/// 503 if it does not answer.
+/// </remarks>
 internal interface IConnectWorker
 {
     /// <summary>The names of all connectors.</summary>

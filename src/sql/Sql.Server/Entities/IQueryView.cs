@@ -5,10 +5,10 @@ namespace Milena.Sql.Server.Entities;
 /// <summary>What nodes know of the queries that they run.</summary>
 internal interface IQueryView
 {
-    /// <summary>The queries whose results clients are reading now. Their sinks are none that statements know.</summary>
+    /// <summary>The push queries that clients are reading now. Their sinks are not in the catalog.</summary>
     IReadOnlyList<Plan> PushQueries { get; }
 
-    /// <summary>Asks the cluster which nodes take part in the queries. Until then, the last answer holds.</summary>
+    /// <summary>Asks the cluster which nodes run each query. The result is used until the next call.</summary>
     Task RefreshAsync(CancellationToken cancellation) => Task.CompletedTask;
 
     /// <returns>Null for a query that does not run on any node.</returns>
@@ -17,5 +17,5 @@ internal interface IQueryView
 
 /// <param name="ByNode">RUNNING, ERROR, PAUSED or UNRESPONSIVE, by the address of each node.</param>
 /// <param name="Group">The consumer group whose members share the work.</param>
-/// <param name="Errors">The last ones.</param>
+/// <param name="Errors">The most recent errors.</param>
 internal sealed record QueryStatus(IReadOnlyDictionary<string, string> ByNode, string Group, IReadOnlyList<QueryError> Errors);

@@ -7,7 +7,7 @@ internal interface ITopicView
     /// <exception cref="Client.ClientException">The cluster does not answer.</exception>
     Task<IReadOnlyList<TopicView>> ListAsync(CancellationToken cancellation);
 
-    /// <returns>Only those that there are.</returns>
+    /// <returns>Only the topics that exist.</returns>
     /// <exception cref="Client.ClientException">The cluster does not answer.</exception>
     Task<IReadOnlyDictionary<string, TopicView>> FindAsync(IReadOnlyCollection<string> topics, CancellationToken cancellation);
 
@@ -15,10 +15,10 @@ internal interface ITopicView
     /// <exception cref="Client.ClientException">The cluster does not answer.</exception>
     Task<IReadOnlyDictionary<string, (int Consumers, int Groups)>> CountReadersAsync(CancellationToken cancellation);
 
-    /// <summary>How far a group has come in the topics that it reads.</summary>
+    /// <summary>A group's committed offsets in the topics that it reads, with their log start and end offsets.</summary>
     /// <exception cref="Client.ClientException">The cluster does not answer.</exception>
     Task<IReadOnlyList<TopicOffsets>> OffsetsOfAsync(string group, CancellationToken cancellation);
 }
 
-/// <param name="Replicas">How many each partition has.</param>
+/// <param name="Replicas">The number of replicas of each partition.</param>
 internal sealed record TopicView(string Name, IReadOnlyList<int> Replicas);

@@ -9,9 +9,13 @@ internal sealed record TopicListExtended(string StatementText, IReadOnlyList<Top
 
 internal sealed record TopicEntityExtended(string Name, IReadOnlyList<int> ReplicaInfo, int ConsumerCount, int ConsumerGroupCount);
 
-/// <param name="OverwrittenProperties">Names of those that the session has changed.</param>
-/// <param name="DefaultProperties">Names of those with their default value.</param>
-internal sealed record PropertyList(string StatementText, IReadOnlyList<PropertyEntity> Properties, IReadOnlyList<string> OverwrittenProperties, IReadOnlyList<string> DefaultProperties) : Entity(StatementText);
+/// <param name="OverwrittenProperties">The names of the settings that the session has changed.</param>
+/// <param name="DefaultProperties">The names of the settings that have their default value.</param>
+internal sealed record PropertyList(
+    string StatementText,
+    IReadOnlyList<PropertyEntity> Properties,
+    IReadOnlyList<string> OverwrittenProperties,
+    IReadOnlyList<string> DefaultProperties) : Entity(StatementText);
 
 /// <param name="Editable">Whether SET or ALTER SYSTEM can change it.</param>
 /// <param name="Level">QUERY or SERVER.</param>
@@ -23,9 +27,11 @@ internal sealed record FunctionList(string StatementText, IReadOnlyList<Function
 internal sealed record FunctionEntity(string Name, string Type, string Category);
 
 internal sealed record FunctionDescriptionEntity(
-    string StatementText, string Name, string Description, string Author, string Version, string Path, IReadOnlyList<FunctionForm> Functions, string Type) : Entity(StatementText);
+    string StatementText, string Name, string Description, string Author, string Version, string Path, IReadOnlyList<FunctionForm> Functions,
+    string Type) : Entity(StatementText);
 
-internal sealed record FunctionForm(IReadOnlyList<FunctionArgument> Arguments, string ReturnType, string Description, IReadOnlyList<string> ArgumentTypes);
+internal sealed record FunctionForm(
+    IReadOnlyList<FunctionArgument> Arguments, string ReturnType, string Description, IReadOnlyList<string> ArgumentTypes);
 
 internal sealed record FunctionArgument(string Name, string Type, string Description, bool IsVariadic);
 

@@ -9,19 +9,24 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Server.Entities;
 
 /// <summary>A format that a key or value may have, with the name that PRINT shows.</summary>
-/// <param name="Print">Gives the text of some data, or null where it is not of this format.</param>
+/// <param name="Print">Returns the data as text, or null if the data is not in this format.</param>
 internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask<string?>> Print)
 {
-    /// <summary>Windows of keys lie before the year 2500. Bytes that belong to a text would mean later times, so that it is not taken for a key with a window.</summary>
+    /// <summary>
+    /// Window times are assumed to be before the year 2500. The last bytes of a string decode to a later time, so a string is not
+    /// mistaken for a windowed key.
+    /// </summary>
     private const long LastWindow = 16_725_225_600_000;
 
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    /// <summary>The formats of values, the most telling first. Any bytes are of the last one.</summary>
-    /// <param name="registry">Null where there is none.</param>
+    /// <summary>The value formats, the most specific first. The last one matches any bytes.</summary>
+    /// <param name="registry">Null if there is no schema registry.</param>
     public static IReadOnlyList<PrintableFormat> OfValues(ISchemaRegistry? registry) =>
     [
-        .. registry is null ? Array.Empty<PrintableFormat>() : [Registered("AVRO", SchemaFormat.Avro, registry), Registered("PROTOBUF", SchemaFormat.Protobuf, registry)],
+        .. registry is null
+            ? Array.Empty<PrintableFormat>()
+            : [Registered("AVRO", SchemaFormat.Avro, registry), Registered("PROTOBUF", SchemaFormat.Protobuf, registry)],
         new("JSON", (data, _) => new(IsJson(data) ? TextOf(data.Span) : null)),
         .. registry is null ? Array.Empty<PrintableFormat>() : [Registered("JSON_SR", SchemaFormat.Json, registry)],
         new("KAFKA_INT", (data, _) => new(data.Length == sizeof(int) ? Text(BinaryPrimitives.ReadInt32BigEndian(data.Span)) : null)),
@@ -31,14 +36,19 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
         new("UNRECOGNISED_BYTES", (data, _) => new(Escaped(data.Span))),
     ];
 
-    /// <summary>Those of values, each also with the windows that keys may have.</summary>
+    /// <summary>The key formats: each value format, with and without a window.</summary>
     public static IReadOnlyList<PrintableFormat> OfKeys(ISchemaRegistry? registry)
     {
         var plain = OfValues(registry);
-        return [.. plain.SkipLast(1).SelectMany(format => new[] { InSession(format), InWindow("HOPPING", format), InWindow("TUMBLING", format), format }), plain[^1]];
+        return
+        [
+            .. plain.SkipLast(1).SelectMany(format => new[] { InSession(format), InWindow("HOPPING", format), InWindow("TUMBLING", format), format }),
+            plain[^1]
+        ];
     }
 
-    private static PrintableFormat Registered(string name, SchemaFormat format, ISchemaRegistry registry) => new(name, new PrintableSchemas(registry, format).PrintAsync);
+    private static PrintableFormat Registered(string name, SchemaFormat format, ISchemaRegistry registry) =>
+        new(name, new PrintableSchemas(registry, format).PrintAsync);
 
     private static PrintableFormat InSession(PrintableFormat format) => new($"SESSION({format.Name})", async (data, cancellation) =>
     {
@@ -49,12 +59,15 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
 
         var end = BinaryPrimitives.ReadInt64BigEndian(data.Span[^(2 * sizeof(long))..]);
         var start = BinaryPrimitives.ReadInt64BigEndian(data.Span[^sizeof(long)..]);
-        return start >= 0 && start <= end && end <= LastWindow && await format.Print(data[..^(2 * sizeof(long))], cancellation) is { } key ? $"[{key}@{start}/{end}]" : null;
+        return start >= 0 && start <= end && end <= LastWindow && await format.Print(data[..^(2 * sizeof(long))], cancellation) is { } key
+            ? $"[{key}@{start}/{end}]"
+            : null;
     });
 
-    /// <summary>The end is not among the bytes.</summary>
+    /// <summary>A key with a time window. Its bytes hold only the start of the window, not the end.</summary>
     private static PrintableFormat InWindow(string kind, PrintableFormat format) => new($"{kind}({format.Name})", async (data, cancellation) =>
-        data.Length > sizeof(long) && BinaryPrimitives.ReadInt64BigEndian(data.Span[^sizeof(long)..]) is >= 0 and <= LastWindow and var start && await format.Print(data[..^sizeof(long)], cancellation) is { } key
+        data.Length > sizeof(long) && BinaryPrimitives.ReadInt64BigEndian(data.Span[^sizeof(long)..]) is >= 0 and <= LastWindow and var start
+            && await format.Print(data[..^sizeof(long)], cancellation) is { } key
             ? $"[{key}@{start}/-]" : null);
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
@@ -66,7 +79,7 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
             var reader = new Utf8JsonReader(data.Span);
             while (reader.Read())
             {
-                // Only whether it can be read to its end counts.
+                // Only check that the data can be parsed to its end.
             }
 
             return data.Length > 0;
@@ -94,7 +107,9 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
         var text = new StringBuilder();
         foreach (var one in data)
         {
-            _ = one is >= (byte)' ' and <= (byte)'~' and not (byte)'\\' ? text.Append((char)one) : text.Append(CultureInfo.InvariantCulture, $"\\x{one:X2}");
+            _ = one is >= (byte)' ' and <= (byte)'~' and not (byte)'\\'
+                ? text.Append((char)one)
+                : text.Append(CultureInfo.InvariantCulture, $"\\x{one:X2}");
         }
 
         return text.ToString();

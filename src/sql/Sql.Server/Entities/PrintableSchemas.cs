@@ -8,12 +8,12 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>Prints data whose schema a registry has, in the way that each format is usually shown.</summary>
+/// <summary>Prints data whose schema is in the registry, in the usual notation of its format.</summary>
 internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat format)
 {
     private readonly Dictionary<(int?, Guid?, string), SchemaCodec?> _codecs = [];
 
-    /// <returns>Null for data of other formats, or of a schema that cannot be had.</returns>
+    /// <returns>Null if the data is in another format, or its schema is not available.</returns>
     public async ValueTask<string?> PrintAsync(ReadOnlyMemory<byte> data, CancellationToken cancellation)
     {
         if (!SchemaFrame.TryRead(data.Span, format, out var frame, out var length))
@@ -41,12 +41,13 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
     {
         try
         {
-            var registered = await (frame.Id is { } id ? registry.GetAsync(id, cancellation: cancellation) : registry.GetAsync(frame.Guid!.Value, cancellation));
+            var registered =
+                await (frame.Id is { } id ? registry.GetAsync(id, cancellation: cancellation) : registry.GetAsync(frame.Guid!.Value, cancellation));
             return registered.Schema.Format == format ? SchemaCodec.Create(registered.Schema, frame.MessageIndexes) : null;
         }
         catch (Exception e) when (e is RegistryException or FormatException)
         {
-            // The bytes only look like a schema's id, or mean one that SQL has no types for.
+            // The bytes only look like a schema id, or the schema has no equivalent SQL types.
             return null;
         }
     }
@@ -60,7 +61,7 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
             return text.ToString().TrimEnd();
         }
 
-        // Records of Avro are shown with spaces, and JSON as it travels.
+        // Avro records are shown with spaces, and JSON in its compact form.
         Append(text, value, type, format == SchemaFormat.Avro ? " " : "");
         return text.ToString();
     }
@@ -120,7 +121,10 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
                 case IDictionary<object, object?> map when of is MapType entries:
                     foreach (var entry in map)
                     {
-                        AppendMessage(text.Append(name).Append(" { "), [entry.Key, entry.Value], new StructType([("key", entries.Key), ("value", entries.Value)]));
+                        AppendMessage(
+                            text.Append(name).Append(" { "),
+                            [entry.Key, entry.Value],
+                            new StructType([("key", entries.Key), ("value", entries.Value)]));
                         text.Append("} ");
                     }
 
@@ -161,7 +165,8 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
         byte[] bytes => Quoted(Convert.ToBase64String(bytes)),
         bool flag => flag ? "true" : "false",
         double number => Values.TextOf(number),
-        float number => Values.TextOf((double)decimal.Parse(number.ToString("R", CultureInfo.InvariantCulture), NumberStyles.Float, CultureInfo.InvariantCulture)),
+        float number => Values.TextOf(
+            (double)decimal.Parse(number.ToString("R", CultureInfo.InvariantCulture), NumberStyles.Float, CultureInfo.InvariantCulture)),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };
 

@@ -2,14 +2,15 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>Tells of settings.</summary>
+/// <summary>Answers SHOW PROPERTIES.</summary>
 internal static class PropertyAnswers
 {
     private const string Query = "QUERY";
 
-    private static readonly string[] Secrets = ["password", "secret", "credential", "user.info", "jaas", "token", "private.key", "keystore.key", "connect.url", "registry.url"];
+    private static readonly string[] Secrets =
+        ["password", "secret", "credential", "user.info", "jaas", "token", "private.key", "keystore.key", "connect.url", "registry.url"];
 
-    /// <summary>Those that have an effect here, with their defaults. A session can change those of queries.</summary>
+    /// <summary>The settings that have an effect here, with their defaults. A session can change those at the level QUERY.</summary>
     private static readonly Dictionary<string, (string? Default, string Level)> Known = new(StringComparer.OrdinalIgnoreCase)
     {
         ["auto.offset.reset"] = ("latest", Query),
@@ -34,7 +35,7 @@ internal static class PropertyAnswers
         ["ksql.udfs.enabled"] = ("true", "SERVER"),
     };
 
-    /// <param name="settings">Of the server.</param>
+    /// <param name="settings">The server's settings.</param>
     public static Entity List(string text, SqlSettings settings, Session session)
     {
         var current = settings.With(session.Settings);
@@ -43,13 +44,18 @@ internal static class PropertyAnswers
             .ToList();
         return new PropertyList(
             text,
-            [.. properties.Select(one => new PropertyEntity(one.Name, "KSQL", IsSecret(one.Name) ? "[hidden]" : one.Value, one.Level == Query, one.Level))],
+            [.. properties.Select(one =>
+                new PropertyEntity(one.Name, "KSQL", IsSecret(one.Name) ? "[hidden]" : one.Value, one.Level == Query, one.Level))],
             [.. properties.Where(one => current[one.Name] != settings[one.Name]).Select(one => one.Name)],
             [.. properties.Where(one => Known.TryGetValue(one.Name, out var known) && known.Default == one.Value).Select(one => one.Name)]);
     }
 
-    /// <summary>Unknown settings of servers belong to them; others come from a session, and so can be changed there.</summary>
-    private static string LevelOf(string name) => Known.TryGetValue(name, out var known) ? known.Level : name.StartsWith("ksql.", StringComparison.OrdinalIgnoreCase) ? "SERVER" : Query;
+    /// <summary>
+    /// Whether a setting is at the level SERVER or QUERY. Unknown <c>ksql.</c> settings belong to the server; a session can change
+    /// other unknown settings.
+    /// </summary>
+    private static string LevelOf(string name) =>
+        Known.TryGetValue(name, out var known) ? known.Level : name.StartsWith("ksql.", StringComparison.OrdinalIgnoreCase) ? "SERVER" : Query;
 
     /// <summary>Whether the value of a setting is secret. The address of a worker or registry may have a password in it.</summary>
     public static bool IsSecret(string name) => Array.Exists(Secrets, secret => name.Contains(secret, StringComparison.OrdinalIgnoreCase));

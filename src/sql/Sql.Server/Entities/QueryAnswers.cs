@@ -6,7 +6,7 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>Tells of queries that run, and of those that could.</summary>
+/// <summary>Answers SHOW QUERIES and EXPLAIN.</summary>
 internal sealed class QueryAnswers(IQueryView queries)
 {
     private const string Error = "ERROR";
@@ -23,14 +23,16 @@ internal sealed class QueryAnswers(IQueryView queries)
         isPersistent ? Persistent : "PUSH",
         StateOf(status?.ByNode) ?? IsRunning);
 
-    public Entity List(string text, Catalog catalog) => new QueryList(text, [.. All(catalog).Select(one => Running(one.Query, queries.StatusOf(one.Query.Id), one.IsPersistent))]);
+    public Entity List(string text, Catalog catalog) =>
+        new QueryList(text, [.. All(catalog).Select(one => Running(one.Query, queries.StatusOf(one.Query.Id), one.IsPersistent))]);
 
-    public Entity DescribeAll(string text, Catalog catalog, SqlSettings settings) => new QueryDescriptionList(text, [.. All(catalog).Select(one => Describe(one.Query, one.IsPersistent, settings))]);
+    public Entity DescribeAll(string text, Catalog catalog, SqlSettings settings) =>
+        new QueryDescriptionList(text, [.. All(catalog).Select(one => Describe(one.Query, one.IsPersistent, settings))]);
 
     /// <exception cref="SqlException">There is no such query.</exception>
     public Entity Explain(string text, string id, Catalog catalog, SqlSettings settings)
     {
-        // Ids of push queries have small letters, which a name without quotes cannot have.
+        // Ignore case: the ids of push queries have lower-case letters, but unquoted names are converted to upper case.
         var (query, isPersistent) = All(catalog).FirstOrDefault(one => one.Query.Id.Equals(id, StringComparison.OrdinalIgnoreCase));
         return query is null
             ? throw new SqlException($"Query with id:{id} does not exist, use SHOW QUERIES to view the full set of queries.")
@@ -38,8 +40,8 @@ internal sealed class QueryAnswers(IQueryView queries)
     }
 
     /// <summary>Plans a query as if it were to run. Nothing is created or registered.</summary>
-    /// <param name="settings">Those that it would run with.</param>
-    /// <exception cref="SqlException">It makes no sense, or the statement is of another kind.</exception>
+    /// <param name="settings">The settings that the query would run with.</param>
+    /// <exception cref="SqlException">The query is invalid, or the statement has no query.</exception>
     public static Entity Explain(string text, Statement statement, Catalog catalog, SqlSettings settings, ISchemaRegistry? schemas)
     {
         var creation = new QueryCreation(catalog, settings, new HostForPlans(schemas));
@@ -63,9 +65,18 @@ internal sealed class QueryAnswers(IQueryView queries)
             return source;
         }
 
-        var planner = new QueryPlanner(Find, source => catalog.Queries.Any(query => query.Sink.Name == source.Name), settings.Functions, Run.Create(new NoTopics(), settings.Functions.Settings));
+        var planner = new QueryPlanner(
+            Find,
+            source => catalog.Queries.Any(query => query.Sink.Name == source.Name),
+            settings.Functions,
+            Run.Create(new NoTopics(), settings.Functions.Settings));
         var columns = planner.Plan(expression).Columns;
-        var results = new Source("", IsTable: false, "", [.. columns.Where(column => column.IsKey).Select(ColumnOf)], [.. columns.Where(column => !column.IsKey).Select(ColumnOf)]);
+        var results = new Source(
+            "",
+            IsTable: false,
+            "",
+            [.. columns.Where(column => column.IsKey).Select(ColumnOf)],
+            [.. columns.Where(column => !column.IsKey).Select(ColumnOf)]);
         return DescribePlan("", select, "PULL", [.. sources.Distinct()], results, "", StepsText.Of(select.Query, [.. sources.Distinct()], results));
 
         static Column ColumnOf(AnswerColumn column) => new(column.Name, column.Type);
@@ -73,35 +84,56 @@ internal sealed class QueryAnswers(IQueryView queries)
 
     private static QueryDescription DescribePush(Select select, PlannedQuery planned)
     {
-        var results = new Source("", planned.IsTable, "", [], [.. planned.Values.Select((column, index) => column with { Name = planned.Names[index] })]) { Window = planned.Window };
-        return DescribePlan("", select, "PUSH", planned.From.Sources, results, planned.Builder.Build().Describe(), StepsText.Of(select.Query, planned.From.Sources, results));
+        var results = new Source(
+            "", planned.IsTable, "", [], [.. planned.Values.Select((column, index) => column with { Name = planned.Names[index] })])
+        {
+            Window = planned.Window
+        };
+        return DescribePlan(
+            "",
+            select,
+            "PUSH",
+            planned.From.Sources,
+            results,
+            planned.Builder.Build().Describe(),
+            StepsText.Of(select.Query, planned.From.Sources, results));
     }
 
     private static QueryDescription DescribePersistent(string id, Statement statement, AddQuery add)
     {
         var planned = add.Planned!;
         planned.Write(add.Sink);
-        return DescribePlan(id, statement, Persistent, planned.From.Sources, add.Sink, planned.Builder.Build().Describe(), StepsText.Of(add.Query, planned.From.Sources, add.Sink));
+        return DescribePlan(
+            id,
+            statement,
+            Persistent,
+            planned.From.Sources,
+            add.Sink,
+            planned.Builder.Build().Describe(),
+            StepsText.Of(add.Query, planned.From.Sources, add.Sink));
     }
 
-    private static QueryDescription DescribePlan(string id, Statement statement, string kind, IReadOnlyList<Source> sources, Source results, string topology, string steps) => new(
-        id,
-        statement.Text + ";",
-        results.Window?.Kind,
-        FieldInfo.Of(results),
-        [.. sources.Select(source => source.Name)],
-        kind == Persistent ? [results.Name] : [],
-        topology,
-        steps,
-        new Dictionary<string, string>(),
-        new Dictionary<string, string>(),
-        kind,
-        [],
-        [],
-        "",
-        null);
+    private static QueryDescription DescribePlan(
+        string id, Statement statement, string kind, IReadOnlyList<Source> sources, Source results, string topology, string steps) =>
+        new(
+            id,
+            statement.Text + ";",
+            results.Window?.Kind,
+            FieldInfo.Of(results),
+            [.. sources.Select(source => source.Name)],
+            kind == Persistent ? [results.Name] : [],
+            topology,
+            steps,
+            new Dictionary<string, string>(),
+            new Dictionary<string, string>(),
+            kind,
+            [],
+            [],
+            "",
+            null);
 
-    private static string? StateOf(IReadOnlyDictionary<string, string>? byNode) => byNode is not { Count: > 0 } ? null : byNode.Values.Contains(Error) ? Error : IsRunning;
+    private static string? StateOf(IReadOnlyDictionary<string, string>? byNode) =>
+        byNode is not { Count: > 0 } ? null : byNode.Values.Contains(Error) ? Error : IsRunning;
 
     private QueryDescription Describe(Plan query, bool isPersistent, SqlSettings settings)
     {
@@ -124,9 +156,10 @@ internal sealed class QueryAnswers(IQueryView queries)
             StateOf(status?.ByNode));
     }
 
-    private IEnumerable<(Plan Query, bool IsPersistent)> All(Catalog catalog) => catalog.Queries.Select(query => (query, true)).Concat(queries.PushQueries.Select(query => (query, false)));
+    private IEnumerable<(Plan Query, bool IsPersistent)> All(Catalog catalog) =>
+        catalog.Queries.Select(query => (query, true)).Concat(queries.PushQueries.Select(query => (query, false)));
 
-    /// <summary>Every topic is there, so that none is made.</summary>
+    /// <summary>A host for EXPLAIN. It reports that every topic exists, so that none is created.</summary>
     private sealed class HostForPlans(ISchemaRegistry? schemas) : IStreamHost
     {
         public ISchemaRegistry? Schemas { get; } = schemas is null ? null : new UnchangedRegistry(schemas);
@@ -152,6 +185,7 @@ internal sealed class QueryAnswers(IQueryView queries)
 
     private sealed class NoTopics : ITopicReader
     {
-        public IAsyncEnumerable<StoredRecord> ReadAsync(Source source, byte[]? key, CancellationToken cancellation) => throw new InvalidOperationException("A query that is only explained reads nothing.");
+        public IAsyncEnumerable<StoredRecord> ReadAsync(Source source, byte[]? key, CancellationToken cancellation) =>
+            throw new InvalidOperationException("A query that is only explained reads nothing.");
     }
 }

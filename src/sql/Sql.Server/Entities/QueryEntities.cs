@@ -2,12 +2,13 @@ namespace Milena.Sql.Server.Entities;
 
 internal sealed record QueryList(string StatementText, IReadOnlyList<RunningQuery> Queries) : Entity(StatementText);
 
-/// <param name="Sinks">The streams and tables that it fills.</param>
+/// <param name="Sinks">The streams and tables that the query writes to.</param>
 /// <param name="StatusCount">How many nodes run it in each status: RUNNING, ERROR, UNRESPONSIVE, PAUSED.</param>
 /// <param name="QueryType">PERSISTENT, PUSH or PULL.</param>
-/// <param name="State">ERROR, else RUNNING: older clients know no others.</param>
+/// <param name="State">ERROR or RUNNING, because older clients know no other states.</param>
 internal sealed record RunningQuery(
-    string QueryString, IReadOnlyList<string> Sinks, IReadOnlyList<string> SinkKafkaTopics, string Id, IReadOnlyDictionary<string, int> StatusCount, string QueryType, string State);
+    string QueryString, IReadOnlyList<string> Sinks, IReadOnlyList<string> SinkKafkaTopics, string Id, IReadOnlyDictionary<string, int> StatusCount,
+    string QueryType, string State);
 
 internal sealed record QueryDescriptionEntity(string StatementText, QueryDescription QueryDescription) : Entity(StatementText);
 
@@ -33,7 +34,7 @@ internal sealed record QueryDescription(
     string? State);
 
 /// <param name="Timestamp">UTC milliseconds since 1970.</param>
-/// <param name="Type">USER, SYSTEM or UNKNOWN: where its cause lies.</param>
+/// <param name="Type">The origin of the error: USER, SYSTEM or UNKNOWN.</param>
 internal sealed record QueryError(long Timestamp, string ErrorMessage, string Type);
 
 internal sealed record TaskMetadata(string TaskId, IReadOnlyList<TaskOffset> TopicOffsets, long? TimeCurrentIdlingStarted);
@@ -42,5 +43,5 @@ internal sealed record TaskOffset(TaskPartition TopicPartitionEntity, long EndOf
 
 internal sealed record TaskPartition(string Topic, int Partition);
 
-/// <summary>TERMINATE ended a query that a client was reading.</summary>
+/// <summary>The answer to TERMINATE for a push query.</summary>
 internal sealed record TerminatedQuery(string StatementText, string QueryId, bool WasTerminated) : Entity(StatementText);

@@ -3,10 +3,10 @@ using Milena.Schemas;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>A record as it lies in a topic.</summary>
+/// <summary>A record as it is stored in a topic.</summary>
 internal readonly record struct PrintedRecord(int Partition, DateTimeOffset Timestamp, byte[]? Key, byte[]? Value);
 
-/// <summary>Writes records as lines, in formats that it guesses from the bytes. Each record leaves fewer formats that all of them can have.</summary>
+/// <summary>Prints records as lines, and guesses their formats from the bytes. Each record rules out the formats that it does not match.</summary>
 internal sealed class RecordPrinter
 {
     private readonly Guess _keys;
@@ -14,10 +14,11 @@ internal sealed class RecordPrinter
     private string? _shownKeys;
     private string? _shownValues;
 
-    /// <param name="registry">Null where there is none.</param>
-    public RecordPrinter(ISchemaRegistry? registry) => (_keys, _values) = (new Guess(PrintableFormat.OfKeys(registry)), new Guess(PrintableFormat.OfValues(registry)));
+    /// <param name="registry">Null if there is no schema registry.</param>
+    public RecordPrinter(ISchemaRegistry? registry) =>
+        (_keys, _values) = (new Guess(PrintableFormat.OfKeys(registry)), new Guess(PrintableFormat.OfValues(registry)));
 
-    /// <summary>The formats that keys can have, whenever they have changed.</summary>
+    /// <summary>Lines that name the possible key and value formats, if these have changed since the last call.</summary>
     public IEnumerable<string> NewFormats()
     {
         if (_shownKeys != _keys.Names)
@@ -31,10 +32,10 @@ internal sealed class RecordPrinter
         }
     }
 
-    /// <returns>A line for each record, all in the formats that are left after the last one.</returns>
+    /// <returns>One line per record, in the formats that are still possible after the last record.</returns>
     public async Task<IReadOnlyList<string>> PrintAsync(IReadOnlyList<PrintedRecord> records, CancellationToken cancellation)
     {
-        // What a batch rules out counts for its first lines too.
+        // Examine the whole batch first, so that a format that a later record rules out is not used for the first lines.
         foreach (var record in records)
         {
             await _keys.LearnAsync(record.Key, cancellation);
@@ -44,8 +45,12 @@ internal sealed class RecordPrinter
         var lines = new List<string>(records.Count);
         foreach (var record in records)
         {
-            var time = record.Timestamp.ToUnixTimeMilliseconds() < 0 ? "N/A" : record.Timestamp.UtcDateTime.ToString("yyyy'/'MM'/'dd HH':'mm':'ss'.'fff 'Z'", CultureInfo.InvariantCulture);
-            lines.Add($"rowtime: {time}, key: {await _keys.PrintAsync(record.Key, cancellation)}, value: {await _values.PrintAsync(record.Value, cancellation)}, partition: {record.Partition}");
+            var time = record.Timestamp.ToUnixTimeMilliseconds() < 0
+                ? "N/A"
+                : record.Timestamp.UtcDateTime.ToString("yyyy'/'MM'/'dd HH':'mm':'ss'.'fff 'Z'", CultureInfo.InvariantCulture);
+            lines.Add(
+                $"rowtime: {time}, key: {await _keys.PrintAsync(record.Key, cancellation)}, value: "
+                    + $"{await _values.PrintAsync(record.Value, cancellation)}, partition: {record.Partition}");
         }
 
         return lines;
@@ -56,7 +61,7 @@ internal sealed class RecordPrinter
         private readonly List<PrintableFormat> _left = [.. formats];
         private bool _hasData;
 
-        /// <summary>The last one fits everything, and so says nothing.</summary>
+        /// <summary>The names of the possible formats. The last format is omitted, because it matches any bytes.</summary>
         public string Names => !_hasData ? @"¯\_(ツ)_/¯ - no data processed"
             : _left.Count > 1 ? string.Join(" or ", _left.SkipLast(1).Select(format => format.Name))
             : " does not match any supported format. It may be a STRING with encoding other than UTF8, or some other format.";
@@ -78,6 +83,7 @@ internal sealed class RecordPrinter
             }
         }
 
-        public async ValueTask<string> PrintAsync(byte[]? data, CancellationToken cancellation) => data is null ? "<null>" : await _left[0].Print(data, cancellation) ?? "<Failed to deserialize>";
+        public async ValueTask<string> PrintAsync(byte[]? data, CancellationToken cancellation) =>
+            data is null ? "<null>" : await _left[0].Print(data, cancellation) ?? "<Failed to deserialize>";
     }
 }

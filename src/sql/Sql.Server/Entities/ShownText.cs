@@ -7,10 +7,16 @@ internal static class ShownText
 {
     public static string Of(Statement statement) => statement switch
     {
-        CreateConnector create => $"CREATE {(create.IsSource ? "SOURCE" : "SINK")} CONNECTOR {(create.IfNotExists ? "IF NOT EXISTS " : "")}`{create.Name}` WITH ({string.Join(", ", create.Properties.Select(Shown))});",
-        InsertValues insert => $"INSERT INTO `{insert.Name}` {(insert.Columns.Count == 0 ? "" : $"({string.Join(", ", insert.Columns.Select(column => $"`{column}`"))}) ")}VALUES ({string.Join(", ", insert.Values.Select(_ => "'[value]'"))});",
+        CreateConnector create =>
+            $"CREATE {(create.IsSource ? "SOURCE" : "SINK")} CONNECTOR {(create.IfNotExists ? "IF NOT EXISTS " : "")}`{create.Name}` WITH "
+                + $"({string.Join(", ", create.Properties.Select(Shown))});",
+        InsertValues insert =>
+            $"INSERT INTO `{insert.Name}` "
+                + $"{(insert.Columns.Count == 0 ? "" : $"({string.Join(", ", insert.Columns.Select(column => $"`{column}`"))}) ")}VALUES "
+                + $"({string.Join(", ", insert.Values.Select(_ => "'[value]'"))});",
         _ => statement.Text + ";",
     };
 
-    private static string Shown(KeyValuePair<string, object?> property) => $"'{property.Key}'='{(property.Key.Equals("connector.class", StringComparison.OrdinalIgnoreCase) ? property.Value : "[string]")}'";
+    private static string Shown(KeyValuePair<string, object?> property) =>
+        $"'{property.Key}'='{(property.Key.Equals("connector.class", StringComparison.OrdinalIgnoreCase) ? property.Value : "[string]")}'";
 }

@@ -4,7 +4,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>Tells of streams and tables.</summary>
+/// <summary>Answers the statements that list and describe streams and tables.</summary>
 internal sealed class SourceAnswers(IQueryView queries, ITopicView topics)
 {
     public static Entity List(string text, bool isTable, Catalog catalog)
@@ -23,40 +23,50 @@ internal sealed class SourceAnswers(IQueryView queries, ITopicView topics)
     public async Task<Entity> DescribeAsync(string text, DescribeSource describe, Catalog catalog, CancellationToken cancellation)
     {
         var source = catalog.Sources.GetValueOrDefault(describe.Name)
-            ?? throw new SqlException($"Could not find STREAM/TABLE '{describe.Name}' in the Metastore{(Similar(describe.Name, catalog) is { } names ? $"\nDid you mean {names}?" : "")}");
+            ?? throw new SqlException(
+                $"Could not find STREAM/TABLE '{describe.Name}' in the "
+                    + $"Metastore{(Similar(describe.Name, catalog) is { } names ? $"\nDid you mean {names}?" : "")}");
         var (descriptions, warnings) = await DescribeAsync([source], describe.IsExtended, catalog, cancellation);
         return new SourceDescriptionEntity(text, descriptions[0]) { Warnings = warnings };
     }
 
-    /// <summary>What is known without the cluster.</summary>
-    public static SourceDescription Describe(Source source, IReadOnlyList<RunningQuery> readers, IReadOnlyList<RunningQuery> writers, TopicView? topic) => new(
-        source.Name,
-        source.Window?.Kind,
-        readers,
-        writers,
-        FieldInfo.Of(source),
-        source.IsTable ? "TABLE" : "STREAM",
-        source.TimeColumn ?? "",
-        Statistics: "",
-        ErrorStats: "",
-        Extended: false,
-        source.KeyFormat,
-        source.ValueFormat,
-        source.Topic,
-        topic?.Replicas.Count ?? 0,
-        topic?.Replicas.FirstOrDefault() ?? 0,
-        source.Text.Length == 0 ? "" : source.Text + ";",
-        [],
-        [],
-        [],
-        []);
+    /// <summary>Builds a description without asking the cluster.</summary>
+    public static SourceDescription Describe(
+        Source source, IReadOnlyList<RunningQuery> readers, IReadOnlyList<RunningQuery> writers, TopicView? topic) =>
+        new(
+            source.Name,
+            source.Window?.Kind,
+            readers,
+            writers,
+            FieldInfo.Of(source),
+            source.IsTable ? "TABLE" : "STREAM",
+            source.TimeColumn ?? "",
+            Statistics: "",
+            ErrorStats: "",
+            Extended: false,
+            source.KeyFormat,
+            source.ValueFormat,
+            source.Topic,
+            topic?.Replicas.Count ?? 0,
+            topic?.Replicas.FirstOrDefault() ?? 0,
+            source.Text.Length == 0 ? "" : source.Text + ";",
+            [],
+            [],
+            [],
+            []);
 
-    private static IEnumerable<Source> Of(Catalog catalog, bool isTable) => catalog.Sources.Values.Where(source => source.IsTable == isTable).OrderBy(source => source.Name, StringComparer.Ordinal);
+    private static IEnumerable<Source> Of(Catalog catalog, bool isTable) =>
+        catalog.Sources.Values.Where(source => source.IsTable == isTable).OrderBy(source => source.Name, StringComparer.Ordinal);
 
     private static string? Similar(string name, Catalog catalog) =>
-        string.Join(" or ", catalog.Sources.Values.Where(source => source.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Select(source => $"\"{source.Name}\" ({(source.IsTable ? "TABLE" : "STREAM")})")) is { Length: > 0 } names ? names : null;
+        string.Join(
+                " or ",
+                catalog.Sources.Values.Where(source => source.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+                    .Select(source => $"\"{source.Name}\" ({(source.IsTable ? "TABLE" : "STREAM")})")) is { Length: > 0 } names
+            ? names
+            : null;
 
-    /// <summary>A cluster that does not answer costs the topics' numbers, and no more.</summary>
+    /// <summary>If the cluster does not answer, the descriptions lack only the topic details and offsets, and a warning is added.</summary>
     private async Task<(IReadOnlyList<SourceDescription> Descriptions, IReadOnlyList<Warning> Warnings)> DescribeAsync(
         IReadOnlyList<Source> sources, bool isExtended, Catalog catalog, CancellationToken cancellation)
     {

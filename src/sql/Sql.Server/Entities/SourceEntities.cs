@@ -11,7 +11,8 @@ internal sealed record TableList(string StatementText, IReadOnlyList<SourceInfo>
 /// <param name="Type">STREAM or TABLE.</param>
 internal sealed record SourceInfo(string Type, string Name, string Topic, string KeyFormat, string ValueFormat, bool IsWindowed)
 {
-    public static SourceInfo Of(Source source) => new(source.IsTable ? "TABLE" : "STREAM", source.Name, source.Topic, source.KeyFormat, source.ValueFormat, source.Window is not null);
+    public static SourceInfo Of(Source source) =>
+        new(source.IsTable ? "TABLE" : "STREAM", source.Name, source.Topic, source.KeyFormat, source.ValueFormat, source.Window is not null);
 }
 
 internal sealed record SourceDescriptionEntity(string StatementText, SourceDescription SourceDescription) : Entity(StatementText);
@@ -19,11 +20,11 @@ internal sealed record SourceDescriptionEntity(string StatementText, SourceDescr
 internal sealed record SourceDescriptionList(string StatementText, IReadOnlyList<SourceDescription> SourceDescriptions) : Entity(StatementText);
 
 /// <param name="WindowType">TUMBLING, HOPPING, SESSION or null.</param>
-/// <param name="ReadQueries">Those that read from it.</param>
-/// <param name="WriteQueries">Those that fill it.</param>
-/// <param name="Timestamp">The column with the time of rows; empty for that of the record.</param>
-/// <param name="Partitions">0 where the topic is gone, as <paramref name="Replication"/>.</param>
-/// <param name="SourceConstraints">The streams and tables that were made of this one, and have to be dropped before it.</param>
+/// <param name="ReadQueries">The queries that read from the source.</param>
+/// <param name="WriteQueries">The queries that write to the source.</param>
+/// <param name="Timestamp">The column that holds the row time; empty if the record's timestamp is used.</param>
+/// <param name="Partitions">0 if the topic no longer exists, and so is <paramref name="Replication"/>.</param>
+/// <param name="SourceConstraints">The streams and tables that are derived from this one, and must be dropped before it.</param>
 internal sealed record SourceDescription(
     string Name,
     string? WindowType,
@@ -46,15 +47,15 @@ internal sealed record SourceDescription(
     IReadOnlyList<HostStatistic> ClusterStatistics,
     IReadOnlyList<HostStatistic> ClusterErrorStats);
 
-/// <summary>A number that a node tells of a topic.</summary>
+/// <summary>A metric that a node reports for a topic.</summary>
 internal sealed record HostStatistic(string Name, string Host, double Value, long Timestamp);
 
-/// <summary>How far a query has come.</summary>
+/// <summary>The progress of a query's consumer group.</summary>
 internal sealed record GroupOffsets(string GroupId, IReadOnlyList<TopicOffsets> TopicSummaries);
 
 internal sealed record TopicOffsets(string KafkaTopic, IReadOnlyList<PartitionOffsets> Offsets);
 
-/// <param name="ConsumerOffset">0 where the query has stored none yet.</param>
+/// <param name="ConsumerOffset">0 if the query has not committed an offset yet.</param>
 internal sealed record PartitionOffsets(int Partition, long LogStartOffset, long LogEndOffset, long ConsumerOffset);
 
 /// <param name="HeaderKey">The header that the column shows; null for others.</param>
@@ -74,8 +75,8 @@ internal sealed record FieldInfo(
     ];
 }
 
-/// <param name="Fields">Of a STRUCT.</param>
-/// <param name="MemberSchema">Of the items of an ARRAY, or the values of a MAP.</param>
+/// <param name="Fields">The fields of a STRUCT.</param>
+/// <param name="MemberSchema">The type of the items of an ARRAY, or of the values of a MAP.</param>
 /// <param name="Parameters">Precision and scale of a DECIMAL.</param>
 internal sealed record SchemaInfo(
     string Type,
@@ -83,7 +84,10 @@ internal sealed record SchemaInfo(
     SchemaInfo? MemberSchema = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyDictionary<string, int>? Parameters = null)
 {
-    /// <summary>Old streams and readers' queries may be too deep for an answer. The rest is then a STRUCT without fields.</summary>
+    /// <summary>
+    /// Describes a type. Types of old streams and of clients' queries may be nested too deeply for an answer; the excess is shown as a
+    /// STRUCT without fields.
+    /// </summary>
     /// <param name="room">The levels of JSON that are left.</param>
     public static SchemaInfo Of(SqlType type, int room = Nesting.Most) => type switch
     {
@@ -92,7 +96,8 @@ internal sealed record SchemaInfo(
         MapType map => new SchemaInfo("MAP", MemberSchema: Of(map.Value, room - 1)),
         StructType fields =>
             new SchemaInfo("STRUCT", [.. fields.Fields.Select(field => new FieldInfo(field.Name, Of(field.Type, room - Nesting.OfStruct)))]),
-        DecimalType digits => new SchemaInfo("DECIMAL", Parameters: new Dictionary<string, int> { ["precision"] = digits.Precision, ["scale"] = digits.Scale }),
+        DecimalType digits =>
+            new SchemaInfo("DECIMAL", Parameters: new Dictionary<string, int> { ["precision"] = digits.Precision, ["scale"] = digits.Scale }),
         _ => new SchemaInfo(type.ToString()),
     };
 }

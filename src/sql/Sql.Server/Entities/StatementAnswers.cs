@@ -10,26 +10,29 @@ namespace Milena.Sql.Server.Entities;
 /// <param name="Variables">Values by name.</param>
 internal sealed record Session(Dictionary<string, string> Settings, Dictionary<string, string> Variables);
 
-/// <summary>Answers the statements that do not go through the command topic: those that ask, control a session, or manage connectors.</summary>
+/// <summary>Answers the statements that do not go through the command topic: those that only read, control a session, or manage connectors.</summary>
 /// <param name="schemas">Null where there is no registry.</param>
-internal sealed class StatementAnswers(IQueryView queries, ITopicView topics, IConnectWorker connect, ISchemaRegistry? schemas, TimeProvider? time = null)
+internal sealed class StatementAnswers(
+    IQueryView queries, ITopicView topics, IConnectWorker connect, ISchemaRegistry? schemas, TimeProvider? time = null)
 {
     private readonly SourceAnswers _sources = new(queries, topics);
     private readonly QueryAnswers _queries = new(queries);
     private readonly ConnectorAnswers _connectors = new(connect);
     private readonly Assertions _assertions = new(topics, schemas, time ?? TimeProvider.System);
 
-    /// <summary>Whether a statement is answered here. PRINT is not: its lines go on, see <see cref="TopicPrinter"/>.</summary>
-    public static bool Answers(Statement statement) => statement is (Question and not PrintTopic) or SetProperty or DefineVariable or CreateConnector or DropConnector;
+    /// <summary>Whether this class answers the statement. PRINT streams its lines, and is answered by <see cref="TopicPrinter"/>.</summary>
+    public static bool Answers(Statement statement) =>
+        statement is (Question and not PrintTopic) or SetProperty or DefineVariable or CreateConnector or DropConnector;
 
-    /// <param name="catalog">What there is when the statement comes.</param>
-    /// <param name="settings">Of the server, with those of ALTER SYSTEM.</param>
+    /// <param name="catalog">The catalog at the time of the statement.</param>
+    /// <param name="settings">The server's settings, including those of ALTER SYSTEM.</param>
     /// <param name="session">SET, UNSET, DEFINE and UNDEFINE change it.</param>
     /// <returns>Null for statements that have no answer.</returns>
     /// <exception cref="SqlException">The statement makes no sense.</exception>
     /// <exception cref="RefusedException">The connectors' worker refuses it or does not answer, or an ASSERT does not hold.</exception>
     /// <exception cref="Client.ClientException">The cluster does not answer.</exception>
-    public async Task<Entity?> AnswerAsync(Statement statement, Catalog catalog, SqlSettings settings, Session session, CancellationToken cancellation = default)
+    public async Task<Entity?> AnswerAsync(
+        Statement statement, Catalog catalog, SqlSettings settings, Session session, CancellationToken cancellation = default)
     {
         var text = ShownText.Of(statement);
         switch (statement)
@@ -44,7 +47,9 @@ internal sealed class StatementAnswers(IQueryView queries, ITopicView topics, IC
                 session.Variables[define.Name] = value;
                 return null;
             case DefineVariable undefine:
-                return session.Variables.Remove(undefine.Name) ? null : new WarningEntity(text, $"Cannot undefine variable '{undefine.Name}' which was never defined");
+                return session.Variables.Remove(undefine.Name)
+                    ? null
+                    : new WarningEntity(text, $"Cannot undefine variable '{undefine.Name}' which was never defined");
             case ShowSources { IsDescribed: false, IsExtended: false } show:
                 return SourceAnswers.List(text, show.IsTable, catalog);
             case ShowSources show:

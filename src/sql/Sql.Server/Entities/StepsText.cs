@@ -7,12 +7,17 @@ namespace Milena.Sql.Server.Entities;
 /// <summary>Writes the steps of a query as a tree, the last one first, as ksqlDB shows its execution plans.</summary>
 internal static class StepsText
 {
-    /// <param name="sink">Without a name where the results go to a client.</param>
+    /// <param name="sink">Has an empty name if the results go to a client.</param>
     public static string Of(Query query, IReadOnlyList<Source> sources, Source sink)
     {
         var text = new StringBuilder();
         var depth = 0;
-        void Step(string name, string? schema = null) => text.Append('\t', 2 * depth++).Append(" > [ ").Append(name).Append(" ]").Append(schema is null ? "" : $" | Schema: {schema}").Append('\n');
+        void Step(string name, string? schema = null) => text.Append('\t', 2 * depth++)
+            .Append(" > [ ")
+            .Append(name)
+            .Append(" ]")
+            .Append(schema is null ? "" : $" | Schema: {schema}")
+            .Append('\n');
 
         if (sink.Name.Length > 0)
         {

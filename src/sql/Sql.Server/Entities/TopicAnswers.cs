@@ -4,10 +4,10 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>Tells of topics.</summary>
+/// <summary>Answers SHOW TOPICS.</summary>
 internal static class TopicAnswers
 {
-    /// <summary>Topics of SQL and of other programs for themselves.</summary>
+    /// <summary>The internal topics of SQL and of other programs.</summary>
     private const string UsuallyHidden = "_confluent.*,__confluent.*,__consumer_offsets,__transaction_state,__share_group_state,_schemas";
 
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
@@ -23,14 +23,23 @@ internal static class TopicAnswers
         }
 
         var readers = await topics.CountReadersAsync(cancellation);
-        return new TopicListExtended(text, [.. shown.Select(topic => new TopicEntityExtended(topic.Name, topic.Replicas, readers.GetValueOrDefault(topic.Name).Consumers, readers.GetValueOrDefault(topic.Name).Groups))]);
+        return new TopicListExtended(
+            text,
+            [.. shown.Select(topic =>
+                new TopicEntityExtended(
+                    topic.Name, topic.Replicas, readers.GetValueOrDefault(topic.Name).Consumers, readers.GetValueOrDefault(topic.Name).Groups))]);
     }
 
     private static Regex HiddenBy(string patterns)
     {
         try
         {
-            return new Regex($"^(?:{string.Join('|', patterns.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Prepend("_confluent-ksql-.*"))})$", RegexOptions.None, MatchTimeout);
+            return new Regex(
+                $"^(?:{string.Join(
+                    '|',
+                    patterns.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Prepend("_confluent-ksql-.*"))})$",
+                RegexOptions.None,
+                MatchTimeout);
         }
         catch (ArgumentException e)
         {

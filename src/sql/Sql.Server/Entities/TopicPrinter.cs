@@ -6,12 +6,12 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>Answers PRINT: the records of a topic as lines, which go on as long as records come.</summary>
-/// <param name="registry">Null where there is none.</param>
+/// <summary>Answers PRINT: streams the records of a topic as lines.</summary>
+/// <param name="registry">Null if there is no schema registry.</param>
 internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registry)
 {
-    /// <summary>Finds the topic and where its records begin, and gives their lines.</summary>
-    /// <returns>Lines in the order of the records, until the limit of the statement is reached. Those with the formats come before the records that they are true for.</returns>
+    /// <summary>Finds the topic and the offsets to start at, and returns the lines.</summary>
+    /// <returns>Lines in record order, up to the statement's limit. A line that names formats comes before the records that it applies to.</returns>
     /// <exception cref="SqlException">There is no such topic.</exception>
     /// <exception cref="ClientException">The cluster does not answer.</exception>
     public async Task<IAsyncEnumerable<string>> PrintAsync(PrintTopic print, CancellationToken cancellation = default)
@@ -19,19 +19,25 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
         IReadOnlyDictionary<int, FoundOffset> begins;
         try
         {
-            begins = await client.Admin.ListOffsetsAsync(print.Topic, print.FromBeginning ? OffsetSpec.Earliest : OffsetSpec.Latest, cancellation: cancellation);
+            begins = await client.Admin.ListOffsetsAsync(
+                print.Topic, print.FromBeginning ? OffsetSpec.Earliest : OffsetSpec.Latest, cancellation: cancellation);
         }
         catch (ClientException e) when (e.Code is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException)
         {
             throw await UnknownAsync(print.Topic, cancellation);
         }
 
-        return LinesAsync(print, BatchesAsync(begins.ToDictionary(begin => new TopicPartition(print.Topic, begin.Key), begin => begin.Value.Offset ?? 0), cancellation), registry, cancellation);
+        return LinesAsync(
+            print,
+            BatchesAsync(begins.ToDictionary(begin => new TopicPartition(print.Topic, begin.Key), begin => begin.Value.Offset ?? 0), cancellation),
+            registry,
+            cancellation);
     }
 
     /// <param name="batches">Records as they come.</param>
     internal static async IAsyncEnumerable<string> LinesAsync(
-        PrintTopic print, IAsyncEnumerable<IReadOnlyList<PrintedRecord>> batches, ISchemaRegistry? registry, [EnumeratorCancellation] CancellationToken cancellation)
+        PrintTopic print, IAsyncEnumerable<IReadOnlyList<PrintedRecord>> batches, ISchemaRegistry? registry,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         var left = print.Limit ?? int.MaxValue;
         if (left <= 0)
@@ -65,19 +71,26 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
         }
     }
 
-    private async IAsyncEnumerable<IReadOnlyList<PrintedRecord>> BatchesAsync(IReadOnlyDictionary<TopicPartition, long> begins, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<IReadOnlyList<PrintedRecord>> BatchesAsync(
+        IReadOnlyDictionary<TopicPartition, long> begins, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var consumer = client.CreateConsumer<byte[], byte[]>();
         consumer.Assign(begins);
         while (true)
         {
-            yield return [.. (await consumer.NextBatchAsync(cancellation)).Select(record => new PrintedRecord(record.Partition, record.Timestamp, record.Key, record.Value))];
+            yield return [.. (await consumer.NextBatchAsync(cancellation))
+                .Select(record => new PrintedRecord(record.Partition, record.Timestamp, record.Key, record.Value))];
         }
     }
 
     private async Task<SqlException> UnknownAsync(string name, CancellationToken cancellation)
     {
-        var similar = (await client.Admin.ListTopicsAsync(includeInternal: true, cancellation)).Where(other => other.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Select(other => $"\n\tprint {other.Name};").ToList();
-        return new SqlException($"Could not find topic '{name}', or the KSQL user does not have permissions to list the topic. Topic names are case-sensitive.{(similar.Count == 0 ? "" : "\nDid you mean:" + string.Concat(similar))}");
+        var similar = (await client.Admin.ListTopicsAsync(includeInternal: true, cancellation))
+            .Where(other => other.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+            .Select(other => $"\n\tprint {other.Name};")
+            .ToList();
+        return new SqlException(
+            $"Could not find topic '{name}', or the KSQL user does not have permissions to list the topic. "
+                + $"Topic names are case-sensitive.{(similar.Count == 0 ? "" : "\nDid you mean:" + string.Concat(similar))}");
     }
 }

@@ -8,19 +8,20 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>The topics of the cluster, and this node's part of each query.</summary>
-/// <remarks>Its calls wait for the cluster: the engine is not asynchronous, and runs statements on threads that may wait.</remarks>
-/// <param name="address">Of this node, as others reach it.</param>
-internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry schemas, SqlOptions options, string address, ILoggerFactory logs) : IStreamHost, IAsyncDisposable
+/// <summary>Gives the engine access to the cluster's topics, and runs this node's part of each persistent query.</summary>
+/// <remarks>Its calls block until the cluster answers: the engine is synchronous, and runs statements on threads that may block.</remarks>
+/// <param name="address">The address at which other nodes reach this node.</param>
+internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry schemas, SqlOptions options, string address, ILoggerFactory logs)
+    : IStreamHost, IAsyncDisposable
 {
     private readonly ConcurrentDictionary<string, PersistentQuery> _queries = [];
 
-    /// <summary>The end of the last part that was stopped, by the query's id.</summary>
+    /// <summary>By query id: a task that completes when the most recently stopped part of the query has ended.</summary>
     private readonly ConcurrentDictionary<string, Task> _ending = [];
     private readonly ILogger _logger = logs.CreateLogger("Milena.Sql");
     private readonly Leftovers _leftovers = new(client, schemas, logs.CreateLogger("Milena.Sql"));
 
-    /// <summary>Topics that earlier statements of ksqlDB ask for. Many were deleted since.</summary>
+    /// <summary>Topics that replayed ksqlDB statements need. Their creation is deferred, because many of them have been deleted since.</summary>
     private readonly Dictionary<string, (int Partitions, int? Replicas, IReadOnlyDictionary<string, string> Settings)> _missing = [];
     private bool _hasCaughtUp;
 
@@ -53,7 +54,7 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAlreadyExists)
         {
-            // By another node or program, since it was looked for.
+            // Another node or program has created the topic since the check.
         }
         catch (ClientException e) when (!e.IsRetriable)
         {
@@ -63,16 +64,16 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
 
     public void DeleteTopic(string topic) => DeleteTopic(topic, IdOf(topic) ?? Guid.Empty);
 
-    /// <summary>As above, and leaves a later topic of that name alone.</summary>
+    /// <summary>Deletes the topic with this id. A later topic with the same name is not affected.</summary>
     public void DeleteTopic(string topic, Guid id) => _leftovers.DeleteTopicAsync(topic, id).GetAwaiter().GetResult();
 
     /// <summary>The cluster's id of a topic; null where there is none.</summary>
     public Guid? IdOf(string topic) => Wait(client.Admin.DescribeTopicsAsync([topic])).Values.TryGetValue(topic, out var found) ? found.Id : null;
 
-    /// <summary>A later statement has a topic that an earlier one had dropped.</summary>
+    /// <summary>Cancels the deletion of a topic that an earlier statement dropped, because a later statement uses the topic.</summary>
     public void Took(string topic) => _leftovers.InUse(topic);
 
-    /// <summary>Has the topic of an earlier statement deleted, if that was not finished.</summary>
+    /// <summary>Remembers a topic that a replayed statement dropped, so that an unfinished deletion is completed.</summary>
     public void Dropped(string topic, Guid id) => _leftovers.OfTopic(topic, id);
 
     public void Start(Plan plan)
@@ -108,17 +109,23 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
         }
 
         IReadOnlyList<string> TopicsOf(string application) =>
-            [.. plan.Topology.InternalTopics.Keys.Select(topic => $"{application}-{topic}"), .. plan.Topology.Stores.Where(store => store.Value.IsLogged).Select(store => $"{application}-{store.Key}-changelog")];
+            [
+                .. plan.Topology.InternalTopics.Keys.Select(topic => $"{application}-{topic}"),
+                .. plan.Topology.Stores.Where(store => store.Value.IsLogged).Select(store => $"{application}-{store.Key}-changelog")
+            ];
     }
 
-    /// <summary>The query's group keeps its place meanwhile.</summary>
+    /// <summary>Stops the query. Its consumer group keeps its offsets.</summary>
     public void Pause(string query) => Stop(query);
 
     public void Resume(Plan plan) => Start(plan);
 
-    /// <summary>Creates the topics and starts the queries that are left when all earlier statements are read: many of them began what later ones have ended.</summary>
-    /// <param name="topics">Of the streams and tables that there are.</param>
-    /// <exception cref="ClientException">The cluster does not answer. It may be called again.</exception>
+    /// <summary>
+    /// Creates the topics and starts the queries that remain after all earlier statements are replayed. This is deferred because later statements
+    /// undo many earlier ones.
+    /// </summary>
+    /// <param name="topics">The topics of the existing streams and tables.</param>
+    /// <exception cref="ClientException">The cluster does not answer. The call may be repeated.</exception>
     public void CaughtUp(IEnumerable<string> topics)
     {
         _hasCaughtUp = true;
@@ -131,7 +138,7 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
             }
             catch (SqlException e)
             {
-                // The others are needed all the same.
+                // Continue, because the other topics are still needed.
                 NotCreated(_logger, e.Message);
             }
         }
@@ -147,23 +154,32 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
     public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) =>
         client.SendAsync(topic, key, value, timestamp: DateTimeOffset.FromUnixTimeMilliseconds(timestampMs)).AsTask().GetAwaiter().GetResult();
 
-    /// <summary>Gives a new query its name, and fixes where it begins to read.</summary>
-    /// <param name="number">Of its statement.</param>
+    /// <summary>Assigns a new query its id and its start offsets.</summary>
+    /// <param name="number">The number of the query's statement.</param>
     public async Task<AddQuery> BeginAsync(AddQuery query, long number, CancellationToken cancellation)
     {
-        var atEnd = query.Planned!.From.Sources.Where(source => QueryOptions.BeginsAtEnd(source, query.Settings)).Select(source => source.Topic).Distinct();
-        // The name is saved, so that the query keeps its group and state where the topic is copied and its records get other offsets.
+        var atEnd =
+            query.Planned!.From.Sources.Where(source => QueryOptions.BeginsAtEnd(source, query.Settings)).Select(source => source.Topic).Distinct();
+        // The id is saved, so that the query keeps its group and state if the command topic is copied and its records get other offsets.
         return query with { Id = query.IdAt(number), Begins = await EndsOfAsync(atEnd, cancellation) };
     }
 
-    /// <summary>The end of each partition of some topics. That is where transactions are open: their records are new for a query that sees them later.</summary>
+    /// <summary>
+    /// The last stable offset of each partition of the topics. Records of open transactions count as new, because the query sees them only later.
+    /// </summary>
     private async Task<IReadOnlyDictionary<string, BeginOfTopic>> EndsOfAsync(IEnumerable<string> topics, CancellationToken cancellation)
     {
         var found = await client.Admin.DescribeTopicsAsync([.. topics], cancellation: cancellation);
         found.ThrowIfFailed();
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading);
-        var ends = await consumer.EndOffsetsAsync(found.Values.SelectMany(topic => Enumerable.Range(0, topic.Value.Partitions.Count).Select(partition => new TopicPartition(topic.Key, partition))), cancellation);
-        return ends.GroupBy(end => end.Key.Topic).ToDictionary(topic => topic.Key, topic => new BeginOfTopic([.. topic.OrderBy(end => end.Key.Partition).Select(end => end.Value)], found[topic.Key].Id));
+        var ends = await consumer.EndOffsetsAsync(
+            found.Values.SelectMany(topic =>
+                Enumerable.Range(0, topic.Value.Partitions.Count).Select(partition => new TopicPartition(topic.Key, partition))),
+            cancellation);
+        return ends.GroupBy(end => end.Key.Topic)
+            .ToDictionary(
+                topic => topic.Key,
+                topic => new BeginOfTopic([.. topic.OrderBy(end => end.Key.Partition).Select(end => end.Value)], found[topic.Key].Id));
     }
 
     public async ValueTask DisposeAsync()
@@ -173,7 +189,9 @@ internal sealed partial class ClusterHost(MilenaClient client, ISchemaRegistry s
         await _leftovers.DisposeAsync();
     }
 
-    /// <param name="ending">Completes when the query has ended, which leaves its state on the disk.</param>
+    /// <param name="ending">
+    /// Completes when the query has ended. The state is deleted only then, because a query writes its state to disk as it ends.
+    /// </param>
     private async Task DeleteStateAsync(Task ending, StateFolder state)
     {
         await ending;

@@ -6,9 +6,9 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>The last record of each key of a table's topic, in memory and kept up to date. Safe for several threads.</summary>
-/// <remarks>An answer has all that was written before the question.</remarks>
-/// <param name="window">Of the keys; null where they have none.</param>
+/// <summary>The latest record for each key of a table's topic, held in memory and kept up to date. Thread-safe.</summary>
+/// <remarks>A lookup sees every record that was written before it started.</remarks>
+/// <param name="window">The window of the keys; null if they have none.</param>
 internal sealed class FollowedTable : IAsyncDisposable
 {
     private const int BytesOfTime = sizeof(long);
@@ -22,10 +22,10 @@ internal sealed class FollowedTable : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _lock = new();
 
-    /// <summary>Of keys without windows.</summary>
+    /// <summary>The records of a table without windows, by key.</summary>
     private readonly Dictionary<byte[], StoredRecord> _records = new(ByteOrder.Instance);
 
-    /// <summary>Of keys with windows: by key alone, and then in the order of the windows.</summary>
+    /// <summary>The records of a windowed table: by key without its window, then in window order.</summary>
     private readonly Dictionary<byte[], SortedDictionary<byte[], StoredRecord>> _windows = new(ByteOrder.Instance);
     private readonly Dictionary<TopicPartition, long> _positions = [];
     private Guid _topicId;
@@ -45,15 +45,15 @@ internal sealed class FollowedTable : IAsyncDisposable
         _following = SupervisedLoop.Ends(Fail).Start(FollowAsync, _stopping.Token);
     }
 
-    /// <summary>Whether it has windows that the topic may no longer have: nothing tells when they expire there.</summary>
+    /// <summary>Whether this copy may hold windows that the topic no longer has. A consumer is not notified when retention deletes them.</summary>
     public bool IsStale => _windowLength > 0 && Stopwatch.GetElapsedTime(_begunAt) > Renewal;
 
-    /// <summary>Since the last question.</summary>
+    /// <summary>The time since the last lookup.</summary>
     public TimeSpan IdleFor => Stopwatch.GetElapsedTime(Volatile.Read(ref _askedAt));
 
     /// <summary>The records of one key: several where it has windows.</summary>
     /// <exception cref="ClientException">The cluster does not answer, or the topic is gone.</exception>
-    /// <exception cref="TopicChangedException">This is of no more use.</exception>
+    /// <exception cref="TopicChangedException">The topic has changed, and this copy must be replaced.</exception>
     public async Task<IReadOnlyList<StoredRecord>> FindAsync(byte[] key, CancellationToken cancellation)
     {
         await CatchUpAsync(cancellation);
@@ -65,7 +65,7 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     /// <summary>All records, in the order of their keys' bytes.</summary>
     /// <exception cref="ClientException">The cluster does not answer, or the topic is gone.</exception>
-    /// <exception cref="TopicChangedException">This is of no more use.</exception>
+    /// <exception cref="TopicChangedException">The topic has changed, and this copy must be replaced.</exception>
     public async Task<IReadOnlyList<StoredRecord>> AllAsync(CancellationToken cancellation)
     {
         await CatchUpAsync(cancellation);
@@ -88,7 +88,7 @@ internal sealed class FollowedTable : IAsyncDisposable
         await _consumer.DisposeAsync();
     }
 
-    /// <summary>Waits until all is read that was written before the call.</summary>
+    /// <summary>Waits until every record written before the call has been read.</summary>
     private async Task CatchUpAsync(CancellationToken cancellation)
     {
         Volatile.Write(ref _askedAt, Stopwatch.GetTimestamp());
@@ -110,7 +110,7 @@ internal sealed class FollowedTable : IAsyncDisposable
         }
     }
 
-    /// <summary>One look at the ends serves all questions that came before it began.</summary>
+    /// <summary>Fetches the end offsets. One request serves all lookups that arrived before it started.</summary>
     private Task<IReadOnlyDictionary<TopicPartition, long>> EndsAsync()
     {
         lock (_lock)
@@ -129,9 +129,11 @@ internal sealed class FollowedTable : IAsyncDisposable
             partitions = [.. _positions.Keys];
         }
 
-        // What was read may be of a topic that was deleted since, and a new one has taken its name.
+        // Check the id: the topic may have been deleted and created again since its records were read.
         var topic = await _client.Admin.DescribeTopicAsync(_topic, cancellation: _stopping.Token);
-        return topic.Id == _topicId && topic.Partitions.Count == partitions.Count ? await _consumer.EndOffsetsAsync(partitions, _stopping.Token) : throw new TopicChangedException();
+        return topic.Id == _topicId && topic.Partitions.Count == partitions.Count
+            ? await _consumer.EndOffsetsAsync(partitions, _stopping.Token)
+            : throw new TopicChangedException();
     }
 
     private async Task FollowAsync()
@@ -167,7 +169,7 @@ internal sealed class FollowedTable : IAsyncDisposable
         }
     }
 
-    /// <summary>Questions that wait, and the next one, hear of it.</summary>
+    /// <summary>Passes the error to the lookups that are waiting, and to later ones.</summary>
     private void Fail(Exception error)
     {
         lock (_lock)
@@ -231,5 +233,5 @@ internal sealed class FollowedTable : IAsyncDisposable
     }
 }
 
-/// <summary>The topic was made anew, or has more partitions.</summary>
+/// <summary>The topic was recreated, or has more partitions.</summary>
 internal sealed class TopicChangedException : Exception;

@@ -9,19 +9,24 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Tells the other nodes how far the state is that this one fetches, and keeps what they tell.</summary>
+/// <summary>Reports this node's progress in restoring state to the other nodes, and keeps their reports.</summary>
 /// <param name="self">The address of this node.</param>
-/// <param name="restoring">What it fetches now, by query.</param>
-internal sealed partial class LagReports(string self, OtherNodes others, Func<IReadOnlyList<Plan>> queries, Func<IEnumerable<(string Query, RestoreProgress Progress)>> restoring, ILogger logger)
+/// <param name="restoring">Returns the stores that this node is restoring now, with their queries.</param>
+internal sealed partial class LagReports(
+    string self,
+    OtherNodes others,
+    Func<IReadOnlyList<Plan>> queries,
+    Func<IEnumerable<(string Query, RestoreProgress Progress)>> restoring,
+    ILogger logger)
 {
-    /// <summary>As ksqlDB has it for <c>ksql.lag.reporting.send.interval.ms</c>.</summary>
+    /// <summary>ksqlDB's default for <c>ksql.lag.reporting.send.interval.ms</c>.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<string, StoreLags> _told = [];
     private bool _wasLagging;
 
-    /// <summary>Takes the report of another node. One that takes part in no query is left out.</summary>
-    /// <exception cref="ClientException">The cluster does not tell which nodes do.</exception>
+    /// <summary>Stores the report of another node. A report from a node that runs no query is ignored.</summary>
+    /// <exception cref="ClientException">The cluster does not answer which nodes run queries.</exception>
     public async Task TakeAsync(string host, StoreLags lags, CancellationToken cancellation)
     {
         if (!others.HasMet(host))
@@ -35,15 +40,17 @@ internal sealed partial class LagReports(string self, OtherNodes others, Func<IR
         }
     }
 
-    /// <summary>The state that a node fetches. What it has whole does not lag.</summary>
-    public StoreLags Of(string node) => node != self ? _told.GetValueOrDefault(node) ?? new StoreLags(new Dictionary<string, PartitionLags>(), 0) : new StoreLags(
-        restoring().GroupBy(one => $"{one.Query}#{one.Progress.Store}", one => one.Progress).ToDictionary(
-            store => store.Key,
-            store => new PartitionLags(store.DistinctBy(progress => progress.Partition).ToDictionary(
-                progress => progress.Partition.ToString(CultureInfo.InvariantCulture), progress => new Lag(progress.Position, progress.End, Math.Max(0, progress.End - progress.Position))))),
-        DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+    /// <summary>The lags of the stores that a node is restoring. Fully restored stores are not listed.</summary>
+    public StoreLags Of(string node) =>
+        node != self ? _told.GetValueOrDefault(node) ?? new StoreLags(new Dictionary<string, PartitionLags>(), 0) : new StoreLags(
+            restoring().GroupBy(one => $"{one.Query}#{one.Progress.Store}", one => one.Progress).ToDictionary(
+                store => store.Key,
+                store => new PartitionLags(store.DistinctBy(progress => progress.Partition).ToDictionary(
+                    progress => progress.Partition.ToString(CultureInfo.InvariantCulture),
+                    progress => new Lag(progress.Position, progress.End, Math.Max(0, progress.End - progress.Position))))),
+            DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
 
-    /// <summary>Reports while there is something to fetch, and once more when all is there.</summary>
+    /// <summary>Reports periodically while state is being restored, and once more when the restore is complete.</summary>
     public Task Start(CancellationToken stopping) =>
         SupervisedLoop.GoesOn((error, _) => NotTold(logger, error.Message)).Start(() => ReportAsync(stopping), stopping);
 
@@ -69,20 +76,24 @@ internal sealed partial class LagReports(string self, OtherNodes others, Func<IR
 }
 
 /// <summary>The body of <c>POST /heartbeat</c>.</summary>
-/// <param name="Host">Of the node that sends it, as <c>host:port</c>.</param>
+/// <param name="Host">The address of the sending node, as <c>host:port</c>.</param>
 internal sealed record Heartbeat([property: JsonPropertyName("hostInfo")] string? Host, [property: JsonPropertyName("timestamp")] long Timestamp);
 
 /// <summary>The body of <c>POST /lag</c>.</summary>
-/// <param name="Host">Of the node that sends it, as <c>host:port</c>.</param>
-internal sealed record LagReport([property: JsonPropertyName("ksqlHost")] string? Host, [property: JsonPropertyName("hostStoreLags")] StoreLags? Lags);
+/// <param name="Host">The address of the sending node, as <c>host:port</c>.</param>
+internal sealed record LagReport(
+    [property: JsonPropertyName("ksqlHost")] string? Host, [property: JsonPropertyName("hostStoreLags")] StoreLags? Lags);
 
 /// <param name="Stores">By query and store, as <c>query#store</c>.</param>
-internal sealed record StoreLags([property: JsonPropertyName("stateStoreLags"), JsonRequired] IReadOnlyDictionary<string, PartitionLags> Stores, [property: JsonPropertyName("updateTimeMs")] long UpdatedMs);
+internal sealed record StoreLags(
+    [property: JsonPropertyName("stateStoreLags"), JsonRequired] IReadOnlyDictionary<string, PartitionLags> Stores,
+    [property: JsonPropertyName("updateTimeMs")] long UpdatedMs);
 
 internal sealed record PartitionLags([property: JsonPropertyName("lagByPartition"), JsonRequired] IReadOnlyDictionary<string, Lag> ByPartition);
 
 internal sealed record Lag(
-    [property: JsonPropertyName("currentOffsetPosition")] long Position, [property: JsonPropertyName("endOffsetPosition")] long End, [property: JsonPropertyName("offsetLag")] long Offsets);
+    [property: JsonPropertyName("currentOffsetPosition")] long Position, [property: JsonPropertyName("endOffsetPosition")] long End,
+    [property: JsonPropertyName("offsetLag")] long Offsets);
 
 [JsonSerializable(typeof(Heartbeat))]
 [JsonSerializable(typeof(LagReport))]

@@ -6,28 +6,29 @@ using Milena.Schemas;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Deletes what is left in the cluster of queries that have ended and of topics that were dropped.</summary>
+/// <summary>Deletes what terminated queries and dropped topics leave behind in the cluster.</summary>
 /// <remarks>
-/// Every node does it for every query, so that it is done although one of them is killed. What was left when all were killed is found at the next start: the statements say what should be gone.
+/// Every node cleans up after every query, so that the work is done even if a node is killed. If all nodes were killed, the next start finds the
+/// leftovers, because the replayed statements show what should be gone.
 /// </remarks>
 internal sealed partial class Leftovers(MilenaClient client, ISchemaRegistry schemas, ILogger logger) : IAsyncDisposable
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>What registries answer about subjects that are not there, or are deleted already.</summary>
+    /// <summary>The registry's error codes for a subject that does not exist or is already deleted.</summary>
     private static readonly int[] UnknownSubject = [40401, 40404];
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<Task, bool> _running = [];
 
-    /// <summary>The topics of groups whose queries ended before this node has read all statements.</summary>
+    /// <summary>By group: the internal topics of queries that were terminated by replayed statements.</summary>
     private readonly Dictionary<string, IReadOnlyList<string>> _earlierGroups = [];
 
-    /// <summary>Topics that were to be deleted before that, by name, with the cluster's ids of them.</summary>
+    /// <summary>By name: the ids of topics that were dropped by replayed statements.</summary>
     private readonly Dictionary<string, Guid> _earlierTopics = [];
     private bool _hasCaughtUp;
 
-    /// <summary>Deletes the group of a query that has ended for good, and the topics that were its own.</summary>
+    /// <summary>Deletes the consumer group and the internal topics of a terminated query.</summary>
     public void OfQuery(string group, IReadOnlyList<string> topics)
     {
         if (_hasCaughtUp)
@@ -40,7 +41,7 @@ internal sealed partial class Leftovers(MilenaClient client, ISchemaRegistry sch
         }
     }
 
-    /// <summary>Remembers a topic that an earlier statement has dropped. Later ones are deleted by the node that has taken the statement.</summary>
+    /// <summary>Remembers a topic that a replayed statement dropped. For a new statement, the node that accepted it deletes the topic.</summary>
     public void OfTopic(string topic, Guid id)
     {
         if (!_hasCaughtUp)
@@ -49,11 +50,11 @@ internal sealed partial class Leftovers(MilenaClient client, ISchemaRegistry sch
         }
     }
 
-    /// <summary>A later statement has taken the topic as it was, and with that the wish to delete it has ended.</summary>
+    /// <summary>Cancels the deletion of a topic, because a later statement uses it.</summary>
     public void InUse(string topic) => _earlierTopics.Remove(topic);
 
-    /// <summary>Looks for what is still there of earlier statements.</summary>
-    /// <param name="topics">Those that are in use now.</param>
+    /// <summary>Starts to delete the leftovers of the replayed statements.</summary>
+    /// <param name="topics">The topics that are in use now.</param>
     public void CaughtUp(IEnumerable<string> topics)
     {
         if (!_hasCaughtUp)
@@ -64,8 +65,11 @@ internal sealed partial class Leftovers(MilenaClient client, ISchemaRegistry sch
         }
     }
 
-    /// <summary>Deletes a topic with its schemas, so that a later one of its name begins anew. One that is there already keeps what it has.</summary>
-    /// <param name="id">The cluster's id of the topic; zeros where it had none, or no such topic.</param>
+    /// <summary>
+    /// Deletes a topic and its schemas, so that a later topic with the same name starts without them. Does nothing if such a
+    /// later topic already exists.
+    /// </summary>
+    /// <param name="id">The id of the topic; all zeros if it had no id or did not exist.</param>
     /// <exception cref="ClientException">The cluster does not delete it.</exception>
     public async Task DeleteTopicAsync(string topic, Guid id, CancellationToken cancellation = default)
     {
@@ -75,7 +79,7 @@ internal sealed partial class Leftovers(MilenaClient client, ISchemaRegistry sch
             return;
         }
 
-        // First the schemas: as long as the topic is there, the next start knows that something is left to do.
+        // Delete the schemas first: as long as the topic exists, the next start knows that the deletion is unfinished.
         foreach (var subject in new[] { $"{topic}-key", $"{topic}-value" })
         {
             try
@@ -84,7 +88,7 @@ internal sealed partial class Leftovers(MilenaClient client, ISchemaRegistry sch
             }
             catch (RegistryException e) when (UnknownSubject.Contains(e.ErrorCode))
             {
-                // The topic had none.
+                // The topic had no such schema.
             }
             catch (Exception e) when (e is RegistryException or NotSupportedException)
             {
@@ -92,7 +96,10 @@ internal sealed partial class Leftovers(MilenaClient client, ISchemaRegistry sch
             }
         }
 
-        await DeleteAloneAsync(() => id != Guid.Empty ? client.Admin.DeleteTopicAsync(id, cancellation) : isThere ? client.Admin.DeleteTopicAsync(topic, cancellation) : Task.CompletedTask);
+        await DeleteAloneAsync(() =>
+            id != Guid.Empty ? client.Admin.DeleteTopicAsync(id, cancellation)
+                : isThere ? client.Admin.DeleteTopicAsync(topic, cancellation)
+                : Task.CompletedTask);
     }
 
     public async ValueTask DisposeAsync()
@@ -111,7 +118,8 @@ internal sealed partial class Leftovers(MilenaClient client, ISchemaRegistry sch
 
         await KeepTryingAsync("what earlier queries have left", async () =>
         {
-            var there = (await client.Admin.ListTopicsAsync(includeInternal: true, _stopping.Token)).ToDictionary(topic => topic.Name, topic => topic.Id);
+            var there = (await client.Admin.ListTopicsAsync(includeInternal: true, _stopping.Token))
+                .ToDictionary(topic => topic.Name, topic => topic.Id);
             var known = (await client.Admin.ListGroupsAsync(cancellation: _stopping.Token)).Select(group => group.Id).ToHashSet();
             foreach (var (topic, id) in topics.Where(one => there.TryGetValue(one.Key, out var id) && id == one.Value))
             {
@@ -129,17 +137,17 @@ internal sealed partial class Leftovers(MilenaClient client, ISchemaRegistry sch
     {
         try
         {
-            // It is refused while any node still runs its part of the query.
+            // The broker refuses this while any node still runs its part of the query.
             await client.Admin.DeleteGroupAsync(group, _stopping.Token);
         }
         catch (ClientException e) when (e.Code == ErrorCode.GroupIdNotFound)
         {
-            // Another node was faster, or the query never began.
+            // Another node has deleted the group, or the query never started.
         }
 
         foreach (var topic in topics)
         {
-            // No other query has a group of that name, and so no other topic has its name.
+            // Deleting by name is safe: the name contains the group's name, which no other query has.
             await DeleteAloneAsync(() => client.Admin.DeleteTopicAsync(topic, _stopping.Token));
         }
     });
@@ -152,7 +160,7 @@ internal sealed partial class Leftovers(MilenaClient client, ISchemaRegistry sch
         }
         catch (ClientException e) when (e.Code is ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId)
         {
-            // It is gone, as it should be.
+            // The topic is already gone.
         }
     }
 

@@ -3,11 +3,11 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>What users read of a statement that was carried out, in ksqlDB's words.</summary>
+/// <summary>The messages that users get for applied statements, in ksqlDB's words.</summary>
 internal static class Messages
 {
-    /// <param name="before">What there was before it.</param>
-    /// <param name="query">The one that it has begun.</param>
+    /// <param name="before">The catalog before the change.</param>
+    /// <param name="query">The query that the change started, if any.</param>
     public static string Of(Change change, Catalog before, Plan? query) => change switch
     {
         _ when query is not null => $"Created query with ID {query.Id}",
@@ -22,14 +22,16 @@ internal static class Messages
         _ => "Statement executed",
     };
 
-    /// <summary>ksqlDB accepts loops too, and says nothing.</summary>
+    /// <summary>Warns if an INSERT INTO closes a loop. The loop is still accepted, as in ksqlDB, which gives no warning.</summary>
     /// <returns>Null where there is nothing to warn of.</returns>
     public static string? WarningOf(Change change, Catalog before) =>
-        change is AddQuery { CreatesSink: false } insert && before.FindLoop(insert.Sink.Name, [.. insert.Planned!.From.Sources.Select(source => source.Name)]) is { } loop
-            ? $"Records go round in a loop, {string.Join(" -> ", loop)}, until a WHERE stops them. If none does, the topics grow without an end: TERMINATE {insert.Id};"
+        change is AddQuery { CreatesSink: false } insert
+            && before.FindLoop(insert.Sink.Name, [.. insert.Planned!.From.Sources.Select(source => source.Name)]) is { } loop
+            ? $"Records go round in a loop, {string.Join(" -> ", loop)}, until a WHERE stops them. If none does, the topics grow without an end: "
+                + $"TERMINATE {insert.Id};"
             : null;
 
-    /// <summary>Of a statement that has found all as it wants it.</summary>
+    /// <summary>The message for a statement that had nothing to change.</summary>
     public static string OfNothing(Statement statement, Catalog catalog) => statement switch
     {
         CreateSource create => Exists(create.Name, create.IsTable, catalog),
@@ -41,5 +43,6 @@ internal static class Messages
     };
 
     private static string Exists(string name, bool isTable, Catalog catalog) =>
-        $"Cannot add {(isTable ? "table" : "stream")} `{name}`: A {(catalog.Find(name).IsTable ? "table" : "stream")} with the same name already exists.";
+        $"Cannot add {(isTable ? "table" : "stream")} `{name}`: A {(catalog.Find(name).IsTable ? "table" : "stream")} with the same name "
+            + "already exists.";
 }

@@ -11,37 +11,52 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Knows the other nodes by the groups of the queries: each node is a member of every query that it runs, and says there where it is reached.</summary>
+/// <summary>
+/// Discovers the other nodes through the queries' consumer groups. Each node is a member of the group of every query that it runs, and
+/// publishes its address there.
+/// </summary>
 /// <param name="self">The address of this node.</param>
 internal sealed class OtherNodes(MilenaClient client, string self, SqlOptions options) : IDisposable
 {
-    /// <summary>Tells why a node's parts of queries have failed. Other nodes ask for it.</summary>
+    /// <summary>The path at which other nodes ask why this node's parts of queries have failed.</summary>
     public const string ErrorsPath = "/queryErrors";
 
     public const string HeartbeatPath = "/heartbeat";
     public const string LagPath = "/lag";
 
-    /// <summary>Of the header by which a node shows that it has read another one's secret in the groups of queries.</summary>
+    /// <summary>
+    /// The scheme of the Authorization header in which a node presents another node's secret. It reads that secret from the queries' groups.
+    /// </summary>
     public const string Scheme = "Node";
 
     private const int MaxAnswerBytes = 1 << 20;
 
-    private readonly HttpClient _http = new(options.NodesHandler?.Invoke() ?? new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = TimeSpan.FromSeconds(2), MaxResponseContentBufferSize = MaxAnswerBytes };
+    private readonly HttpClient _http = new(options.NodesHandler?.Invoke() ?? new SocketsHttpHandler { AllowAutoRedirect = false })
+    {
+        Timeout = TimeSpan.FromSeconds(2),
+        MaxResponseContentBufferSize = MaxAnswerBytes
+    };
 
-    /// <summary>By the address of each node that asks for one.</summary>
+    /// <summary>The secret of each node that requires one, by address.</summary>
     private readonly ConcurrentDictionary<string, string> _secrets = new();
 
-    /// <summary>Nodes that took part in a query once and still answer. One whose queries have all failed or are paused is in no group. Replaced, never changed.</summary>
+    /// <summary>
+    /// Nodes that once ran a query and still answer. They are remembered because a node whose queries have all failed or are paused is in no group.
+    /// Replaced, never modified.
+    /// </summary>
     private IReadOnlySet<string> _met = new HashSet<string>();
 
     /// <summary>For the address of each node: the queries that it takes part in, and the partitions that it reads for them.</summary>
-    public IReadOnlyDictionary<string, IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>> Known { get; private set; } = new Dictionary<string, IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>>();
+    public IReadOnlyDictionary<string, IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>> Known { get; private set; } =
+        new Dictionary<string, IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>>();
 
-    /// <summary>Of this node.</summary>
-    public IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>> Own { get; private set; } = new Dictionary<string, IReadOnlyList<TopicPartition>>();
+    /// <summary>The queries that this node runs, and the partitions that it reads for them.</summary>
+    public IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>> Own { get; private set; } =
+        new Dictionary<string, IReadOnlyList<TopicPartition>>();
 
     /// <summary>For the address of each node that was asked: the queries whose part has failed there, and why.</summary>
-    public IReadOnlyDictionary<string, IReadOnlyDictionary<string, QueryError>> Failures { get; private set; } = new Dictionary<string, IReadOnlyDictionary<string, QueryError>>();
+    public IReadOnlyDictionary<string, IReadOnlyDictionary<string, QueryError>> Failures { get; private set; } =
+        new Dictionary<string, IReadOnlyDictionary<string, QueryError>>();
 
     /// <exception cref="ClientException">The cluster does not answer.</exception>
     public async Task RefreshAsync(IReadOnlyList<Plan> queries, CancellationToken cancellation)
@@ -56,30 +71,36 @@ internal sealed class OtherNodes(MilenaClient client, string self, SqlOptions op
         // A node has a member for each of its threads.
         var nodes = parts.GroupBy(part => part.address).ToDictionary(
             node => node.Key,
-            node => (IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>)node.GroupBy(part => part.Id).ToDictionary(query => query.Key, query => (IReadOnlyList<TopicPartition>)[.. query.SelectMany(part => part.Partitions)]));
+            node => (IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>)node.GroupBy(part => part.Id)
+                .ToDictionary(query => query.Key, query => (IReadOnlyList<TopicPartition>)[.. query.SelectMany(part => part.Partitions)]));
         Own = nodes.Remove(self, out var own) ? own : new Dictionary<string, IReadOnlyList<TopicPartition>>();
         Known = nodes;
         var running = queries.Where(query => !query.IsPaused).Select(query => query.Id).ToList();
-        var silent = nodes.Keys.Union(_met).Where(node => !nodes.ContainsKey(node) || !running.TrueForAll(query => nodes.GetValueOrDefault(node)?.ContainsKey(query) == true)).ToList();
+        var silent = nodes.Keys.Union(_met)
+            .Where(node => !nodes.ContainsKey(node) || !running.TrueForAll(query => nodes.GetValueOrDefault(node)?.ContainsKey(query) == true))
+            .ToList();
         var answers = await Task.WhenAll(silent.Select(async node => (Node: node, Errors: await ErrorsOfAsync(node, cancellation))));
         Failures = answers.Where(answer => answer.Errors is not null).ToDictionary(answer => answer.Node, answer => answer.Errors!);
         _met = nodes.Keys.Union(Failures.Keys).ToHashSet();
     }
 
-    /// <summary>Whether a node takes part in queries, or did when it was last asked.</summary>
+    /// <summary>Whether a node runs queries, or did so earlier and answered the last request.</summary>
     public bool HasMet(string node) => Known.ContainsKey(node) || _met.Contains(node);
 
-    /// <summary>Asks all known nodes whether they live. The cluster counts one that was killed for a while.</summary>
-    /// <returns>The addresses of those that answer.</returns>
+    /// <summary>Sends a heartbeat to all known nodes. Group membership is not enough, because a killed node stays a member for a while.</summary>
+    /// <returns>The addresses of the nodes that answer.</returns>
     public async Task<IReadOnlySet<string>> BeatAsync(CancellationToken cancellation)
     {
         var beat = new Heartbeat(self, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        var answers = await Task.WhenAll(Known.Keys.Select(async node => (Node: node, IsAlive: await PostAsync(node, HeartbeatPath, beat, ReportJson.Default.Heartbeat, cancellation))));
+        var answers = await Task.WhenAll(
+            Known.Keys.Select(async node =>
+                (Node: node, IsAlive: await PostAsync(node, HeartbeatPath, beat, ReportJson.Default.Heartbeat, cancellation))));
         return answers.Where(answer => answer.IsAlive).Select(answer => answer.Node).ToHashSet();
     }
 
-    /// <summary>Tells all known nodes how far the state of this one is.</summary>
-    public Task ReportAsync(LagReport report, CancellationToken cancellation) => Task.WhenAll(Known.Keys.Select(node => PostAsync(node, LagPath, report, ReportJson.Default.LagReport, cancellation)));
+    /// <summary>Sends this node's lag report to all known nodes.</summary>
+    public Task ReportAsync(LagReport report, CancellationToken cancellation) =>
+        Task.WhenAll(Known.Keys.Select(node => PostAsync(node, LagPath, report, ReportJson.Default.LagReport, cancellation)));
 
     public void Dispose() => _http.Dispose();
 
@@ -105,7 +126,8 @@ internal sealed class OtherNodes(MilenaClient client, string self, SqlOptions op
         {
             using var request = RequestTo(node, HttpMethod.Get, ErrorsPath);
             using var answer = await _http.SendAsync(request, cancellation);
-            return await answer.EnsureSuccessStatusCode().Content.ReadFromJsonAsync(ErrorsJson.Default.IReadOnlyDictionaryStringQueryError, cancellation);
+            return await answer.EnsureSuccessStatusCode().Content.ReadFromJsonAsync(
+                ErrorsJson.Default.IReadOnlyDictionaryStringQueryError, cancellation);
         }
         catch (Exception e) when (IsSilence(e, cancellation))
         {
@@ -113,7 +135,7 @@ internal sealed class OtherNodes(MilenaClient client, string self, SqlOptions op
         }
     }
 
-    /// <param name="told">What a node says in a group: its address, and before it the secret that it asks others for.</param>
+    /// <param name="told">What a node publishes in a group: its address, preceded by <c>secret@</c> if it requires a secret.</param>
     /// <returns>The address alone.</returns>
     private string? Learn(string? told)
     {
@@ -126,7 +148,7 @@ internal sealed class OtherNodes(MilenaClient client, string self, SqlOptions op
         return address;
     }
 
-    /// <exception cref="UriFormatException">What a member of a group calls its address is none.</exception>
+    /// <exception cref="UriFormatException">The address that the group member published is invalid.</exception>
     private HttpRequestMessage RequestTo(string node, HttpMethod method, string path)
     {
         var request = new HttpRequestMessage(method, AddressOf(node, path));
@@ -139,11 +161,14 @@ internal sealed class OtherNodes(MilenaClient client, string self, SqlOptions op
     }
 
     private Uri AddressOf(string node, string path) =>
-        new Uri($"{(options.HasTls ? "https" : "http")}://{node}") is { UserInfo: "", PathAndQuery: "/", Fragment: "" } address ? new Uri(address, path) : throw new UriFormatException($"'{node}' is no host with a port.");
+        new Uri($"{(options.HasTls ? "https" : "http")}://{node}") is { UserInfo: "", PathAndQuery: "/", Fragment: "" } address
+            ? new Uri(address, path)
+            : throw new UriFormatException($"'{node}' is no host with a port.");
 
-    /// <summary>Whether an error only says that a node does not answer, or is none.</summary>
+    /// <summary>Whether an error only means that the address does not answer, or does not belong to a node.</summary>
     private static bool IsSilence(Exception error, CancellationToken cancellation) =>
-        error is HttpRequestException or JsonException or UriFormatException or InvalidOperationException || (error is OperationCanceledException && !cancellation.IsCancellationRequested);
+        error is HttpRequestException or JsonException or UriFormatException or InvalidOperationException
+            || (error is OperationCanceledException && !cancellation.IsCancellationRequested);
 }
 
 /// <summary>The failures of a node's queries, by their ids.</summary>

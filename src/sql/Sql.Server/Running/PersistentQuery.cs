@@ -6,8 +6,10 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>This node's part of a query that goes on. The other nodes' parts are members of the same group.</summary>
-/// <param name="before">Completes when this node's part of the query that was replaced or paused has ended. Both have one name in the group.</param>
+/// <summary>This node's part of a persistent query. The other nodes' parts are members of the same consumer group.</summary>
+/// <param name="before">
+/// Completes when this node's part of the replaced or paused query has ended. The new part must wait, because both have the same name in the group.
+/// </param>
 internal sealed partial class PersistentQuery(Plan plan, Task before, MilenaClient client, SqlOptions options, string address, ILoggerFactory logs)
     : IAsyncDisposable
 {
@@ -16,16 +18,16 @@ internal sealed partial class PersistentQuery(Plan plan, Task before, MilenaClie
     private Task? _running;
     private volatile StreamsApplication? _application;
 
-    /// <summary>The group's name, which begins those of the query's own topics.</summary>
+    /// <summary>The name of the consumer group, and the prefix of the query's internal topics.</summary>
     public string ApplicationId { get; } = options.GroupOf(plan);
 
-    /// <summary>Whether it waits for its next attempt.</summary>
+    /// <summary>Whether the query has failed and waits for its next attempt.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>Why it has failed at last; null while it never has.</summary>
+    /// <summary>The most recent failure; null if the query has never failed.</summary>
     public (DateTimeOffset At, string Message)? LastError { get; private set; }
 
-    /// <summary>The state that this node has to fetch before it can go on.</summary>
+    /// <summary>The state that this node must restore before it can continue.</summary>
     public IReadOnlyCollection<RestoreProgress> Restoring => _application?.Restoring ?? [];
 
     public void Start() =>
@@ -66,8 +68,8 @@ internal sealed partial class PersistentQuery(Plan plan, Task before, MilenaClie
         Failed(_logger, plan.Id, pause, error.Message);
     }
 
-    /// <summary>Where the statement said that the query begins.</summary>
-    /// <remarks>Without topics that were made again since: all of their records came after the statement.</remarks>
+    /// <summary>The start offsets that were saved with the statement.</summary>
+    /// <remarks>Omits topics that have been recreated since, because all their records are newer than the statement.</remarks>
     private async Task<IReadOnlyDictionary<TopicPartition, long>> FirstOffsetsAsync(CancellationToken cancellation)
     {
         var there = await client.Admin.DescribeTopicsAsync([.. plan.Begins!.Keys], cancellation: cancellation);

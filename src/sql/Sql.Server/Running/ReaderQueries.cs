@@ -10,18 +10,18 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>The queries that go on for one reader alone. They end with it.</summary>
+/// <summary>The push queries on this node. Each serves one client, and ends when that client disconnects.</summary>
 internal sealed class ReaderQueries(MilenaClient client, ILoggerFactory logs)
 {
     private readonly ConcurrentDictionary<string, (Plan Plan, Principal? User, CancellationTokenSource Ending)> _running = [];
 
     public IReadOnlyList<Plan> Running => [.. _running.Values.Select(query => query.Plan)];
 
-    /// <summary>The user that reads a query; null where there is no such query, or clients need not log in.</summary>
+    /// <summary>The user that started a query; null if there is no such query, or clients need not log in.</summary>
     public Principal? UserOf(string id) => _running.TryGetValue(id, out var query) ? query.User : null;
 
     /// <summary>Ends a query as its client would.</summary>
-    /// <returns>False where there is none.</returns>
+    /// <returns>False if there is no such query.</returns>
     public bool Close(string id)
     {
         if (!_running.TryGetValue(id, out var query))
@@ -33,7 +33,7 @@ internal sealed class ReaderQueries(MilenaClient client, ILoggerFactory logs)
         return true;
     }
 
-    /// <param name="rights">Those of its reader. It gets rows as long as it has them.</param>
+    /// <param name="rights">The client's rights. The client gets rows only as long as it may read the sources.</param>
     /// <exception cref="SqlException">The query makes no sense.</exception>
     /// <exception cref="ClientException">The cluster does not answer.</exception>
     public async Task<RowStream> StartAsync(Select select, Catalog catalog, SqlSettings settings, UserRights rights, CancellationToken cancellation)
@@ -54,15 +54,17 @@ internal sealed class ReaderQueries(MilenaClient client, ILoggerFactory logs)
 
         var id = string.Create(CultureInfo.InvariantCulture, $"transient_{select.Query.From.Name}_{Random.Shared.NextInt64()}");
         var sink = new Source(id, planned.IsTable, "", planned.Keys, planned.Values);
-        var plan = new Plan(id, planned.Builder.Build(), sink, planned.From.Sources) { Query = select.Query, Text = select.Text, Settings = settings };
+        var plan =
+            new Plan(id, planned.Builder.Build(), sink, planned.From.Sources) { Query = select.Query, Text = select.Text, Settings = settings };
         var run = new SoleRun(plan.Topology, client, id, QueryOptions.Of(settings, logs) with { Consumer = QueryOptions.Reading });
         var atEnd = plan.Sources.Where(source => QueryOptions.BeginsAtEnd(source, settings)).Select(source => source.Topic).ToHashSet();
         try
         {
-            // Before the client hears of the query: it may write at once, and expects these records.
+            // Fix the start offsets before answering: the client may write records at once, and expects to see them.
             var begins = await run.FindBeginAsync(topic => atEnd.Contains(topic) ? OffsetReset.Latest : OffsetReset.Earliest, cancellation);
             return new RowStream(
-                id, [.. planned.Values.Select((column, index) => new ResultColumn(planned.Names[index], column.Type))], GoesOn: true, select.Query.Limit, RowsAsync(plan, rights, token => run.RunAsync(begins, results, token)));
+                id, [.. planned.Values.Select((column, index) => new ResultColumn(planned.Names[index], column.Type))], GoesOn: true,
+                select.Query.Limit, RowsAsync(plan, rights, token => run.RunAsync(begins, results, token)));
         }
         catch (StreamsException e)
         {
@@ -70,7 +72,11 @@ internal sealed class ReaderQueries(MilenaClient client, ILoggerFactory logs)
         }
     }
 
-    private async IAsyncEnumerable<ResultRow> RowsAsync(Plan plan, UserRights rights, Func<CancellationToken, IAsyncEnumerable<ResultRow>> run, [EnumeratorCancellation] CancellationToken cancellation = default)
+    private async IAsyncEnumerable<ResultRow> RowsAsync(
+        Plan plan,
+        UserRights rights,
+        Func<CancellationToken, IAsyncEnumerable<ResultRow>> run,
+        [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         _running[plan.Id] = (plan, rights.Caller?.Principal, ending);
@@ -93,7 +99,7 @@ internal sealed class ReaderQueries(MilenaClient client, ILoggerFactory logs)
         }
     }
 
-    /// <returns>False where the query was closed, and not its reader.</returns>
+    /// <returns>False at the end of the rows, and if the query was closed. Cancellation by the client's own request throws.</returns>
     private static async Task<bool> HasNextAsync(IAsyncEnumerator<ResultRow> rows, CancellationToken ending, CancellationToken reader)
     {
         try

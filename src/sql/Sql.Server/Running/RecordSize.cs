@@ -7,7 +7,7 @@ namespace Milena.Sql.Server.Running;
 /// <summary>Statements and inserted rows become records, which have to fit into a request of the node's producer.</summary>
 internal static class RecordSize
 {
-    /// <summary>For the headers of the batch and of the record.</summary>
+    /// <summary>Bytes reserved for the headers of the batch and of the record.</summary>
     private const int Framing = 128;
 
     private static readonly int Limit = new ProducerOptions().MaxRequestBytes;

@@ -16,10 +16,12 @@ using Milena.Sql.Server.Entities;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Follows the topic with the statements, and carries them out on this node. What a statement does depends on the topic alone, so that all nodes agree.</summary>
+/// <summary>
+/// Follows the command topic, and applies its statements on this node. The effect of a statement depends only on the topic, so that all nodes agree.
+/// </summary>
 internal sealed partial class SqlNode : IAsyncDisposable
 {
-    /// <summary>How many of the last outcomes are kept by the numbers of their statements, for those that wait for them.</summary>
+    /// <summary>How many recent outcomes are kept by statement number, for the requests that wait for them.</summary>
     private const int Recent = 1000;
 
     private readonly MilenaClient _client;
@@ -44,13 +46,19 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private TaskCompletionSource _applied = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _next;
 
-    /// <summary>The statements that were read last. The first <see cref="_carried"/> of them are carried out.</summary>
+    /// <summary>The last batch of statements that was read. The first <see cref="_carried"/> of them are applied.</summary>
     private IReadOnlyList<ConsumedRecord<string, byte[]>> _read = [];
     private int _carried;
 
-    /// <param name="schemasOf">The schemas with the rights of a user; null where each may use all.</param>
-    /// <param name="address">Of this node, as clients reach it.</param>
-    public SqlNode(MilenaClient client, ISchemaRegistry schemas, Func<HttpCaller, ISchemaRegistry>? schemasOf, SqlOptions options, string address, ILoggerFactory logs)
+    /// <param name="schemasOf">Returns the schema registry with a user's rights; null if every user may use all schemas.</param>
+    /// <param name="address">The address at which clients reach this node.</param>
+    public SqlNode(
+        MilenaClient client,
+        ISchemaRegistry schemas,
+        Func<HttpCaller, ISchemaRegistry>? schemasOf,
+        SqlOptions options,
+        string address,
+        ILoggerFactory logs)
     {
         _schemasOf = schemasOf;
         (_client, _options, _logger) = (client, options, logs.CreateLogger("Milena.Sql"));
@@ -62,7 +70,12 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _connect = new ConnectWorker(options.ConnectUrl, handler: options.ConnectHandler);
         Others = new OtherNodes(client, address, options);
         Address = address;
-        Lags = new LagReports(address, Others, () => Engine.Queries, () => _host.Queries.SelectMany(query => query.Value.Restoring.Select(progress => (query.Key, progress))), _logger);
+        Lags = new LagReports(
+            address,
+            Others,
+            () => Engine.Queries,
+            () => _host.Queries.SelectMany(query => query.Value.Restoring.Select(progress => (query.Key, progress))),
+            _logger);
         _reporting = Lags.Start(_stopping.Token);
         (_queries, _topics) = (new QueryView(address, _host, Readers, () => Engine.Catalog, Others), new ClusterTopics(client));
         Printer = new TopicPrinter(client, schemas);
@@ -80,26 +93,26 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
     public TopicPrinter Printer { get; }
 
-    /// <summary>Of this node, as others reach it.</summary>
+    /// <summary>The address at which other nodes reach this node.</summary>
     public string Address { get; }
 
     public OtherNodes Others { get; }
 
-    /// <summary>How far the state of queries is that nodes have to fetch.</summary>
+    /// <summary>The nodes' progress in restoring the state of queries.</summary>
     public LagReports Lags { get; }
 
-    /// <summary>Why this node's parts of queries have failed that rest now, by query.</summary>
+    /// <summary>The errors of this node's failed queries that are waiting to restart, by query id.</summary>
     public IReadOnlyDictionary<string, QueryError> Failures => QueryView.FailuresOf(_host);
 
     public SqlOptions Options => _options;
 
-    /// <summary>What became of the last statement of each id.</summary>
+    /// <summary>The outcome of the last statement for each command id.</summary>
     public IReadOnlyDictionary<string, Outcome> Outcomes => _outcomes;
 
-    /// <summary>Completes when all statements are carried out that there were at the start.</summary>
+    /// <summary>Completes when all statements that existed at startup are applied.</summary>
     public Task WhenReadyAsync(CancellationToken cancellation) => _ready.Task.WaitAsync(cancellation);
 
-    /// <summary>Answers a statement that changes nothing which other nodes have to know, with what its user may know of.</summary>
+    /// <summary>Answers a statement that does not go through the command topic. The answer contains only what the user may see.</summary>
     /// <returns>Null for statements that have no answer.</returns>
     /// <exception cref="RefusedException">The user may not ask that.</exception>
     /// <inheritdoc cref="StatementAnswers.AnswerAsync"/>
@@ -107,13 +120,15 @@ internal sealed partial class SqlNode : IAsyncDisposable
     {
         var (catalog, seen) = (Engine.Catalog, new UserView(_queries, _topics, rights));
         rights.Check(statement, catalog, Engine.Settings);
-        return new StatementAnswers(seen, seen, _connect, SchemasOf(rights)).AnswerAsync(statement, rights.SeenOf(catalog), Engine.Settings, session, cancellation);
+        return new StatementAnswers(seen, seen, _connect, SchemasOf(rights))
+            .AnswerAsync(statement, rights.SeenOf(catalog), Engine.Settings, session, cancellation);
     }
 
-    /// <summary>Answers a SELECT, from what is there or with what comes.</summary>
-    /// <exception cref="RefusedException">The user may not read a topic that it reads.</exception>
-    /// <exception cref="SqlException">It makes no sense.</exception>
-    public async Task<RowStream> AskAsync(Select select, IReadOnlyDictionary<string, string> settings, UserRights rights, CancellationToken cancellation)
+    /// <summary>Answers a SELECT as a pull query or as a push query.</summary>
+    /// <exception cref="RefusedException">The user may not read a topic that the query reads.</exception>
+    /// <exception cref="SqlException">The query is invalid.</exception>
+    public async Task<RowStream> AskAsync(
+        Select select, IReadOnlyDictionary<string, string> settings, UserRights rights, CancellationToken cancellation)
     {
         QueryOptions.CheckGiven(settings, Engine.Settings);
         if (select.Query.Emits is not null)
@@ -149,8 +164,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
         return _client.SendAsync(row.Topic, row.Key, row.Value, timestamp: time, cancellation: cancellation).AsTask();
     }
 
-    /// <summary>Only for new statements: those of a topic that is taken over may name what was true once.</summary>
-    /// <exception cref="SqlException">The topic was there before, and has other partitions than the statement says.</exception>
+    /// <summary>
+    /// Checks PARTITIONS against an existing topic. Only for new statements: those in a command topic that was taken over may have outdated counts.
+    /// </summary>
+    /// <exception cref="SqlException">The topic already exists with a different number of partitions.</exception>
     private void CheckPartitions(Statement statement, Change? change)
     {
         var (topic, properties) = (statement, change) switch
@@ -161,7 +178,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
         };
         if (new SourceProperties(properties).Partitions is { } wanted && _host.PartitionsOf(topic) is { } found && found != wanted)
         {
-            throw new SqlException($"A Kafka topic with the name '{topic}' already exists, with different partition/replica configuration than required. It has {found} partitions, and PARTITIONS says {wanted}.");
+            throw new SqlException(
+                $"A Kafka topic with the name '{topic}' already exists, with different partition/replica configuration than required. "
+                    + $"It has {found} partitions, and PARTITIONS says {wanted}.");
         }
     }
 
@@ -170,7 +189,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <exception cref="RefusedException">The user may not do it.</exception>
     /// <exception cref="SqlException">The statement makes no sense. It is not written.</exception>
     /// <exception cref="ClientException">The cluster does not answer.</exception>
-    public async Task<Outcome> SubmitAsync(Statement statement, IReadOnlyDictionary<string, string> settings, UserRights rights, CancellationToken cancellation)
+    public async Task<Outcome> SubmitAsync(
+        Statement statement, IReadOnlyDictionary<string, string> settings, UserRights rights, CancellationToken cancellation)
     {
         if (_options.QueriesFile is { } file)
         {
@@ -180,17 +200,17 @@ internal sealed partial class SqlNode : IAsyncDisposable
         var id = CommandId.Of(statement) ?? throw new SqlException(statement is AssertValues or AssertSource
             ? "ASSERT VALUES, NULL VALUES, STREAM and TABLE belong to tests, which 'milena sql test' runs, and not to a server."
             : $"{statement.GetType().Name} is not supported yet.");
-        // Before a topic is made for it.
+        // Check the size before a topic is created for the statement.
         RecordSize.Check("statement", Encoding.UTF8.GetByteCount(statement.Text));
         await _submitting.WaitAsync(cancellation);
         try
         {
             var before = Engine.Catalog;
-            // It waits for the cluster, and so must not hold up the threads that serve requests.
+            // Preparing blocks on the cluster, so it must not run on a thread that serves requests.
             var change = await Task.Run(
                 () =>
                 {
-                    // Not before: those that were under way may have changed what its names stand for.
+                    // Check rights only now: statements that were in progress may have changed what the names refer to.
                     rights.Check(statement, before, Engine.Settings.With(settings));
                     QueryOptions.CheckGiven(settings, Engine.Settings);
                     if (statement is CreateAs or InsertInto)
@@ -213,16 +233,18 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 change = await _host.BeginAsync(query, Volatile.Read(ref _next), cancellation);
             }
 
-            if (change is RemoveSource { DeletesTopic: true } removal && before.Sources.GetValueOrDefault(removal.Name) is { Topic: var dropped } && await Task.Run(() => _host.IdOf(dropped), cancellation) is { } topicId)
+            if (change is RemoveSource { DeletesTopic: true } removal && before.Sources.GetValueOrDefault(removal.Name) is { Topic: var dropped }
+                && await Task.Run(() => _host.IdOf(dropped), cancellation) is { } topicId)
             {
-                // What has the name when it is deleted may be another topic.
+                // Save the topic's id: by the time of the deletion, the name may belong to another topic.
                 change = removal with { Topic = (dropped, topicId) };
             }
 
             var command = Command.Of(statement.Text, settings, _options.Settings);
             var number = await _topic.WriteAsync(
-                id, JsonSerializer.SerializeToUtf8Bytes(command, CommandJson.Default.Command), [new(SavedPlan.Header, SavedPlan.Write(change))], _stopping.Token);
-            // It is written: its topic is deleted also where the client does not wait for that.
+                id, JsonSerializer.SerializeToUtf8Bytes(command, CommandJson.Default.Command), [new(SavedPlan.Header, SavedPlan.Write(change))],
+                _stopping.Token);
+            // The statement is written, so the topic must be deleted even if the client stops waiting.
             var deleting = change is RemoveSource { DeletesTopic: true } drop && before.Sources.GetValueOrDefault(drop.Name) is { } source
                 ? Keep(DeleteTopicAsync(number, source.Topic, drop.Topic?.Id ?? Guid.Empty)) : Task.CompletedTask;
             if (!await HasCarriedOutAsync(number, cancellation))
@@ -252,9 +274,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
         Others.Dispose();
     }
 
-    /// <summary>Waits until this node has carried out a statement, which another may have taken.</summary>
-    /// <param name="number">Of the statement.</param>
-    /// <returns>False where it takes longer than requests may wait.</returns>
+    /// <summary>Waits until this node has applied a statement, which another node may have accepted.</summary>
+    /// <param name="number">The statement's offset in the command topic.</param>
+    /// <returns>False if the response timeout passes first.</returns>
     public async Task<bool> HasCarriedOutAsync(long number, CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
@@ -270,7 +292,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
     }
 
-    private ISchemaRegistry SchemasOf(UserRights rights) => rights.Caller is { } caller && _schemasOf is not null ? _schemasOf(caller) : _host.Schemas;
+    private ISchemaRegistry SchemasOf(UserRights rights) =>
+        rights.Caller is { } caller && _schemasOf is not null ? _schemasOf(caller) : _host.Schemas;
 
     private async Task WhenCarriedOutAsync(long number, CancellationToken cancellation)
     {
@@ -290,7 +313,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Others may have written statements about the same name right after it.</summary>
+    /// <summary>
+    /// Looks the outcome up by number, not by command id: another node may have written a statement with the same id right after it.
+    /// </summary>
     private Outcome OutcomeOf(long number)
     {
         lock (_lock)
@@ -303,7 +328,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private async Task DeleteTopicAsync(long number, string topic, Guid id)
     {
         await WhenCarriedOutAsync(number, _stopping.Token);
-        // Another statement may have made a stream of it since the question was checked.
+        // Another statement may have created a stream on the topic since the DROP was checked.
         if (OutcomeOf(number).Status == Outcome.Success && !Engine.Sources.Any(source => source.Topic == topic))
         {
             await Task.Run(() => _host.DeleteTopic(topic, id), _stopping.Token);
@@ -317,7 +342,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
         return task;
     }
 
-    /// <summary>A statement that meets trouble on this node waits, and so do all behind it: the other nodes have carried it out.</summary>
+    /// <summary>
+    /// Applies the statements in order. After an error that is local to this node, the statement is retried and all later ones wait, because the
+    /// other nodes have applied it.
+    /// </summary>
     private async Task FollowAsync()
     {
         await _topic.OpenAsync(_stopping.Token);
@@ -354,14 +382,14 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _ready.SetResult();
     }
 
-    /// <summary>Requests get the reason too.</summary>
+    /// <summary>Logs why the statements file failed, and fails requests with the same error.</summary>
     private void FailFile(Exception error)
     {
         FileFails(_logger, error.Message);
         _ready.TrySetException(error is SqlException ? error : new SqlException(error.Message, error));
     }
 
-    /// <summary>Those of SQL, and those that users have put into a folder.</summary>
+    /// <summary>The built-in functions, and the user-defined functions in the extension folder.</summary>
     private FunctionCatalog FunctionsOf(SqlOptions options) => !options.HasExtensions ? FunctionCatalog.Standard : ExtensionFolder.Add(
         FunctionCatalog.Standard,
         options.ExtensionFolder ?? ExtensionFolder.Default,
@@ -377,8 +405,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
             }
         });
 
-    /// <summary>Refuses only what every node refuses: whatever a record holds, the next ones are carried out too.</summary>
-    /// <exception cref="Exception">The trouble is this node's own. Nothing was changed.</exception>
+    /// <summary>Applies one record. It refuses only statements that every node refuses, so that a bad record does not block the later ones.</summary>
+    /// <exception cref="Exception">The error is local to this node. Nothing was changed.</exception>
     private Outcome Carry(ConsumedRecord<string, byte[]> record)
     {
         var (id, before) = (record.Key?.Trim('"') ?? "", Engine.Catalog);
@@ -390,12 +418,14 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 throw new SqlException("There is not exactly one statement in the record.");
             }
 
-            // Without a plan it is one of ksqlDB's.
+            // A record without a plan was written by ksqlDB.
             var plan = record.Headers.FirstOrDefault(header => header.Key == SavedPlan.Header).Value;
-            var change = plan is null ? Engine.Prepare(statement, Engine.Settings.With(command.Settings), isOld: true) : SavedPlan.Read(plan, statement);
+            var change = plan is null
+                ? Engine.Prepare(statement, Engine.Settings.With(command.Settings), isOld: true)
+                : SavedPlan.Read(plan, statement);
             if (change is AddQuery add && command.IsOfServer(QueryOptions.Guarantee, add.Settings[QueryOptions.Guarantee]))
             {
-                // That of the server may be another one by now, and holds for the query.
+                // The guarantee came from the server's settings, which may have changed since. The current setting applies to the query.
                 change = add with { Settings = add.Settings.With(QueryOptions.Guarantee, null) };
             }
 
@@ -413,11 +443,16 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 _host.Took(written);
             }
 
-            return new Outcome(id, record.Offset, Outcome.Success, change is null ? Messages.OfNothing(statement, before) : Messages.Of(change, before, query), query?.Id);
+            return new Outcome(
+                id,
+                record.Offset,
+                Outcome.Success,
+                change is null ? Messages.OfNothing(statement, before) : Messages.Of(change, before, query),
+                query?.Id);
         }
         catch (Exception e) when ((e is not LaterVersionException && !Trouble.IsPassing(e)) || !ReferenceEquals(before, Engine.Catalog))
         {
-            // A statement that has changed the catalog already is not tried again: it could begin its query twice.
+            // A statement that has already changed the catalog is not retried: it could start its query twice.
             NotDone(_logger, record.Offset, _options.CommandTopic, e.Message);
             return new Outcome(id, record.Offset, Outcome.Error, e.Message);
         }

@@ -4,9 +4,10 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Carries out the statements of a file, in the place of those that users send (<c>ksql.queries.file</c>).</summary>
+/// <summary>Runs the statements of a file instead of statements from users (<c>ksql.queries.file</c>).</summary>
 /// <remarks>
-/// Nodes that have the same file share its queries: the names of these follow from the places of their statements. A query goes on where it was when its node starts again.
+/// Nodes with the same file share its queries, because query ids are derived from the positions of the statements. After a restart, a query
+/// continues where it stopped.
 /// </remarks>
 internal sealed partial class StatementsFile(string path, Engine engine, ClusterHost host, ILogger logger)
 {
@@ -15,7 +16,7 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
     private readonly Dictionary<string, string> _settings = [];
     private readonly Dictionary<string, string> _variables = [];
 
-    /// <exception cref="SqlException">A statement makes no sense, or is none for a file. Those before it are carried out.</exception>
+    /// <exception cref="SqlException">A statement is invalid, or is not allowed in a file. The statements before it are applied.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public async Task RunAsync(CancellationToken cancellation)
     {

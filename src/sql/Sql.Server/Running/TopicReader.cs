@@ -7,18 +7,22 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Reads topics for queries that end: streams from the cluster, and tables from memory, where they are followed from the first question on.</summary>
+/// <summary>
+/// Reads topics for pull queries. Streams are read from the cluster. Tables are read from a copy in memory, which is kept up to date
+/// from the first query on.
+/// </summary>
 internal sealed class TopicReader(MilenaClient client) : ITopicReader, IAsyncDisposable
 {
-    /// <summary>How long a table is followed after the last question.</summary>
+    /// <summary>How long a table is followed after its last query.</summary>
     private static readonly TimeSpan Idle = TimeSpan.FromMinutes(10);
 
     private readonly ConcurrentDictionary<string, Lazy<FollowedTable>> _tables = [];
 
-    /// <summary>Others have taken their place, and some questions may still wait for them.</summary>
+    /// <summary>Stale copies that were replaced. They are not disposed yet, because queries may still wait for them.</summary>
     private readonly ConcurrentDictionary<FollowedTable, bool> _replaced = [];
 
-    public async IAsyncEnumerable<StoredRecord> ReadAsync(Source source, byte[]? key, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public async IAsyncEnumerable<StoredRecord> ReadAsync(
+        Source source, byte[]? key, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         if (!source.IsTable)
         {
@@ -36,7 +40,8 @@ internal sealed class TopicReader(MilenaClient client) : ITopicReader, IAsyncDis
         }
     }
 
-    public async ValueTask DisposeAsync() => await Task.WhenAll(_tables.Values.Select(table => table.Value).Concat(_replaced.Keys).Select(table => table.DisposeAsync().AsTask()));
+    public async ValueTask DisposeAsync() =>
+        await Task.WhenAll(_tables.Values.Select(table => table.Value).Concat(_replaced.Keys).Select(table => table.DisposeAsync().AsTask()));
 
     private async Task<IReadOnlyList<StoredRecord>> AskAsync(Source source, byte[]? key, CancellationToken cancellation)
     {
@@ -56,7 +61,7 @@ internal sealed class TopicReader(MilenaClient client) : ITopicReader, IAsyncDis
                     await table.Value.DisposeAsync();
                 }
 
-                // Where the topic is another one now, or another question has ended the following, this one begins from nothing.
+                // Retry with a new copy if the topic was recreated, or if another query disposed this copy.
                 if (e is not (TopicChangedException or OperationCanceledException))
                 {
                     throw;
@@ -92,11 +97,13 @@ internal sealed class TopicReader(MilenaClient client) : ITopicReader, IAsyncDis
         }
     }
 
-    /// <summary>All that lies in a topic now, in the order of each partition.</summary>
+    /// <summary>All records that the topic holds now, in order within each partition.</summary>
     private async IAsyncEnumerable<StoredRecord> ReadStreamAsync(string topic, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading);
-        var partitions = Enumerable.Range(0, (await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation)).Partitions.Count).Select(partition => new TopicPartition(topic, partition)).ToList();
+        var partitions = Enumerable.Range(0, (await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation)).Partitions.Count)
+            .Select(partition => new TopicPartition(topic, partition))
+            .ToList();
         var begins = await consumer.BeginningOffsetsAsync(partitions, cancellation);
         var left = (await consumer.EndOffsetsAsync(partitions, cancellation)).Where(end => end.Value > begins[end.Key]).ToDictionary();
         consumer.Assign(left.Keys.ToDictionary(partition => partition, partition => begins[partition]));
@@ -121,11 +128,15 @@ internal sealed class TopicReader(MilenaClient client) : ITopicReader, IAsyncDis
 
 internal static class Reading
 {
-    /// <summary>Compaction and transactions may leave no record right before the end of a partition. A reader then learns how far it has come only between two calls.</summary>
+    /// <summary>
+    /// With compaction or transactions, the last offsets of a partition may have no record. A reader then sees that it is at the end only by checking
+    /// its position between two calls.
+    /// </summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(200);
 
-    /// <returns>Empty where none has come for a while.</returns>
-    public static async Task<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextOrNoneAsync<TKey, TValue>(this Consumer<TKey, TValue> consumer, CancellationToken cancellation)
+    /// <returns>Empty if no record arrived within the wait.</returns>
+    public static async Task<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextOrNoneAsync<TKey, TValue>(
+        this Consumer<TKey, TValue> consumer, CancellationToken cancellation)
     {
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         wait.CancelAfter(LongestWait);
@@ -139,5 +150,6 @@ internal static class Reading
         }
     }
 
-    public static StoredRecord Stored(this ConsumedRecord<byte[], byte[]> record) => new(record.Key, record.Value, record.Timestamp.ToUnixTimeMilliseconds(), record.Headers);
+    public static StoredRecord Stored(this ConsumedRecord<byte[], byte[]> record) =>
+        new(record.Key, record.Value, record.Timestamp.ToUnixTimeMilliseconds(), record.Headers);
 }

@@ -3,8 +3,10 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Makes the topics and schemas that a statement needs, as far as its user may make them. The query itself is run by the service.</summary>
-/// <param name="schemas">With the rights of the user.</param>
+/// <summary>
+/// Creates the topics and schemas that a statement needs, with the rights of its user. The query itself runs with the rights of the service.
+/// </summary>
+/// <param name="schemas">The schema registry, with the rights of the user.</param>
 internal sealed class UserHost(IStreamHost host, ISchemaRegistry schemas, UserRights rights) : IStreamHost
 {
     public ISchemaRegistry Schemas => schemas;

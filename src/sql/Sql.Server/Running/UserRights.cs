@@ -5,23 +5,29 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>What a user may do by SQL: what its rights on topics let a Kafka client do. Statements are carried out with the rights of the service, so that this is asked before.</summary>
+/// <summary>
+/// What a user may do through SQL: the same as its topic rights allow a Kafka client. Statements run with the rights of the service, so the user's
+/// rights are checked first.
+/// </summary>
 /// <param name="caller">Null where clients need not log in: they may do everything.</param>
 internal sealed class UserRights(HttpCaller? caller)
 {
     public HttpCaller? Caller => caller;
 
-    /// <summary>For all statements but SELECT, PRINT and INSERT VALUES. Whether topics may be created is asked where that is done, see <see cref="UserHost"/>.</summary>
+    /// <summary>
+    /// Checks any statement except SELECT, PRINT and INSERT VALUES. The right to create a topic is checked at its creation, in
+    /// <see cref="UserHost"/>.
+    /// </summary>
     /// <param name="settings">Those that the statement is carried out with.</param>
     /// <exception cref="RefusedException">The user may not do what the statement does.</exception>
-    /// <exception cref="SqlException">It names a stream or table that there is not.</exception>
+    /// <exception cref="SqlException">The statement names a stream or table that does not exist.</exception>
     public void Check(Statement statement, Catalog catalog, SqlSettings settings)
     {
         switch (statement)
         {
             case var _ when caller is null:
             case SetProperty or DefineVariable or DescribeFunction or ShowList { What: Listed.Functions or Listed.Types or Listed.Variables }:
-            // Their answers have what the user may know of.
+            // The answers to these statements are filtered to what the user may see.
             case ShowSources or DescribeSource or ShowQueries or ShowTopics or Explain or AssertTopic or AssertSchema:
                 break;
             case InsertInto insert:
@@ -67,9 +73,9 @@ internal sealed class UserRights(HttpCaller? caller)
         }
     }
 
-    /// <summary>For a query that goes on. Only those that end can have others within them.</summary>
+    /// <summary>Checks the sources of a push or persistent query. FROM and JOIN are enough, because only pull queries can have subqueries.</summary>
     /// <exception cref="RefusedException">The user may not read all that the query reads.</exception>
-    /// <exception cref="SqlException">It names a stream or table that there is not.</exception>
+    /// <exception cref="SqlException">The query names a stream or table that does not exist.</exception>
     public void CheckReads(Query query, Catalog catalog)
     {
         foreach (var source in caller is null ? [] : query.Joins.Select(join => join.Source).Prepend(query.From))
@@ -78,9 +84,9 @@ internal sealed class UserRights(HttpCaller? caller)
         }
     }
 
-    /// <summary>For ending the query of a reader: its own user may, and operators.</summary>
-    /// <param name="user">Its user.</param>
-    /// <exception cref="RefusedException">It is that of another.</exception>
+    /// <summary>Checks the right to end a push query. Only its own user and operators have it.</summary>
+    /// <param name="user">The user that started the query.</param>
+    /// <exception cref="RefusedException">The query belongs to another user, and the caller is not an operator.</exception>
     public void CheckEnd(Principal? user)
     {
         if (caller is not null && caller.Principal != user)
@@ -89,7 +95,7 @@ internal sealed class UserRights(HttpCaller? caller)
         }
     }
 
-    /// <exception cref="RefusedException">The user may not do that with the topic, or not know of it.</exception>
+    /// <exception cref="RefusedException">The user is denied this operation, or Describe, on the topic.</exception>
     public void Require(Operation operation, string topic)
     {
         // Kafka's clients need Describe too. Only a rule that denies it makes a difference here.
@@ -102,7 +108,9 @@ internal sealed class UserRights(HttpCaller? caller)
         }
     }
 
-    /// <summary>As <see cref="Require"/>, again and again in a request that goes on: its user may have lost the right meanwhile. An audit hears only of that.</summary>
+    /// <summary>
+    /// Repeats <see cref="Require"/> during a long request, because the user may lose the right meanwhile. Only a denial is written to the audit log.
+    /// </summary>
     /// <exception cref="RefusedException">The user may not do that with the topic any more.</exception>
     public void RequireStill(Operation operation, string topic)
     {
@@ -115,7 +123,7 @@ internal sealed class UserRights(HttpCaller? caller)
     /// <exception cref="RefusedException">The user may not create the topic.</exception>
     public void RequireCreation(string topic)
     {
-        // The right to create all topics is one on the cluster, as at the brokers.
+        // As at the brokers, Create on the cluster allows creating any topic.
         if (caller?.May(Operation.Create, caller.WouldAllow(Operation.Create, Resource.Cluster) ? Resource.Cluster : Resource.Topic(topic)) == false)
         {
             throw Denied(Operation.Create, topic);
@@ -127,14 +135,15 @@ internal sealed class UserRights(HttpCaller? caller)
     {
         if (caller?.May(operation, Resource.Cluster) == false)
         {
-            throw new RefusedException(HttpAccess.Forbidden, $"{caller.Principal} is denied the operation {operation} on the cluster, which this needs.");
+            throw new RefusedException(
+                HttpAccess.Forbidden, $"{caller.Principal} is denied the operation {operation} on the cluster, which this needs.");
         }
     }
 
     /// <summary>Whether the user may know that there is such a topic.</summary>
     public bool MaySee(string topic) => caller?.WouldAllow(Operation.Describe, Resource.Topic(topic)) != false;
 
-    /// <summary>A query belongs to what it fills. One for a reader fills nothing, and belongs to what it reads.</summary>
+    /// <summary>A persistent query is visible if its sink is. A push query has no sink, and is visible if all its sources are.</summary>
     public bool MaySee(Plan query) => query.Sink.Topic.Length > 0 ? MaySee(query.Sink.Topic) : query.Sources.All(source => MaySee(source.Topic));
 
     /// <summary>The streams, tables and queries that the user may know of.</summary>
@@ -146,15 +155,19 @@ internal sealed class UserRights(HttpCaller? caller)
 
     private static Source? SinkOf(string query, Catalog catalog) => catalog.Queries.FirstOrDefault(one => one.Id == query)?.Sink;
 
-    private static RefusedException Denied(Operation operation, string topic) => new(HttpAccess.Forbidden, $"Authorization denied to {operation} on topic(s): [{topic}]");
+    private static RefusedException Denied(Operation operation, string topic) =>
+        new(HttpAccess.Forbidden, $"Authorization denied to {operation} on topic(s): [{topic}]");
 
-    /// <summary>Others use a stream or table too: it takes more than reading its topic to change it. Operators can end what harms the cluster.</summary>
-    /// <param name="source">Null where there is none, which the statement's own checks tell.</param>
+    /// <summary>
+    /// Changing a stream or table needs Write on its topic, because other users depend on it. Operators need only Alter on the cluster, so that they
+    /// can stop what harms it.
+    /// </summary>
+    /// <param name="source">Null if the source does not exist; the statement's own checks report that.</param>
     private void CheckChange(Source? source)
     {
         if (source is not null && caller?.WouldAllow(Operation.Alter, Resource.Cluster) == true)
         {
-            // An audit hears of it.
+            // Check again, so that the audit log records the access.
             RequireCluster(Operation.Alter);
         }
         else if (source is not null)

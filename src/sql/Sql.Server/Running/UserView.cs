@@ -12,11 +12,15 @@ internal sealed class UserView(IQueryView queries, ITopicView topics, UserRights
 
     public QueryStatus? StatusOf(string query) => queries.StatusOf(query);
 
-    public async Task<IReadOnlyList<TopicView>> ListAsync(CancellationToken cancellation) => [.. (await topics.ListAsync(cancellation)).Where(topic => rights.MaySee(topic.Name))];
+    public async Task<IReadOnlyList<TopicView>> ListAsync(CancellationToken cancellation) =>
+        [.. (await topics.ListAsync(cancellation)).Where(topic => rights.MaySee(topic.Name))];
 
-    public Task<IReadOnlyDictionary<string, TopicView>> FindAsync(IReadOnlyCollection<string> names, CancellationToken cancellation) => topics.FindAsync([.. names.Where(rights.MaySee)], cancellation);
+    public Task<IReadOnlyDictionary<string, TopicView>> FindAsync(IReadOnlyCollection<string> names, CancellationToken cancellation) =>
+        topics.FindAsync([.. names.Where(rights.MaySee)], cancellation);
 
-    public Task<IReadOnlyDictionary<string, (int Consumers, int Groups)>> CountReadersAsync(CancellationToken cancellation) => topics.CountReadersAsync(cancellation);
+    public Task<IReadOnlyDictionary<string, (int Consumers, int Groups)>> CountReadersAsync(CancellationToken cancellation) =>
+        topics.CountReadersAsync(cancellation);
 
-    public async Task<IReadOnlyList<TopicOffsets>> OffsetsOfAsync(string group, CancellationToken cancellation) => [.. (await topics.OffsetsOfAsync(group, cancellation)).Where(one => rights.MaySee(one.KafkaTopic))];
+    public async Task<IReadOnlyList<TopicOffsets>> OffsetsOfAsync(string group, CancellationToken cancellation) =>
+        [.. (await topics.OffsetsOfAsync(group, cancellation)).Where(one => rights.MaySee(one.KafkaTopic))];
 }
