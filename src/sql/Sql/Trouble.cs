@@ -4,14 +4,17 @@ using Milena.Schemas;
 
 namespace Milena.Sql;
 
-/// <summary>Tells the trouble of a node from the fault of a record, a value or a statement. Only a fault may leave any of these out.</summary>
+/// <summary>Distinguishes a node's own problem from a bad record, value or statement. Only something that is bad itself may be skipped.</summary>
 internal static class Trouble
 {
     /// <summary>Whether the same work may succeed later, or on another node.</summary>
     public static bool IsPassing(Exception? error) => Causes.IsLackOfMemory(error) || Causes.Any(error, static cause =>
         cause is ClientException { IsRetriable: true } || (cause is RegistryException answer && !IsMissing(answer) && !IsRefusal(answer)));
 
-    /// <summary>Whether a record that could not be read may be sound. That includes one whose schema is registered and cannot be read.</summary>
+    /// <summary>
+    /// Whether an unreadable record may still be valid, and so must not be skipped. This includes a record whose schema is registered
+    /// but cannot be fetched.
+    /// </summary>
     public static bool SparesRecord(Exception error) =>
         IsPassing(error) || Causes.Any(error, static cause => cause is RegistryException answer && !IsMissing(answer));
 

@@ -4,13 +4,14 @@ namespace Milena.Sql.Analysis;
 
 internal static class Arithmetic
 {
-    /// <param name="refusesNull">Whether null cannot be calculated with; else the result is null.</param>
+    /// <param name="refusesNull">Whether a null operand throws; otherwise the result is null.</param>
     /// <exception cref="SqlException">The types have no such operation.</exception>
     public static Compiled Compile(string sign, Compiled left, Compiled right, bool refusesNull = false)
     {
         if (left.Type == SqlType.String && right.Type == SqlType.String && sign == "+")
         {
-            return new Compiled(SqlType.String, row => left.Evaluate(row) is { } one && right.Evaluate(row) is { } other ? string.Concat(one, other) : null);
+            return new Compiled(
+                SqlType.String, row => left.Evaluate(row) is { } one && right.Evaluate(row) is { } other ? string.Concat(one, other) : null);
         }
 
         if (left.Type is not { IsNumber: true } || right.Type is not { IsNumber: true })
@@ -27,7 +28,11 @@ internal static class Arithmetic
             _ when type == SqlType.Bigint => (x, y) => Calculate(sign, (long)x, (long)y),
             _ => (x, y) => Calculate(sign, (int)x, (int)y),
         };
-        return new Compiled(type, row => one.Evaluate(row) is { } x && other.Evaluate(row) is { } y ? calculate(x, y) : refusesNull ? throw new ArithmeticException($"There is no {sign} with null.") : null);
+        return new Compiled(
+            type,
+            row => one.Evaluate(row) is { } x && other.Evaluate(row) is { } y ? calculate(x, y)
+                : refusesNull ? throw new ArithmeticException($"There is no {sign} with null.")
+                : null);
     }
 
     private static Compiled AsDecimal(Compiled value) => value.Type is DecimalType ? value : value.As(Casts.AsDecimal(value.Type!));
@@ -48,9 +53,15 @@ internal static class Arithmetic
         var (precision, scale) = sign switch
         {
             "*" => (one.Precision + other.Precision + 1, one.Scale + other.Scale),
-            "/" => (one.Precision - one.Scale + other.Scale + Math.Max(6, one.Scale + other.Precision + 1), Math.Max(6, one.Scale + other.Precision + 1)),
-            "%" => (Math.Min(one.Precision - one.Scale, other.Precision - other.Scale) + Math.Max(one.Scale, other.Scale), Math.Max(one.Scale, other.Scale)),
-            _ => (Math.Max(one.Scale, other.Scale) + Math.Max(one.Precision - one.Scale, other.Precision - other.Scale) + 1, Math.Max(one.Scale, other.Scale)),
+            "/" => (
+                one.Precision - one.Scale + other.Scale + Math.Max(6, one.Scale + other.Precision + 1),
+                Math.Max(6, one.Scale + other.Precision + 1)),
+            "%" => (
+                Math.Min(one.Precision - one.Scale, other.Precision - other.Scale) + Math.Max(one.Scale, other.Scale),
+                Math.Max(one.Scale, other.Scale)),
+            _ => (
+                Math.Max(one.Scale, other.Scale) + Math.Max(one.Precision - one.Scale, other.Precision - other.Scale) + 1,
+                Math.Max(one.Scale, other.Scale)),
         };
         return new DecimalType(precision, scale);
     }
@@ -61,7 +72,7 @@ internal static class Arithmetic
             "+" => left + right,
             "-" => left - right,
             "*" => left * right,
-            // The smallest whole number has no positive twin, and processors refuse to look for it.
+            // Handle -1 separately: the smallest integer has no positive counterpart, so dividing it by -1 throws.
             "/" => right == -T.One ? -left : left / right,
             _ => right == -T.One && T.IsInteger(left) ? T.Zero : left % right,
         };

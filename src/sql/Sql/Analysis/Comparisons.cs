@@ -5,7 +5,7 @@ namespace Milena.Sql.Analysis;
 
 internal static class Comparisons
 {
-    /// <summary>Columns with times in milliseconds. Texts beside them stand for a time.</summary>
+    /// <summary>Columns that hold times in milliseconds. A string that is compared with one of them is parsed as a time.</summary>
     private static readonly string[] Times = ["ROWTIME", "WINDOWSTART", "WINDOWEND"];
 
     /// <exception cref="SqlException">The types cannot be compared.</exception>
@@ -13,7 +13,9 @@ internal static class Comparisons
     {
         if (left.Type is null || right.Type is null)
         {
-            throw new SqlException($"Comparison with NULL not supported: {left.Type?.ToString() ?? "NULL"} {sign} {right.Type?.ToString() ?? "NULL"}. Use 'IS NULL' or 'IS NOT NULL' instead.");
+            throw new SqlException(
+                $"Comparison with NULL not supported: {left.Type?.ToString() ?? "NULL"} {sign} {right.Type?.ToString() ?? "NULL"}. "
+                    + "Use 'IS NULL' or 'IS NOT NULL' instead.");
         }
 
         var type = TypeFor(left.Type, right.Type);
@@ -25,15 +27,19 @@ internal static class Comparisons
 
         var compare = type == SqlType.Double ? OfDoubles(sign, left.Type, right.Type) : OfValues(sign);
         // A DOUBLE beside a DECIMAL is compared by its digits, and needs no cast.
-        var (one, other) = type == SqlType.Double && (left.Type is DecimalType || right.Type is DecimalType) ? (left, right) : (left.As(type), right.As(type));
+        var (one, other) = type == SqlType.Double && (left.Type is DecimalType || right.Type is DecimalType)
+            ? (left, right)
+            : (left.As(type), right.As(type));
         return sign == "IS NOT DISTINCT"
-            ? new Compiled(SqlType.Boolean, row => (one.Evaluate(row), other.Evaluate(row)) switch { (null, null) => true, ({ } x, { } y) => compare(x, y), _ => false })
-            // What is unknown is neither the same nor another.
+            ? new Compiled(
+                SqlType.Boolean,
+                row => (one.Evaluate(row), other.Evaluate(row)) switch { (null, null) => true, ({ } x, { } y) => compare(x, y), _ => false })
+            // A comparison with null is false, for both = and <>.
             : new Compiled(SqlType.Boolean, row => one.Evaluate(row) is { } x && other.Evaluate(row) is { } y && compare(x, y));
     }
 
-    /// <summary>A comparison in which a text beside a column such as ROWTIME has become milliseconds.</summary>
-    /// <exception cref="SqlException">The text is no time.</exception>
+    /// <summary>Converts a string literal that is compared with a column such as ROWTIME to milliseconds.</summary>
+    /// <exception cref="SqlException">The string is not a valid time.</exception>
     public static Binary WithTimes(Binary comparison) => comparison with
     {
         Left = IsTime(comparison.Right) ? MsOf(comparison.Left) : comparison.Left,
@@ -64,7 +70,7 @@ internal static class Comparisons
         _ => (x, y) => Values.Compare(x, y) >= 0,
     };
 
-    /// <summary>What is no number is neither smaller nor larger than others, nor the same.</summary>
+    /// <summary>Compares doubles. NaN is not less than, greater than or equal to any value.</summary>
     private static Func<object, object, bool> OfDoubles(string sign, SqlType left, SqlType right)
     {
         if (left is DecimalType || right is DecimalType)
@@ -89,7 +95,7 @@ internal static class Comparisons
         : number <= (double)decimal.MinValue ? decimal.MinValue
         : Casts.DigitsOf(number);
 
-    /// <summary>In which type both are compared; null where they cannot be.</summary>
+    /// <summary>The type in which both operands are compared; null if they cannot be compared.</summary>
     private static SqlType? TypeFor(SqlType left, SqlType right)
     {
         var isTime = (SqlType type) => type == SqlType.Timestamp || type == SqlType.Date || type == SqlType.Time;

@@ -2,14 +2,14 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Analysis;
 
-/// <summary>An expression that is ready to be asked.</summary>
+/// <summary>A compiled expression: its type, and a function that evaluates it.</summary>
 /// <param name="Type">Null for NULL.</param>
 /// <param name="Evaluate">Gets the values of the scope's columns.</param>
 internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate)
 {
-    /// <summary>As another type.</summary>
+    /// <summary>Casts the expression to another type.</summary>
     /// <param name="isExact">Whether numbers that the type cannot hold are refused.</param>
-    /// <exception cref="SqlException">There is no way from one to the other.</exception>
+    /// <exception cref="SqlException">There is no cast between the types.</exception>
     public Compiled As(SqlType type, bool isExact = false)
     {
         if (Type is null || Type == type)
@@ -21,7 +21,7 @@ internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate
         return new Compiled(type, row => Evaluate(row) is { } value ? cast(value) : null);
     }
 
-    /// <summary>Null where it cannot be computed, so that what stands around it can.</summary>
+    /// <summary>Makes the expression return null if its evaluation fails, so that the enclosing expression can still be evaluated.</summary>
     public Compiled OrNull() => this with
     {
         Evaluate = row =>
@@ -30,7 +30,9 @@ internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate
             {
                 return Evaluate(row);
             }
-            catch (Exception e) when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException or System.Text.RegularExpressions.RegexMatchTimeoutException)
+            catch (Exception e)
+                when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException
+                    or System.Text.RegularExpressions.RegexMatchTimeoutException)
             {
                 return null;
             }

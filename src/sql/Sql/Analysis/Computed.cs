@@ -2,9 +2,9 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Analysis;
 
-/// <summary>What a plan puts in the place of an expression that it computes in a way of its own.</summary>
-/// <param name="Text">The same for those that mean the same.</param>
-/// <param name="Compile">Gets the arguments, ready to be asked.</param>
+/// <summary>A placeholder that the planner substitutes for an expression that it computes in a special way.</summary>
+/// <param name="Text">Equal for equivalent expressions.</param>
+/// <param name="Compile">Receives the compiled arguments.</param>
 internal sealed record Computed(string Text, IReadOnlyList<Expression> Arguments, Func<IReadOnlyList<Compiled>, Compiled> Compile) : Expression
 {
     public override IEnumerable<Expression> Parts => Arguments;

@@ -6,14 +6,16 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Analysis;
 
-/// <summary>Makes functions of expressions, and finds their types.</summary>
-/// <param name="isLambda">Whether it is the body of a function that is given to another, which gives null as soon as one call cannot calculate with null.</param>
+/// <summary>Compiles expressions to delegates, and infers their types.</summary>
+/// <param name="isLambda">
+/// Whether the expression is the body of a lambda. Arithmetic on null then throws, so that the whole call that received the lambda returns null.
+/// </param>
 internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions, bool isLambda = false)
 {
-    /// <summary>More values of IN than these are looked up, where they do not change with the row.</summary>
+    /// <summary>IN uses a hash set if it has more values than this and all are literals.</summary>
     private const int FewValues = 8;
 
-    /// <exception cref="SqlException">It makes no sense with these columns.</exception>
+    /// <exception cref="SqlException">The expression is invalid for these columns.</exception>
     public Compiled Compile(Expression expression) => expression switch
     {
         Literal literal => new Compiled(TypeOf(literal.Value), _ => literal.Value),
@@ -22,8 +24,10 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         Unary unary => Negative(Compile(unary.Operand)),
         Binary { Operator: "AND" or "OR" } both => Logic(both),
         Binary { Operator: "||" } texts => Call(new Call("CONCAT", [texts.Left, texts.Right])),
-        Binary { Operator: "+" or "-" or "*" or "/" or "%" } arithmetic => Arithmetic.Compile(arithmetic.Operator, Compile(arithmetic.Left), Compile(arithmetic.Right), isLambda),
-        Binary comparison when Comparisons.WithTimes(comparison) is var (sign, left, right) => Comparisons.Compile(sign, Compile(left), Compile(right)),
+        Binary { Operator: "+" or "-" or "*" or "/" or "%" } arithmetic =>
+            Arithmetic.Compile(arithmetic.Operator, Compile(arithmetic.Left), Compile(arithmetic.Right), isLambda),
+        Binary comparison when Comparisons.WithTimes(comparison) is var (sign, left, right) =>
+            Comparisons.Compile(sign, Compile(left), Compile(right)),
         Between between => Compile(new Binary("AND", new Binary(">=", between.Value, between.Low), new Binary("<=", between.Value, between.High))),
         In @in => In(@in),
         Like like => LikePattern.Compile(Compile(like.Value), Compile(like.Pattern), like.Escape),
@@ -47,7 +51,9 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
     private Compiled Boolean(Expression expression, string place)
     {
         var compiled = Compile(expression);
-        return compiled.Type == SqlType.Boolean ? compiled : throw new SqlException($"Type error in {place}: Should evaluate to boolean but is {compiled.Type?.ToString() ?? "NULL"} instead.");
+        return compiled.Type == SqlType.Boolean
+            ? compiled
+            : throw new SqlException($"Type error in {place}: Should evaluate to boolean but is {compiled.Type?.ToString() ?? "NULL"} instead.");
     }
 
     private static SqlType? TypeOf(object? literal) => literal switch
@@ -71,14 +77,25 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
     private static Compiled IsNull(Compiled value) => new(SqlType.Boolean, row => value.Evaluate(row) is null);
 
     private static Compiled Negative(Compiled value) => value.Type is { IsNumber: true } type
-        ? new Compiled(type, row => value.Evaluate(row) switch { null => null, int number => -number, long number => -number, double number => -number, var number => -(decimal)number })
+        ? new Compiled(
+            type,
+            row => value.Evaluate(row) switch
+            {
+                null => null,
+                int number => -number,
+                long number => -number,
+                double number => -number,
+                var number => -(decimal)number
+            })
         : throw new SqlException($"- needs a number, and not {value.Type?.ToString() ?? "NULL"}.");
 
     private static Compiled Field(Compiled value, string name)
     {
         var fields = value.Type as StructType ?? throw new SqlException($"Expected STRUCT type, got: {value.Type}");
         var index = fields.Fields.ToList().FindIndex(field => field.Name == name);
-        return index < 0 ? throw new SqlException($"Could not find field '{name}' in '{fields}'.") : new Compiled(fields.Fields[index].Type, row => ((object?[]?)value.Evaluate(row))?[index]);
+        return index < 0
+            ? throw new SqlException($"Could not find field '{name}' in '{fields}'.")
+            : new Compiled(fields.Fields[index].Type, row => ((object?[]?)value.Evaluate(row))?[index]);
     }
 
     private static Compiled Subscript(Compiled value, Compiled index)
@@ -87,10 +104,15 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         {
             case ArrayType array when index.Type is { IsNumber: true }:
                 var at = index.As(SqlType.Integer);
-                return new Compiled(array.Item, row => value.Evaluate(row) is IList items && at.Evaluate(row) is int number ? ItemAt(items, number) : null);
+                return new Compiled(
+                    array.Item, row => value.Evaluate(row) is IList items && at.Evaluate(row) is int number ? ItemAt(items, number) : null);
             case MapType map:
                 var key = index.As(map.Key);
-                return new Compiled(map.Value, row => value.Evaluate(row) is Dictionary<object, object?> entries && key.Evaluate(row) is { } one ? entries.GetValueOrDefault(one) : null);
+                return new Compiled(
+                    map.Value,
+                    row => value.Evaluate(row) is Dictionary<object, object?> entries && key.Evaluate(row) is { } one
+                        ? entries.GetValueOrDefault(one)
+                        : null);
             default:
                 throw new SqlException($"[] needs an ARRAY and a number, or a MAP and a key, and not {value.Type} and {index.Type}.");
         }
@@ -105,7 +127,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
 
     private Compiled Column(int index) => new(scope.Columns[index].Type, row => row[index]);
 
-    /// <summary>Comparisons with null are false, and so true behind it. What is null itself stays so.</summary>
+    /// <summary>A comparison with null is false, so its negation is true. NOT of a null value is null.</summary>
     private Compiled Not(Unary not)
     {
         var value = Boolean(not.Operand, "NOT");
@@ -129,13 +151,16 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
             return new Compiled(SqlType.Boolean, row => values[0].Evaluate(row) is { } value && known.Contains(new SqlKey([value])));
         }
 
-        return new Compiled(SqlType.Boolean, row => values[0].Evaluate(row) is { } value && values.Skip(1).Any(one => Values.AreEqual(one.Evaluate(row), value)));
+        return new Compiled(
+            SqlType.Boolean, row => values[0].Evaluate(row) is { } value && values.Skip(1).Any(one => Values.AreEqual(one.Evaluate(row), value)));
     }
 
     private Compiled Case(Case @case)
     {
-        var conditions = @case.Cases.Select(one => @case.Value is null ? Boolean(one.When, "WHEN") : Compile(new Binary("=", @case.Value, one.When))).ToList();
-        var results = @case.Cases.Select(one => Compile(one.Then)).Append(@case.Else is null ? new Compiled(null, _ => null) : Compile(@case.Else)).ToList();
+        var conditions = @case.Cases.Select(one => @case.Value is null ? Boolean(one.When, "WHEN") : Compile(new Binary("=", @case.Value, one.When)))
+            .ToList();
+        var results =
+            @case.Cases.Select(one => Compile(one.Then)).Append(@case.Else is null ? new Compiled(null, _ => null) : Compile(@case.Else)).ToList();
         var type = CommonType(results, "CASE") ?? throw new SqlException("Invalid Case expression. All case branches have NULL type.");
         results = [.. results.Select(result => result.As(type))];
         return new Compiled(type, row =>
@@ -157,7 +182,10 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         SqlType? type = null;
         foreach (var value in values)
         {
-            type = value.Type is null ? type : Casts.Common(type, value.Type) ?? throw new SqlException($"All values of {what} need one type, and there are {type} and {value.Type}.");
+            type = value.Type is null
+                ? type
+                : Casts.Common(type, value.Type)
+                    ?? throw new SqlException($"All values of {what} need one type, and there are {type} and {value.Type}.");
         }
 
         return type;
@@ -168,7 +196,10 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         var (type, items) = new OneType(Compile).Of(array.Items);
         if (type is null)
         {
-            throw new SqlException(items.Count == 0 ? "Array constructor cannot be empty. Please supply at least one element." : "Cannot construct an array with all NULL elements. CAST a NULL to the type that is meant.");
+            throw new SqlException(
+                items.Count == 0
+                    ? "Array constructor cannot be empty. Please supply at least one element."
+                    : "Cannot construct an array with all NULL elements. CAST a NULL to the type that is meant.");
         }
 
         return new Compiled(new ArrayType(type), row => items.ConvertAll(item => item.Evaluate(row)));
@@ -180,7 +211,10 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         var (value, values) = new OneType(Compile).Of([.. map.Entries.Select(entry => entry.Value)]);
         if (key is null || value is null)
         {
-            throw new SqlException(keys.Count == 0 ? "Map constructor cannot be empty. Please supply at least one key value pair." : $"Cannot construct a map with all NULL {(key is null ? "keys" : "values")}. CAST a NULL to the type that is meant.");
+            throw new SqlException(
+                keys.Count == 0
+                    ? "Map constructor cannot be empty. Please supply at least one key value pair."
+                    : $"Cannot construct a map with all NULL {(key is null ? "keys" : "values")}. CAST a NULL to the type that is meant.");
         }
 
         return new Compiled(new MapType(key, value), row =>
@@ -188,7 +222,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
             var entries = new Dictionary<object, object?>();
             for (var i = 0; i < keys.Count; i++)
             {
-                // A text that is null is the key "null", as in ksqlDB.
+                // A null string key becomes the key "null", as in ksqlDB.
                 if ((keys[i].Evaluate(row) ?? (key == SqlType.String ? "null" : null)) is { } name)
                 {
                     entries[name] = values[i].Evaluate(row);
@@ -207,16 +241,21 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         }
 
         var values = fields.Fields.Select(field => (field.Name, Value: Compile(field.Value).OrNull())).ToList();
-        var type = new StructType([.. values.Select(field => (field.Name, field.Value.Type ?? throw new SqlException($"The field {field.Name} is NULL, and has no type.")))]);
+        var type = new StructType(
+            [.. values.Select(field =>
+                (field.Name, field.Value.Type ?? throw new SqlException($"The field {field.Name} is NULL, and has no type.")))]);
         return new Compiled(type, row => values.Select(field => field.Value.Evaluate(row)).ToArray());
     }
 
     private Compiled Call(Call call)
     {
         call = call.Arguments is [Star] ? call with { Arguments = [] } : call;
-        // Functions that are given to others hear of their parameters' types from the other arguments.
-        var plain = call.Arguments.Select(argument => argument is Lambda ? null : argument is Parsing.Call or Parsing.Field ? Compile(argument).OrNull() : Compile(argument)).ToList();
-        var types = call.Arguments.Select((argument, index) => argument is Lambda lambda ? new LambdaType([.. lambda.Parameters.Select(_ => SqlType.String)], SqlType.String) : plain[index]!.Type).ToList();
+        // Compile lambdas later, because the types of their parameters follow from the other arguments.
+        var plain = call.Arguments.Select(argument =>
+            argument is Lambda ? null : argument is Parsing.Call or Parsing.Field ? Compile(argument).OrNull() : Compile(argument)).ToList();
+        var types = call.Arguments.Select((argument, index) =>
+                argument is Lambda lambda ? new LambdaType([.. lambda.Parameters.Select(_ => SqlType.String)], SqlType.String) : plain[index]!.Type)
+            .ToList();
         var (function, parameters, result) = functions.Find(call.Name, types);
         if (call.Arguments.Any(argument => argument is Lambda))
         {

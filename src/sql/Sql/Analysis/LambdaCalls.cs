@@ -4,7 +4,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Analysis;
 
-/// <summary>Calls of functions that are given functions, such as <c>TRANSFORM(prices, price => price * 2)</c>.</summary>
+/// <summary>Compiles calls of functions that take lambdas, such as <c>TRANSFORM(prices, price => price * 2)</c>.</summary>
 internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
 {
     private const int MaxDigits = 28;
@@ -20,9 +20,14 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
             }
         }
 
-        // What the functions give may make a type wider, which then holds for the other arguments too.
-        var given = call.Arguments.Select((argument, index) => argument is Lambda lambda ? Lambda(call.Name, lambda, (LambdaType)function.Signature.ParameterAt(index), bound) : null).ToList();
-        var arguments = given.Select((lambda, index) => lambda ?? (function.Signature.ParameterAt(index) is AnyType any && bound.TryGetValue(any.Name, out var type) ? plain[index]!.As(type) : plain[index]!)).ToArray();
+        // The result of a lambda may widen a type, which then applies to the other arguments too.
+        var given = call.Arguments.Select((argument, index) =>
+            argument is Lambda lambda ? Lambda(call.Name, lambda, (LambdaType)function.Signature.ParameterAt(index), bound) : null).ToList();
+        var arguments = given.Select((lambda, index) =>
+            lambda
+                ?? (function.Signature.ParameterAt(index) is AnyType any && bound.TryGetValue(any.Name, out var type)
+                    ? plain[index]!.As(type)
+                    : plain[index]!)).ToArray();
         var result = Signature.Bind(function.Signature.Result, bound);
         return new Compiled(result, row => ExpressionCompiler.Invoke(function, result, arguments, row));
     }
@@ -44,15 +49,18 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
         }
     }
 
-    /// <summary>Its parameters stand behind the columns of the row.</summary>
+    /// <summary>Compiles a lambda. Its parameters are appended to the columns of the row.</summary>
     private Compiled Lambda(string function, Lambda lambda, LambdaType type, Dictionary<string, SqlType> bound)
     {
         if (lambda.Parameters.Count != type.Parameters.Count)
         {
-            throw new SqlException($"The function takes {type.Parameters.Count} parameters, and {lambda.Parameters.Count} are named: {string.Join(", ", lambda.Parameters)}.");
+            throw new SqlException(
+                $"The function takes {type.Parameters.Count} parameters, and {lambda.Parameters.Count} are named: "
+                    + $"{string.Join(", ", lambda.Parameters)}.");
         }
 
-        var parameters = lambda.Parameters.Select((name, index) => new ScopeColumn(null, name, Signature.Bind(type.Parameters[index], bound))).ToList();
+        var parameters = lambda.Parameters.Select((name, index) => new ScopeColumn(null, name, Signature.Bind(type.Parameters[index], bound)))
+            .ToList();
         // Parameters hide columns of their names.
         var columns = scope.Columns.Select(column => lambda.Parameters.Contains(column.Name) ? column with { Name = "" } : column).Concat(parameters);
         var body = new ExpressionCompiler(new Scope([.. columns]), functions, isLambda: true).Compile(lambda.Body);
@@ -63,7 +71,9 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
                 var known = bound[any.Name];
                 if (!Holds(known, body.Type))
                 {
-                    bound[any.Name] = Wider(known, body.Type) ?? throw new SqlException($"The function given to {function} gives {body.Type} where it got {known}. CAST one to the type of the other.");
+                    bound[any.Name] = Wider(known, body.Type)
+                        ?? throw new SqlException(
+                            $"The function given to {function} gives {body.Type} where it got {known}. CAST one to the type of the other.");
                     return Lambda(function, lambda, type, bound);
                 }
 
@@ -86,10 +96,11 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
         _ => Casts.Common(type, given) == type,
     };
 
-    /// <summary>A sum of decimals needs more digits with each item, so that it gets all there are.</summary>
+    /// <summary>A wider type that holds both types. A decimal gets the maximum precision, because a sum needs more digits with each item.</summary>
     private static SqlType? Wider(SqlType type, SqlType given) => !type.IsNumber ? null : Casts.Common(type, given) switch
     {
-        DecimalType { Scale: <= MaxDigits } decimals when type is not DecimalType { Precision: MaxDigits } => new DecimalType(MaxDigits, decimals.Scale),
+        DecimalType { Scale: <= MaxDigits } decimals when type is not DecimalType { Precision: MaxDigits } =>
+            new DecimalType(MaxDigits, decimals.Scale),
         DecimalType => null,
         var common => common,
     };

@@ -5,12 +5,12 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Analysis;
 
-/// <summary>Compares texts with patterns, where % stands for any text and _ for any character.</summary>
+/// <summary>Compiles LIKE. In a pattern, % matches any string and _ matches any character.</summary>
 internal static class LikePattern
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    /// <exception cref="SqlException">One of both is no text.</exception>
+    /// <exception cref="SqlException">The value or the pattern is not a string.</exception>
     public static Compiled Compile(Compiled value, Compiled pattern, char? escape)
     {
         if (value.Type != SqlType.String || pattern.Type != SqlType.String)
@@ -18,7 +18,7 @@ internal static class LikePattern
             throw new SqlException($"Like condition must be between strings, and not {value.Type} and {pattern.Type}.");
         }
 
-        // Threads share it, and a pattern must not meet the text of another.
+        // Cache the pattern and its regex in one object: threads share the cache, and must not pair a pattern with the regex of another.
         var last = Tuple.Create("", new Regex("^$"));
         return new Compiled(SqlType.Boolean, row =>
         {
@@ -37,7 +37,7 @@ internal static class LikePattern
         });
     }
 
-    /// <exception cref="FormatException">The escape has nothing behind it.</exception>
+    /// <exception cref="FormatException">The pattern ends with the escape character.</exception>
     private static Regex Parse(string like, char? escape)
     {
         var pattern = new StringBuilder(@"\A");
@@ -45,9 +45,11 @@ internal static class LikePattern
         {
             pattern.Append(like[i] switch
             {
-                var sign when sign == escape => ++i < like.Length ? Regex.Escape(like[i].ToString()) : throw new FormatException("LIKE pattern must not end with escape character"),
+                var sign when sign == escape => ++i < like.Length
+                    ? Regex.Escape(like[i].ToString())
+                    : throw new FormatException("LIKE pattern must not end with escape character"),
                 '%' => ".*",
-                // Characters beyond the first plane are two in .NET.
+                // A character outside the Basic Multilingual Plane is a surrogate pair in .NET.
                 '_' => @"(?>[\uD800-\uDBFF][\uDC00-\uDFFF]|.)",
                 var other => Regex.Escape(other.ToString()),
             });

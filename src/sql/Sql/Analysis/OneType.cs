@@ -4,23 +4,26 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Analysis;
 
-/// <summary>Brings values that stand side by side to one type: the items of an ARRAY, the keys and values of a MAP, and what IN compares.</summary>
-/// <remarks>A text that stands in the statement may stand for a number, a Boolean, a date or a time. Texts of columns may not.</remarks>
+/// <summary>Converts a list of values to a common type: the items of an ARRAY, the keys or values of a MAP, or the operands of IN.</summary>
+/// <remarks>A string literal may be converted to a number, a Boolean, a date or a time. A string column may not.</remarks>
 internal sealed class OneType(Func<Expression, Compiled> compile)
 {
     /// <returns>A null type where all values are NULL.</returns>
-    /// <exception cref="SqlException">There is no such type.</exception>
+    /// <exception cref="SqlException">The values have no common type.</exception>
     public (SqlType? Type, List<Compiled> Values) Of(IReadOnlyList<Expression> values)
     {
         var type = Join(null, values);
         return (type, [.. values.Select(value => type is null ? compile(value) : Convert(value, type).OrNull())]);
     }
 
-    private static SqlException Wrong(string text, SqlType type) => new($"invalid input syntax for type {(type is DecimalType ? "DECIMAL" : type)}: \"{text}\".");
+    private static SqlException Wrong(string text, SqlType type) =>
+        new($"invalid input syntax for type {(type is DecimalType ? "DECIMAL" : type)}: \"{text}\".");
 
-    private static decimal? NumberIn(string text) => decimal.TryParse(text.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : null;
+    private static decimal? NumberIn(string text) =>
+        decimal.TryParse(text.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    private static SqlType TypeOf(decimal number) => number.Scale > 0 || Math.Abs(number) > long.MaxValue ? new DecimalType(Math.Max(28, (int)number.Scale), number.Scale)
+    private static SqlType TypeOf(decimal number) => number.Scale > 0 || Math.Abs(number) > long.MaxValue
+        ? new DecimalType(Math.Max(28, (int)number.Scale), number.Scale)
         : Math.Abs(number) > int.MaxValue ? SqlType.Bigint : SqlType.Integer;
 
     private SqlType? Join(SqlType? type, IEnumerable<Expression> values) => values.Aggregate(type, Join);
@@ -39,14 +42,21 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
             case (ArrayOf items, ArrayType array):
                 return new ArrayType(Join(array.Item, items.Items)!);
             case (MapOf entries, MapType map):
-                return new MapType(Join(map.Key, entries.Entries.Select(entry => entry.Key))!, Join(map.Value, entries.Entries.Select(entry => entry.Value))!);
+                return new MapType(
+                    Join(map.Key, entries.Entries.Select(entry => entry.Key))!, Join(map.Value, entries.Entries.Select(entry => entry.Value))!);
             case (StructOf fields, StructType known):
-                var joined = known.Fields.Select(field => (field.Name, Join(field.Type, fields.Fields.Where(one => one.Name == field.Name).Select(one => one.Value))!)).ToList();
-                return new StructType([.. joined, .. ((StructType)compile(value).Type!).Fields.Where(field => !joined.Exists(one => one.Name == field.Name))]);
+                var joined = known.Fields.Select(field =>
+                    (field.Name, Join(field.Type, fields.Fields.Where(one => one.Name == field.Name).Select(one => one.Value))!)).ToList();
+                return new StructType(
+                    [.. joined, .. ((StructType)compile(value).Type!).Fields.Where(field => !joined.Exists(one => one.Name == field.Name))]);
         }
 
         var own = compile(value).Type;
-        return Casts.Common(type, own) ?? (type is null && own is null ? null : throw new SqlException($"operator does not exist: {type} = {own} ({ExpressionText.Of(value)}). Hint: You might need to add explicit type casts."));
+        return Casts.Common(type, own)
+            ?? (type is null && own is null
+                ? null
+                : throw new SqlException(
+                    $"operator does not exist: {type} = {own} ({ExpressionText.Of(value)}). Hint: You might need to add explicit type casts."));
     }
 
     private Compiled Convert(Expression value, SqlType type)

@@ -3,10 +3,10 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Analysis;
 
-/// <param name="Name">Of the column in the result.</param>
+/// <param name="Name">The name of the column in the result.</param>
 internal sealed record ResultItem(string Name, Expression Value);
 
-/// <summary>Finds the columns that a SELECT asks for, and gives those a name that have none.</summary>
+/// <summary>Resolves the select list to result columns, and generates names for unnamed columns.</summary>
 internal static class Projection
 {
     /// <param name="all">The columns that a star stands for.</param>
@@ -15,19 +15,31 @@ internal static class Projection
     {
         var results = new List<ResultItem>();
         var isJoin = all.Select(column => column.Source).OfType<string>().Distinct().Count() > 1;
-        var clashing = scope.Columns.Where(column => column.Source is not null).GroupBy(column => column.Name).Where(group => isJoin && group.Count() > 1).Select(group => group.Key).ToHashSet();
-        var taken = items.Where(item => !item.IsAll).Select(item => item.Alias ?? (item.Value as ColumnReference)?.Name).OfType<string>().Concat(all.Select(column => column.Name)).ToHashSet();
+        var clashing = scope.Columns.Where(column => column.Source is not null)
+            .GroupBy(column => column.Name)
+            .Where(group => isJoin && group.Count() > 1)
+            .Select(group => group.Key)
+            .ToHashSet();
+        var taken = items.Where(item => !item.IsAll)
+            .Select(item => item.Alias ?? (item.Value as ColumnReference)?.Name)
+            .OfType<string>()
+            .Concat(all.Select(column => column.Name))
+            .ToHashSet();
         var numbers = 0;
         foreach (var item in items)
         {
             if (!item.IsAll)
             {
-                var name = item.Alias ?? (item.Value is ColumnReference { Source: { } source, Name: var column } && clashing.Contains(column) ? $"{source}_{column}" : NameOf(item.Value!, taken, ref numbers));
+                var name = item.Alias
+                    ?? (item.Value is ColumnReference { Source: { } source, Name: var column } && clashing.Contains(column)
+                        ? $"{source}_{column}"
+                        : NameOf(item.Value!, taken, ref numbers));
                 results.Add(new ResultItem(name, item.Value!));
             }
             else if (item.Value is { } value)
             {
-                var type = new ExpressionCompiler(scope, functions).Compile(value).Type as Types.StructType ?? throw new SqlException("->* needs a STRUCT.");
+                var type = new ExpressionCompiler(scope, functions).Compile(value).Type as Types.StructType
+                    ?? throw new SqlException("->* needs a STRUCT.");
                 results.AddRange(type.Fields.Select(field => new ResultItem(field.Name, new Field(value, field.Name))));
             }
             else
@@ -38,7 +50,11 @@ internal static class Projection
                     throw new SqlException($"'{item.Of}' is not a valid stream/table name or alias.");
                 }
 
-                results.AddRange(columns.Select(column => new ResultItem(isJoin && column.Source is not null ? $"{column.Source}_{column.Name}" : column.Name, new ColumnReference(column.Source, column.Name))));
+                results.AddRange(
+                    columns.Select(column =>
+                        new ResultItem(
+                            isJoin && column.Source is not null ? $"{column.Source}_{column.Name}" : column.Name,
+                            new ColumnReference(column.Source, column.Name))));
             }
         }
 

@@ -3,7 +3,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Analysis;
 
-/// <param name="Source">By which name queries know where it comes from; null where there is one source.</param>
+/// <param name="Source">The name or alias by which the query refers to the column's source; null if the column belongs to no source.</param>
 internal sealed record ScopeColumn(string? Source, string Name, SqlType Type);
 
 /// <summary>The columns that an expression can name, in the order of the row's values.</summary>
@@ -12,31 +12,41 @@ internal sealed record Scope(IReadOnlyList<ScopeColumn> Columns)
     /// <exception cref="SqlException">There is no such column, or there are several.</exception>
     public int Find(ColumnReference reference)
     {
-        var found = Enumerable.Range(0, Columns.Count).Where(index => Columns[index].Name == reference.Name && (reference.Source is null || Columns[index].Source == reference.Source)).ToList();
+        var found = Enumerable.Range(0, Columns.Count)
+            .Where(index => Columns[index].Name == reference.Name && (reference.Source is null || Columns[index].Source == reference.Source))
+            .ToList();
         return found.Count switch
         {
             1 => found[0],
             0 => throw new SqlException($"Column '{reference}' cannot be resolved.{Suggest(reference)}"),
-            _ => throw new SqlException($"Column '{reference.Name}' is ambiguous. Could be {string.Join(" or ", found.Select(index => $"{Columns[index].Source}.{Columns[index].Name}"))}."),
+            _ => throw new SqlException(
+                $"Column '{reference.Name}' is ambiguous. "
+                    + $"Could be {string.Join(" or ", found.Select(index => $"{Columns[index].Source}.{Columns[index].Name}"))}."),
         };
     }
 
     /// <returns>Null where there is no such column, or several.</returns>
     public ScopeColumn? TryFind(ColumnReference reference)
     {
-        var found = Columns.Where(column => column.Name == reference.Name && (reference.Source is null || column.Source == reference.Source)).Take(2).ToList();
+        var found = Columns.Where(column => column.Name == reference.Name && (reference.Source is null || column.Source == reference.Source))
+            .Take(2)
+            .ToList();
         return found.Count == 1 ? found[0] : null;
     }
 
     private string Suggest(ColumnReference reference)
     {
-        var similar = Columns.Where(column => column.Name.Equals(reference.Name, StringComparison.OrdinalIgnoreCase) || Distance(column.Name, reference.Name) <= 2).Select(column => column.Name).Distinct().ToList();
+        var similar = Columns.Where(column =>
+                column.Name.Equals(reference.Name, StringComparison.OrdinalIgnoreCase) || Distance(column.Name, reference.Name) <= 2)
+            .Select(column => column.Name)
+            .Distinct()
+            .ToList();
         return similar.Count > 0 ? $" Did you mean {string.Join(" or ", similar)}?"
             : reference.Source is null && reference.Name.Any(char.IsLower) ? " Texts stand in single quotes."
             : "";
     }
 
-    /// <summary>How many letters differ.</summary>
+    /// <summary>The edit distance (Levenshtein) between two names.</summary>
     private static int Distance(string one, string other)
     {
         var row = Enumerable.Range(0, other.Length + 1).ToArray();

@@ -2,24 +2,28 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>The streams, tables, types and queries that there are. It never changes: each statement makes the next one.</summary>
+/// <summary>The existing streams, tables, types and queries. Immutable: each statement produces a new catalog.</summary>
 internal sealed record Catalog
 {
     /// <summary>By name.</summary>
     public IReadOnlyDictionary<string, Source> Sources { get; init; } = new Dictionary<string, Source>();
 
-    /// <summary>For each source that a query has made, the names of those that it was made of. It needs them also when the query has ended.</summary>
+    /// <summary>
+    /// For each source that a query created, the names of the sources that it is derived from. The dependency remains after the query has ended.
+    /// </summary>
     public IReadOnlyDictionary<string, IReadOnlyCollection<string>> MadeOf { get; init; } = new Dictionary<string, IReadOnlyCollection<string>>();
 
-    /// <summary>Types that users have named.</summary>
+    /// <summary>User-defined types, by name.</summary>
     public IReadOnlyDictionary<string, SqlType> Types { get; init; } = new Dictionary<string, SqlType>();
 
-    /// <summary>Those that go on and write into topics, in the order of their statements.</summary>
+    /// <summary>The persistent queries, in the order of their statements.</summary>
     public IReadOnlyList<Plan> Queries { get; init; } = [];
 
-    /// <summary>The way that records take from a stream back to one of the sources of a query that inserts into it, by the names of what queries fill.</summary>
-    /// <param name="sink">The stream that the query fills.</param>
-    /// <returns>Null where there is none: then no record comes round again.</returns>
+    /// <summary>
+    /// Finds a path by which records flow from an INSERT INTO's sink back to one of its sources, as a list of stream and table names.
+    /// </summary>
+    /// <param name="sink">The stream that the query writes to.</param>
+    /// <returns>Null if there is no loop.</returns>
     public IReadOnlyList<string>? FindLoop(string sink, IReadOnlyCollection<string> sources)
     {
         var (cameFrom, left) = (new Dictionary<string, string?> { [sink] = null }, new Queue<string>([sink]));
@@ -36,7 +40,9 @@ internal sealed record Catalog
                 return [.. way, sink];
             }
 
-            foreach (var next in Queries.Where(query => query.Sources.Any(source => source.Name == name)).Select(query => query.Sink.Name).Where(next => cameFrom.TryAdd(next, name)))
+            foreach (var next in Queries.Where(query => query.Sources.Any(source => source.Name == name))
+                .Select(query => query.Sink.Name)
+                .Where(next => cameFrom.TryAdd(next, name)))
             {
                 left.Enqueue(next);
             }
@@ -45,14 +51,18 @@ internal sealed record Catalog
         return null;
     }
 
-    /// <exception cref="SqlException">There is none.</exception>
+    /// <exception cref="SqlException">There is no such stream or table.</exception>
     public Source Find(string name) =>
-        Sources.GetValueOrDefault(name) ?? throw new SqlException($"{name} does not exist.{(Sources.Keys.FirstOrDefault(one => one.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } similar ? $" Did you mean `{similar}`? Hint: wrap the source name in back-ticks to make it case-sensitive." : "")}");
+        Sources.GetValueOrDefault(name)
+            ?? throw new SqlException(
+                $"{name} does not exist.{(Sources.Keys.FirstOrDefault(one => one.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } similar
+                    ? $" Did you mean `{similar}`? Hint: wrap the source name in back-ticks to make it case-sensitive."
+                    : "")}");
 
-    /// <summary>Whether a stream or table may be made.</summary>
-    /// <param name="isReadOnly">Whether it is made by <c>CREATE SOURCE</c>.</param>
-    /// <returns>False where the source is there already, and that is right.</returns>
-    /// <exception cref="SqlException">It is there already.</exception>
+    /// <summary>Whether a stream or table may be created.</summary>
+    /// <param name="isReadOnly">Whether the statement is <c>CREATE SOURCE</c>.</param>
+    /// <returns>False if the source already exists and the statement has IF NOT EXISTS.</returns>
+    /// <exception cref="SqlException">The source already exists, or cannot be replaced.</exception>
     public bool MayCreate(string name, bool isTable, bool orReplace, bool ifNotExists, bool isReadOnly = false)
     {
         var kind = isTable ? "table" : "stream";
@@ -66,18 +76,31 @@ internal sealed record Catalog
             return true;
         }
 
-        return ifNotExists ? false : throw new SqlException($"Cannot add {kind} '{name}': A {(there.IsTable ? "table" : "stream")} with the same name already exists");
+        return ifNotExists
+            ? false
+            : throw new SqlException($"Cannot add {kind} '{name}': A {(there.IsTable ? "table" : "stream")} with the same name already exists");
     }
 
     public Catalog With(Source source) => this with { Sources = new Dictionary<string, Source>(Sources) { [source.Name] = source } };
 
-    /// <param name="of">What the source is made of.</param>
+    /// <param name="of">The sources that it is derived from.</param>
     public Catalog With(Source source, IEnumerable<Source> of) =>
-        With(source) with { MadeOf = new Dictionary<string, IReadOnlyCollection<string>>(MadeOf) { [source.Name] = [.. MadeOf.GetValueOrDefault(source.Name, []).Union(of.Select(one => one.Name))] } };
+        With(source) with
+        {
+            MadeOf = new Dictionary<string, IReadOnlyCollection<string>>(MadeOf)
+            {
+                [source.Name] = [.. MadeOf.GetValueOrDefault(source.Name, []).Union(of.Select(one => one.Name))]
+            }
+        };
 
     public Catalog Without(Source source) =>
-        this with { Sources = Sources.Where(one => one.Key != source.Name).ToDictionary(), MadeOf = MadeOf.Where(one => one.Key != source.Name).ToDictionary() };
+        this with
+        {
+            Sources = Sources.Where(one => one.Key != source.Name).ToDictionary(),
+            MadeOf = MadeOf.Where(one => one.Key != source.Name).ToDictionary()
+        };
 
-    /// <summary>The sources that were made of another one.</summary>
-    public IReadOnlyList<string> MadeFrom(string name) => [.. MadeOf.Where(one => one.Value.Contains(name)).Select(one => one.Key).Order(StringComparer.Ordinal)];
+    /// <summary>The names of the sources that are derived from this one.</summary>
+    public IReadOnlyList<string> MadeFrom(string name) =>
+        [.. MadeOf.Where(one => one.Value.Contains(name)).Select(one => one.Key).Order(StringComparer.Ordinal)];
 }

@@ -3,61 +3,65 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>What a statement does to the streams, tables and queries that there are, with all that was inferred for it. Carried out by <see cref="Engine.Apply"/>.</summary>
+/// <summary>The effect of a statement on the catalog, with everything that was inferred for it. Applied by <see cref="Engine.Apply"/>.</summary>
 internal abstract record Change;
 
 /// <summary>CREATE STREAM or TABLE with columns.</summary>
 internal sealed record AddSource(Source Source, bool OrReplace) : Change;
 
 /// <summary>CREATE … AS SELECT and INSERT INTO.</summary>
-/// <param name="Id">Null for one that follows from the number of the statement.</param>
-/// <param name="Sink">What the query fills.</param>
-/// <param name="CreatesSink">Whether it comes with the query.</param>
-/// <param name="Settings">Those that the query runs with.</param>
+/// <param name="Id">Null to derive the id from the statement's number.</param>
+/// <param name="Sink">The stream or table that the query writes to.</param>
+/// <param name="CreatesSink">Whether the sink is created together with the query.</param>
+/// <param name="Settings">The settings that the query runs with.</param>
 internal sealed record AddQuery(string? Id, Query Query, Source Sink, bool CreatesSink, bool OrReplace, SqlSettings Settings) : Change
 {
-    /// <summary>The name of the query; one that follows from the number of its statement where the statement gives none.</summary>
+    /// <summary>The query's id. If the statement gives none, it is derived from the statement's number.</summary>
     public string IdAt(long number) => Id ?? $"{(CreatesSink ? $"{(Sink.IsTable ? "CTAS" : "CSAS")}_{Sink.Name}" : "INSERTQUERY")}_{number}";
 
-    /// <summary>Where it begins to read, by topic; other topics are read from their beginning. Null where the settings decide when it starts.</summary>
+    /// <summary>
+    /// The start offsets by topic; other topics are read from the beginning. Null if the settings decide at the time when the query starts.
+    /// </summary>
     public IReadOnlyDictionary<string, BeginOfTopic>? Begins { get; init; }
 
-    /// <summary>The columns of the streams and tables that it was worked out for, by name. Null where that was not saved.</summary>
+    /// <summary>The columns of the streams and tables that the query was planned for, by source name. Null if they were not saved.</summary>
     public IReadOnlyDictionary<string, string>? Expected { get; init; }
 
     /// <summary>As in <see cref="JoinPartitioning.Of"/>. False for queries without joins, and for those of earlier versions.</summary>
     public bool MovesStreams { get; init; }
 
-    /// <summary>Whether it takes the <see cref="Plan.FirstSource"/> of the query that it replaces. Never in plans of earlier versions.</summary>
+    /// <summary>
+    /// Whether the query inherits <see cref="Plan.FirstSource"/> from the query that it replaces. Always false in plans of earlier versions.
+    /// </summary>
     public bool KeepsColumns { get; init; }
 
     /// <summary>Whether the query also exists on a node that cannot plan it, with a <see cref="Plan.Problem"/>.</summary>
-    /// <remarks>Not in plans of earlier versions: these skipped such a statement, and later statements may have taken its names.</remarks>
+    /// <remarks>False in plans of earlier versions: those versions skipped such a statement, so later statements may have reused its names.</remarks>
     public bool BindsAll { get; init; }
 
-    /// <summary>The query as it was planned to find out its columns; null where it was not.</summary>
+    /// <summary>The planned query from which the columns were inferred; null if it was not planned here.</summary>
     public PlannedQuery? Planned { get; init; }
 }
 
 /// <summary>Where a query begins in a topic.</summary>
-/// <param name="Offsets">Of each partition.</param>
-/// <param name="Id">The cluster's id of the topic. One of the same name that was made later is read from its beginning. Null where it is not known.</param>
+/// <param name="Offsets">The start offset of each partition.</param>
+/// <param name="Id">The topic's id; null if unknown. A later topic with the same name is read from its beginning.</param>
 internal sealed record BeginOfTopic(IReadOnlyList<long> Offsets, Guid? Id);
 
-/// <summary>DROP STREAM or TABLE, and the end of the query that fills it.</summary>
-/// <param name="DeletesTopic">The caller's to do, once the change is carried out.</param>
-/// <param name="Topic">That one, and the cluster's id of it; null where it is not known.</param>
+/// <summary>DROP STREAM or TABLE. It also terminates the query that writes to the source.</summary>
+/// <param name="DeletesTopic">Whether the caller must delete the topic after the change is applied.</param>
+/// <param name="Topic">The name and id of the topic to delete; null if unknown.</param>
 internal sealed record RemoveSource(string Name, bool IsTable, bool DeletesTopic, (string Name, Guid Id)? Topic = null) : Change;
 
 /// <summary>TERMINATE.</summary>
 /// <param name="Id">Null for all.</param>
 internal sealed record EndQuery(string? Id) : Change;
 
-/// <summary>PAUSE and RESUME. A query that goes on begins where it was.</summary>
+/// <summary>PAUSE and RESUME. A resumed query continues where it stopped.</summary>
 /// <param name="Id">Null for all.</param>
 internal sealed record PauseOrResume(string? Id, bool IsPaused) : Change;
 
-/// <summary>ALTER STREAM or TABLE: the source with its new columns. Queries that read it go on with those that it had.</summary>
+/// <summary>ALTER STREAM or TABLE: the source with its new columns. Running queries keep the old columns.</summary>
 internal sealed record AlterColumns(Source Source) : Change;
 
 /// <summary>ALTER SYSTEM, for all later statements.</summary>

@@ -6,20 +6,20 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Carries statements out, one after the other, and knows the streams and tables that there are.</summary>
-/// <remarks>Statements come from one thread at a time. <see cref="Catalog"/> may be read by any.</remarks>
-/// <param name="functions">Those that statements may call; null for those that SQL has by itself.</param>
+/// <summary>Runs statements one at a time, and owns the catalog of streams and tables.</summary>
+/// <remarks>Only one thread at a time may run statements. Any thread may read <see cref="Catalog"/>.</remarks>
+/// <param name="functions">The functions that statements may call; null for the built-in functions.</param>
 internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, string> settings, FunctionCatalog? functions = null)
 {
-    /// <summary>The groups of all queries that there ever were.</summary>
+    /// <summary>The group names of all queries so far, including terminated ones.</summary>
     private readonly HashSet<string> _groups = [];
 
     private int _number;
 
-    /// <summary>What there is now.</summary>
+    /// <summary>The current streams, tables, types and queries.</summary>
     public Catalog Catalog { get; private set; } = new();
 
-    /// <summary>Of statements that come without any of their own.</summary>
+    /// <summary>The settings for statements that come without their own.</summary>
     public SqlSettings Settings { get; private set; } = new(settings) { Known = functions ?? FunctionCatalog.Standard };
 
     public IReadOnlyCollection<Source> Sources => [.. Catalog.Sources.Values];
@@ -28,22 +28,23 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
 
     public FunctionCatalog Functions => Settings.Functions;
 
-    /// <exception cref="SqlException">The text is wrong.</exception>
+    /// <exception cref="SqlException">The text has a syntax error.</exception>
     public IReadOnlyList<Statement> Parse(string text) => Parser.Parse(text, Catalog.Types);
 
-    /// <summary>Answers a SELECT from what is there. Later statements do not change the answer.</summary>
-    /// <exception cref="SqlException">It is none, or its source cannot be asked.</exception>
+    /// <summary>Answers a pull query. Later statements do not change the answer.</summary>
+    /// <exception cref="SqlException">The text is not a single pull query, or its source cannot be queried.</exception>
     public Answer Ask(string text, ITopicReader topics) =>
         Parse(text) is [Select select] ? Ask(select, topics) : throw new SqlException("Only a single SELECT without EMIT CHANGES can be asked.");
 
-    /// <param name="settings">Those that hold for this query; null for <see cref="Settings"/>.</param>
-    /// <param name="check">Hears of each stream and table that the query is to read, and throws where it must not; null where it may read all.</param>
-    /// <exception cref="SqlException">It goes on, or its source cannot be asked.</exception>
+    /// <param name="settings">The settings for this query; null for <see cref="Settings"/>.</param>
+    /// <param name="check">Called for each stream and table that the query reads, and throws to deny access; null to allow all.</param>
+    /// <exception cref="SqlException">The statement is a push query, or its source cannot be queried.</exception>
     public Answer Ask(Select select, ITopicReader topics, SqlSettings? settings = null, Action<Source>? check = null)
     {
         var query = select.Expression ?? throw new SqlException("Only a single SELECT without EMIT CHANGES can be asked.");
         var (catalog, functions) = (Catalog, (settings ?? Settings).Functions);
-        return new QueryPlanner(Find, source => catalog.Queries.Any(one => one.Sink.Name == source.Name), functions, Run.Create(topics, functions.Settings)).Plan(query);
+        return new QueryPlanner(
+            Find, source => catalog.Queries.Any(one => one.Sink.Name == source.Name), functions, Run.Create(topics, functions.Settings)).Plan(query);
 
         Source Find(string name)
         {
@@ -53,10 +54,10 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         }
     }
 
-    /// <exception cref="SqlException">There is none.</exception>
+    /// <exception cref="SqlException">There is no such stream or table.</exception>
     public Source Find(string name) => Catalog.Find(name);
 
-    /// <summary>Does all that a statement asks for.</summary>
+    /// <summary>Prepares and applies a statement in one step.</summary>
     /// <exception cref="SqlException">The statement cannot be carried out.</exception>
     public void Execute(Statement statement)
     {
@@ -86,15 +87,19 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         }
     }
 
-    /// <summary>Works out what a statement changes, and makes the topics and schemas that it needs. Nothing else is changed yet.</summary>
-    /// <param name="isOld">Whether it was carried out before, and may have followed other rules.</param>
-    /// <param name="maker">Makes the topics and schemas; null for the host.</param>
-    /// <returns>Null where all is as the statement wants it.</returns>
-    /// <exception cref="SqlException">The statement makes no sense, or is none that changes something here.</exception>
+    /// <summary>Determines what a statement changes, and creates the topics and schemas that it needs. The catalog is not changed yet.</summary>
+    /// <param name="isOld">Whether the statement is replayed. It may have been accepted under other rules.</param>
+    /// <param name="maker">Creates the topics and schemas; null for the host.</param>
+    /// <returns>Null if there is nothing to change.</returns>
+    /// <exception cref="SqlException">The statement is invalid, or is not a kind that changes the catalog.</exception>
     public Change? Prepare(Statement statement, SqlSettings settings, bool isOld = false, IStreamHost? maker = null) => statement switch
     {
-        CreateSource create => Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists, create.IsReadOnly) ? Replacement.Check(Catalog, SourceCreation.Prepare(create, settings, maker ?? host, isOld)) : null,
-        CreateAs create => Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists) ? Replacement.Check(Catalog, new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(create), isOld) : null,
+        CreateSource create => Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists, create.IsReadOnly)
+            ? Replacement.Check(Catalog, SourceCreation.Prepare(create, settings, maker ?? host, isOld))
+            : null,
+        CreateAs create => Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists)
+            ? Replacement.Check(Catalog, new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(create), isOld)
+            : null,
         InsertInto insert => new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(insert),
         DropSource drop => Catalog.Sources.ContainsKey(drop.Name) ? Checked(RemovalOf(isOld ? drop : CheckUnused(drop)))
             : drop.IfExists ? null : throw new SqlException($"Source {drop.Name} does not exist."),
@@ -110,11 +115,13 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         _ => throw new SqlException($"{statement.GetType().Name} is not supported yet."),
     };
 
-    /// <summary>Carries a change out. What it depends on is checked again: other statements may have come before it.</summary>
-    /// <param name="number">Of the statement, for the name of a query that it begins.</param>
-    /// <param name="text">Of the statement.</param>
-    /// <returns>The query that it has begun; null where there is none.</returns>
-    /// <exception cref="SqlException">It is no longer possible. Nothing was changed.</exception>
+    /// <summary>
+    /// Applies a change. Its preconditions are checked again, because other statements may have been applied since it was prepared.
+    /// </summary>
+    /// <param name="number">The statement's number, used in the id of a query that it starts.</param>
+    /// <param name="text">The statement's text.</param>
+    /// <returns>The query that the change started, or null.</returns>
+    /// <exception cref="SqlException">The change is no longer possible. Nothing was changed.</exception>
     public Plan? Apply(Change change, long number, string text)
     {
         Plan? begun = null;
@@ -126,7 +133,8 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
                 Catalog = Catalog.With(add.Source with { Registry = host.Schemas });
                 break;
             case AddQuery add:
-                begun = Start(add with { Sink = add.Sink with { Registry = host.Schemas }, Settings = add.Settings.With(Settings.Known) }, number, text);
+                begun = Start(
+                    add with { Sink = add.Sink with { Registry = host.Schemas }, Settings = add.Settings.With(Settings.Known) }, number, text);
                 _number++;
                 break;
             case RemoveSource remove:
@@ -137,7 +145,7 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
                 break;
             case AlterColumns alter:
                 Find(alter.Source.Name);
-                // It has all columns of the source, and would take away those that another statement has added meanwhile.
+                // The change lists all columns of the source. Without this check, it would remove columns that another statement has added meanwhile.
                 Replacement.Check(Catalog, alter.Source);
                 Catalog = Catalog.With(alter.Source with { Registry = host.Schemas });
                 break;
@@ -165,17 +173,19 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         return begun;
     }
 
-    /// <summary>Not asked of statements that were carried out before: another rule has held for them.</summary>
-    /// <exception cref="SqlException">Others need the source.</exception>
+    /// <summary>Checks that nothing depends on the source. Not checked for replayed statements, which were accepted under another rule.</summary>
+    /// <exception cref="SqlException">Other sources or queries need the source or its topic.</exception>
     private DropSource CheckUnused(DropSource drop)
     {
         var inserts = Queries.Where(query => !query.CreatesSink).ToList();
         string IdsOf(Func<Plan, bool> uses) => string.Join(", ", inserts.Where(uses).Select(query => query.Id).Order(StringComparer.Ordinal));
-        var (readers, writers) = (IdsOf(query => query.Sources.Any(source => source.Name == drop.Name)), IdsOf(query => query.Sink.Name == drop.Name));
+        var (readers, writers) =
+            (IdsOf(query => query.Sources.Any(source => source.Name == drop.Name)), IdsOf(query => query.Sink.Name == drop.Name));
         if (readers.Length + writers.Length > 0)
         {
             throw new SqlException(
-                $"Cannot drop {drop.Name}. The following queries read from this source: [{readers}]. The following queries write into this source: [{writers}]. You need to terminate them before dropping {drop.Name}.");
+                $"Cannot drop {drop.Name}. The following queries read from this source: [{readers}]. The following queries write into this source: "
+                    + $"[{writers}]. You need to terminate them before dropping {drop.Name}.");
         }
 
         if (Catalog.MadeFrom(drop.Name) is { Count: > 0 } made)
@@ -184,14 +194,20 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         }
 
         var topic = Find(drop.Name).Topic;
-        var others = string.Join(", ", Sources.Where(source => source.Topic == topic && source.Name != drop.Name).Select(source => source.Name).Order(StringComparer.Ordinal));
-        return drop.DeletesTopic && others.Length > 0 ? throw new SqlException($"Refusing to delete topic. Found other data sources ({others}) using topic {topic}") : drop;
+        var others = string.Join(
+            ", ",
+            Sources.Where(source => source.Topic == topic && source.Name != drop.Name).Select(source => source.Name).Order(StringComparer.Ordinal));
+        return drop.DeletesTopic && others.Length > 0
+            ? throw new SqlException($"Refusing to delete topic. Found other data sources ({others}) using topic {topic}")
+            : drop;
     }
 
     private static RemoveSource RemovalOf(DropSource drop) => new(drop.Name, drop.IsTable, drop.DeletesTopic);
 
     private static SqlException Needed(string name, IEnumerable<string> readers) =>
-        new($"Cannot drop {name}. The following streams and/or tables read from this source: [{string.Join(", ", readers)}]. You need to drop them before dropping {name}.");
+        new(
+            $"Cannot drop {name}. The following streams and/or tables read from this source: [{string.Join(", ", readers)}]. "
+                + $"You need to drop them before dropping {name}.");
 
     private Change Checked(Change change)
     {
@@ -204,8 +220,15 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         switch (change)
         {
             case RemoveSource remove when Find(remove.Name) is var source && source.IsTable != remove.IsTable:
-                throw new SqlException($"Incompatible data source type is {(source.IsTable ? "TABLE" : "STREAM")}, but statement was DROP {(remove.IsTable ? "TABLE" : "STREAM")}");
-            case RemoveSource remove when Queries.Where(query => query.Sources.Any(source => source.Name == remove.Name)).Select(query => query.Sink.Name).Distinct().Order(StringComparer.Ordinal).ToList() is { Count: > 0 } readers:
+                throw new SqlException(
+                    $"Incompatible data source type is {(source.IsTable ? "TABLE" : "STREAM")}, but statement was DROP "
+                        + $"{(remove.IsTable ? "TABLE" : "STREAM")}");
+            case RemoveSource remove
+                when Queries.Where(query => query.Sources.Any(source => source.Name == remove.Name))
+                    .Select(query => query.Sink.Name)
+                    .Distinct()
+                    .Order(StringComparer.Ordinal)
+                    .ToList() is { Count: > 0 } readers:
                 throw Needed(remove.Name, readers);
             case RemoveSource { DeletesTopic: true } remove when Find(remove.Name).IsReadOnly:
                 throw new SqlException($"Cannot delete topic for read-only source: {remove.Name}");
@@ -229,7 +252,7 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         }
 
         CheckExpected(add);
-        // A query that replaces another takes its place with its name, and so goes on where that one was.
+        // A query that replaces another keeps its id, and so continues where the old one stopped.
         var replaced = add.CreatesSink ? Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == add.Sink.Name) : null;
         var movesStreams = replaced?.MovesStreams ?? add.MovesStreams;
         var firstSource = add.KeepsColumns ? replaced?.FirstSource ?? replaced?.Sources[0] : null;
@@ -245,9 +268,9 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
             MovesStreams = movesStreams,
             FirstSource = firstSource,
             Problem = problem,
-            // What the replaced query has not read yet is for the new one.
+            // The new query processes the records that the replaced query has not read yet.
             Begins = replaced is null ? add.Begins : replaced.Begins,
-            // One of that name may have ended, and its offsets and state are still in the cluster.
+            // Never reuse a group: a terminated query with the same id may still have offsets and state in the cluster.
             Group = replaced?.Group ?? (_groups.Contains(id) ? $"{id}_{number}" : id),
         };
         _groups.Add(plan.Group);
@@ -257,8 +280,10 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         return plan;
     }
 
-    /// <summary>A query that another node has planned for the same columns exists on every node, also on one that cannot plan it.</summary>
-    /// <returns>An empty topology, and the reason, where this node cannot.</returns>
+    /// <summary>
+    /// Builds the query's topology. A query that another node accepted for the same columns exists on every node, even on a node that cannot plan it.
+    /// </summary>
+    /// <returns>An empty topology and the reason, if this node cannot plan the query.</returns>
     private (Topology Topology, string? Problem) TopologyOf(AddQuery add, bool movesStreams, Source? firstSource)
     {
         try
@@ -275,15 +300,19 @@ internal sealed class Engine(IStreamHost host, IReadOnlyDictionary<string, strin
         }
     }
 
-    /// <summary>The columns of the results were worked out from those of the sources. If these are others now, values would get into wrong columns.</summary>
-    /// <exception cref="SqlException">Another statement has changed one meanwhile.</exception>
+    /// <summary>
+    /// Checks that the sources still have the columns that the query was planned for. Otherwise values would be written to the wrong columns.
+    /// </summary>
+    /// <exception cref="SqlException">Another statement has changed a source meanwhile.</exception>
     private void CheckExpected(AddQuery add)
     {
         foreach (var (name, schema) in add.Expected ?? new Dictionary<string, string>())
         {
             if (Find(name).Schema is var now && now != schema)
             {
-                throw new SqlException($"{name} was changed by another statement at the same time. It had the columns {schema}, and has {now}. Run the statement again.");
+                throw new SqlException(
+                    $"{name} was changed by another statement at the same time. It had the columns {schema}, and has {now}. "
+                        + "Run the statement again.");
             }
         }
     }

@@ -4,16 +4,16 @@ using Milena.Sql.Analysis;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Writes the rows of a query that has replaced another one with the columns that the first query had.</summary>
+/// <summary>Serializes the rows of a replacing query with the columns of the original query.</summary>
 /// <remarks>
-/// A topic within a query has values by position, and both queries read it: the new one what is left there, and the old one until its node
-/// has heard of the replacement. Groups and aggregate functions stay the same, so no step behind the topic needs a later column.
+/// An internal topic stores values by position, and both queries read it: the new query reads the remaining records, and the old query reads until
+/// its node learns of the replacement. Grouping and aggregate functions cannot change, so no step after the topic needs a newer column.
 /// </remarks>
 internal sealed class FirstColumns(IReadOnlyList<ScopeColumn> first, IReadOnlyList<ScopeColumn> now) : ISerde<object?[]>
 {
     private readonly RowSerde _rows = new([.. first.Select(column => column.Type)]);
 
-    /// <summary>Where each of the first columns is in a row now; -1 for a header's column that the source no longer has.</summary>
+    /// <summary>The current position of each original column in a row; -1 for a header column that the source no longer has.</summary>
     private readonly int[] _places = [.. first.Select(column => now.ToList().FindIndex(one => (one.Name, one.Type) == (column.Name, column.Type)))];
 
     public void Write(object?[] value, IBufferWriter<byte> destination)

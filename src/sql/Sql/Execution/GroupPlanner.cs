@@ -8,10 +8,10 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Plans queries with GROUP BY. What is kept for each group are the values it was made by, and the state of each aggregate function.</summary>
+/// <summary>Plans queries with GROUP BY. The state of a group consists of its grouping values and the state of each aggregate function.</summary>
 internal sealed class GroupPlanner
 {
-    /// <summary>Begins the name of the topic through which rows go to their groups.</summary>
+    /// <summary>The name prefix of the topic that repartitions rows by group.</summary>
     private const string Topic = "Aggregate-GroupBy";
 
     private readonly FunctionCatalog _functions;
@@ -33,14 +33,18 @@ internal sealed class GroupPlanner
         var compiler = new ExpressionCompiler(input.Scope, functions);
         _groups = [.. query.GroupBy.Select(compiler.Compile)];
         _groupTexts = [.. query.GroupBy.Select(group => ExpressionText.Of(input.Plain(group)))];
-        foreach (var call in items.Select(item => item.Value).Concat(query.Having is null ? [] : [query.Having]).SelectMany(value => value.All).OfType<Call>().Where(call => functions.HasAggregate(call.Name)))
+        foreach (var call in items.Select(item => item.Value)
+            .Concat(query.Having is null ? [] : [query.Having])
+            .SelectMany(value => value.All)
+            .OfType<Call>()
+            .Where(call => functions.HasAggregate(call.Name)))
         {
             Add(call, compiler);
         }
 
         if (_aggregates.Count == 0)
         {
-            // A function that does not exist may have been meant.
+            // Compile first: the user may have meant a function that does not exist, and should get that error.
             items.ForEach(item => compiler.Compile(item.Value));
             throw new SqlException("GROUP BY requires aggregate functions in either the SELECT or HAVING clause.");
         }
@@ -54,7 +58,7 @@ internal sealed class GroupPlanner
         ]);
     }
 
-    /// <summary>Whether the groups are those of the records' keys, which lie in one partition each already.</summary>
+    /// <summary>Whether the query groups by the record key, so that no repartitioning is needed.</summary>
     private bool IsByKey => _input.Window is null
         && (_groupTexts is [var only] && _input.SameAsKey.Any(key => ExpressionText.Of(key) == only)
             || (_input is SourceInput && _input.Keys.Select(key => ExpressionText.Of(key[0])).SequenceEqual(_groupTexts)));
@@ -63,7 +67,13 @@ internal sealed class GroupPlanner
 
     private IReadOnlyList<SqlType> StateTypes => [.. KeyTypes, .. _aggregates.Select(one => one.Aggregate.State)];
 
-    private Materialized<SqlKey, object?[]> Store => new() { Name = "Aggregate-Aggregate-Materialize", Keys = new KeySerde(KeyTypes), Values = new RowSerde(StateTypes), Retention = _query.Window?.Retention };
+    private Materialized<SqlKey, object?[]> Store => new()
+    {
+        Name = "Aggregate-Aggregate-Materialize",
+        Keys = new KeySerde(KeyTypes),
+        Values = new RowSerde(StateTypes),
+        Retention = _query.Window?.Retention
+    };
 
     public PlannedQuery Plan(StreamsBuilder builder, Compiled? where)
     {
@@ -79,12 +89,15 @@ internal sealed class GroupPlanner
         KStream<SqlKey, object?[]> results;
         if (_query.Window is null)
         {
-            var table = _input.IsTable ? OfTable(builder, where) : Grouped(builder, where).Aggregate(Initial, (key, row, state) => Apply(key, row, state, isRemoved: false), Store);
+            var table = _input.IsTable
+                ? OfTable(builder, where)
+                : Grouped(builder, where).Aggregate(Initial, (key, row, state) => Apply(key, row, state, isRemoved: false), Store);
             results = (having is null ? table : table.Filter((_, state) => Passes(state, null))).MapValues(state => Result(state, null)).ToStream();
         }
         else
         {
-            KeyWindow Bounds(Window window) => new(window.Start.ToUnixTimeMilliseconds(), window.End.ToUnixTimeMilliseconds(), _query.Window.IsSession);
+            KeyWindow Bounds(Window window) =>
+                new(window.Start.ToUnixTimeMilliseconds(), window.End.ToUnixTimeMilliseconds(), _query.Window.IsSession);
             var table = OfWindows(Grouped(builder, where), _query.Window);
             results = (having is null ? table : table.Filter((key, state) => Passes(state, Bounds(key.Window))))
                 .MapValues((key, state) => Result(state, Bounds(key.Window)))
@@ -102,10 +115,12 @@ internal sealed class GroupPlanner
             results);
     }
 
-    /// <summary>Which results are the key: one for each expression that rows are grouped by.</summary>
+    /// <summary>Finds the result columns that form the key: one for each grouping expression.</summary>
     private List<ResultItem> Keys(List<ResultItem> rewritten)
     {
-        var found = Enumerable.Range(0, _groups.Count).Select(index => rewritten.Where(item => item.Value is ColumnReference { Name: var name } && name == $"$G{index}").ToList()).ToList();
+        var found = Enumerable.Range(0, _groups.Count)
+            .Select(index => rewritten.Where(item => item.Value is ColumnReference { Name: var name } && name == $"$G{index}").ToList())
+            .ToList();
         if (found.Exists(items => items.Count == 0))
         {
             throw ResultKeys.Missing([.. _query.GroupBy.Select(group => new[] { group })], _input, "grouping expression");
@@ -121,7 +136,11 @@ internal sealed class GroupPlanner
         var table = _input.Table(builder);
         return (where is null ? table : table.Filter((_, row) => Planner.Holds(where, row)))
             .GroupBy((_, row) => (HasAll(row) ? Planner.KeyOf(_groups, row)! : null!, row), Store.Keys, _rows, Topic)
-            .Aggregate(Initial, (key, row, state) => Apply(key, row, state, isRemoved: false), (key, row, state) => Apply(key, row, state, isRemoved: true), Store);
+            .Aggregate(
+                Initial,
+                (key, row, state) => Apply(key, row, state, isRemoved: false),
+                (key, row, state) => Apply(key, row, state, isRemoved: true),
+                Store);
     }
 
     private KGroupedStream<SqlKey, object?[]> Grouped(StreamsBuilder builder, Compiled? where)
@@ -133,12 +152,14 @@ internal sealed class GroupPlanner
     private KTable<Windowed<SqlKey>, object?[]> OfWindows(KGroupedStream<SqlKey, object?[]> groups, WindowClause window)
     {
         object?[] Add(SqlKey key, object?[] row, object?[] state) => Apply(key, row, state, isRemoved: false);
-        // Results that are told once are told as soon as their windows end.
+        // With EMIT FINAL the default grace period is zero, so that results are emitted as soon as their windows end.
         var isFinal = _query.Emits == "FINAL";
         var grace = window.Grace ?? (isFinal ? TimeSpan.Zero : TimeSpan.FromTicks(Math.Max(0, (TimeSpan.FromDays(1) - window.Size).Ticks)));
         var emit = isFinal ? EmitStrategy.OnWindowClose : EmitStrategy.OnWindowUpdate;
         return window.IsSession ? groups.WindowedBy(new SessionWindows(window.Size, grace), emit).Aggregate(Initial, Add, Merge, Store)
-            : groups.WindowedBy(window.Kind == "TUMBLING" ? TimeWindows.Tumbling(window.Size, grace) : TimeWindows.Hopping(window.Size, window.Advance, grace), emit).Aggregate(Initial, Add, Store);
+            : groups.WindowedBy(
+                window.Kind == "TUMBLING" ? TimeWindows.Tumbling(window.Size, grace) : TimeWindows.Hopping(window.Size, window.Advance, grace),
+                emit).Aggregate(Initial, Add, Store);
     }
 
     private void Add(Call call, ExpressionCompiler compiler)
@@ -163,13 +184,18 @@ internal sealed class GroupPlanner
 
         if (_input.Source.ValueFormat == "DELIMITED" && aggregate.State is ArrayType or MapType or StructType)
         {
-            throw new SqlException($"One of the functions used in the statement has an intermediate type that the value format can not handle. Please remove the function or change the format. {call.Name} keeps {aggregate.State} for each group, and {_input.Source.Name} is DELIMITED.");
+            throw new SqlException(
+                "One of the functions used in the statement has an intermediate type that the value format can not handle. "
+                    + $"Please remove the function or change the format. {call.Name} keeps {aggregate.State} for each group, "
+                    + $"and {_input.Source.Name} is DELIMITED.");
         }
 
         _aggregates.Add((text, aggregate, arguments));
     }
 
-    /// <summary>Groups have windows only once they are made: so neither what makes them nor what is added up can know these.</summary>
+    /// <summary>
+    /// Window bounds are known only after grouping, so they cannot be used in GROUP BY, HAVING or the arguments of aggregate functions.
+    /// </summary>
     private void CheckBounds()
     {
         if (_query.Window is null)
@@ -183,15 +209,22 @@ internal sealed class GroupPlanner
         }
 
         var calls = _items.SelectMany(item => item.Value.All).OfType<Call>().Where(call => _functions.HasAggregate(call.Name));
-        var wrong = _query.GroupBy.Concat(calls).Concat(_query.Having is null ? [] : [_query.Having]).SelectMany(part => part.All).OfType<ColumnReference>().FirstOrDefault(IsBound);
+        var wrong = _query.GroupBy.Concat(calls)
+            .Concat(_query.Having is null ? [] : [_query.Having])
+            .SelectMany(part => part.All)
+            .OfType<ColumnReference>()
+            .FirstOrDefault(IsBound);
         if (wrong is not null)
         {
-            throw new SqlException($"Window bounds column {wrong} can only be used in the SELECT clause of windowed aggregations and can not be passed to aggregate functions.");
+            throw new SqlException(
+                $"Window bounds column {wrong} can only be used in the SELECT clause of windowed aggregations and can not be passed to "
+                    + "aggregate functions.");
         }
     }
 
-    /// <summary>Whether a column tells of the windows that the query makes, and not of those that its source has.</summary>
-    private bool IsBound(ColumnReference column) => _query.Window is not null && QueryRules.IsBound(column.Name) && _input is SourceInput && _input.Scope.TryFind(column) is null;
+    /// <summary>Whether a column is a bound of the query's own windows, and not of the source's windows.</summary>
+    private bool IsBound(ColumnReference column) =>
+        _query.Window is not null && QueryRules.IsBound(column.Name) && _input is SourceInput && _input.Scope.TryFind(column) is null;
 
     private bool HasAll(object?[] row) => _groups.TrueForAll(group => Planner.Try(group, row) is not null);
 
@@ -212,7 +245,10 @@ internal sealed class GroupPlanner
     }
 
     private object?[] Merge(SqlKey key, object?[] one, object?[] other) =>
-        [.. key.Values, .. _aggregates.Select((aggregate, index) => aggregate.Aggregate.Merge(one[_groups.Count + index], other[_groups.Count + index]))];
+        [
+            .. key.Values,
+            .. _aggregates.Select((aggregate, index) => aggregate.Aggregate.Merge(one[_groups.Count + index], other[_groups.Count + index]))
+        ];
 
     /// <summary>The row that results are computed from.</summary>
     private object?[] Finished(object?[] state, KeyWindow? window)
@@ -228,8 +264,8 @@ internal sealed class GroupPlanner
         return row;
     }
 
-    /// <summary>Names what is kept of a group in the place of what it was made by.</summary>
-    /// <exception cref="SqlException">A column is asked for that differs within a group.</exception>
+    /// <summary>Replaces grouping expressions and aggregate calls with references to the group's state.</summary>
+    /// <exception cref="SqlException">The expression uses a column that is neither grouped nor aggregated.</exception>
     private Expression Rewrite(Expression expression) => expression.Replace(part =>
     {
         var text = ExpressionText.Of(_input.Plain(part));
@@ -244,6 +280,8 @@ internal sealed class GroupPlanner
             : part is not ColumnReference reference ? null
             : IsBound(reference) ? new ColumnReference(null, reference.Name)
             : _input.Scope.TryFind(reference) is null ? throw new SqlException($"Column '{reference}' cannot be resolved.")
-            : throw new SqlException($"Non-aggregate SELECT expression(s) not part of GROUP BY: {reference}. Either add the column to the GROUP BY or remove it from the SELECT.");
+            : throw new SqlException(
+                $"Non-aggregate SELECT expression(s) not part of GROUP BY: {reference}. Either add the column to the GROUP BY or remove it "
+                    + "from the SELECT.");
     });
 }

@@ -2,20 +2,20 @@ using Milena.Schemas;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Where topics are, and queries run.</summary>
+/// <summary>The environment that holds the topics and runs the queries.</summary>
 internal interface IStreamHost
 {
-    /// <summary>Null where there is none: formats with registered schemas are refused then.</summary>
+    /// <summary>Null if there is no schema registry. Formats with registered schemas are then refused.</summary>
     ISchemaRegistry? Schemas { get; }
 
     /// <returns>Null where there is no such topic.</returns>
     int? PartitionsOf(string topic);
 
-    /// <param name="replicas">Null for as many as the cluster gives to new topics.</param>
+    /// <param name="replicas">Null for the cluster's default.</param>
     /// <param name="settings">By Kafka's names.</param>
     void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings);
 
-    /// <summary>Also its schemas: a later topic of that name begins anew.</summary>
+    /// <summary>Deletes a topic and its schemas, so that a later topic with the same name starts without them.</summary>
     void DeleteTopic(string topic);
 
     /// <summary>Runs a query, until it is stopped.</summary>
@@ -23,12 +23,12 @@ internal interface IStreamHost
 
     void Stop(string query);
 
-    /// <summary>Takes away what a query has kept that was stopped and never comes again.</summary>
+    /// <summary>Deletes the state of a query that was stopped for good.</summary>
     void Forget(Plan plan)
     {
     }
 
-    /// <summary>Has a query rest. What it has computed stays, and what it has not read yet waits for it.</summary>
+    /// <summary>Pauses a query. It keeps its state and offsets.</summary>
     void Pause(string query);
 
     void Resume(Plan plan);

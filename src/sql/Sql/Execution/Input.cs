@@ -10,7 +10,7 @@ namespace Milena.Sql.Execution;
 /// <summary>The rows that a query reads: those of a source, or of several that are joined.</summary>
 internal abstract class Input
 {
-    /// <summary>Whose formats the results have, unless the statement says others.</summary>
+    /// <summary>The source whose formats the results have, unless the statement names others.</summary>
     public abstract Source Source { get; }
 
     public abstract IReadOnlyList<Source> Sources { get; }
@@ -22,16 +22,18 @@ internal abstract class Input
     /// <summary>The columns that a star stands for.</summary>
     public abstract IReadOnlyList<ScopeColumn> Selectable { get; }
 
-    /// <summary>The same once the rows have another key: first those that were values, and with joins those too that every record has.</summary>
+    /// <summary>
+    /// The columns that a star stands for after PARTITION BY: the value columns first, and for joins also pseudocolumns such as ROWTIME.
+    /// </summary>
     public abstract IReadOnlyList<ScopeColumn> SelectableWithoutKey { get; }
 
-    /// <summary>What a result has to ask for so that its key is among the columns: one of each list.</summary>
+    /// <summary>The columns that a query must select to include its key: one from each list.</summary>
     public abstract IReadOnlyList<IReadOnlyList<ColumnReference>> Keys { get; }
 
-    /// <summary>The expressions that have the value of the key; none where it has several columns, or is no more that of a source.</summary>
+    /// <summary>The expressions that equal the key. Empty if the key has several columns, or is no longer the key of a source.</summary>
     public abstract IReadOnlyList<Expression> SameAsKey { get; }
 
-    /// <summary>What the parts of the key are, for messages.</summary>
+    /// <summary>What error messages call the parts of the key.</summary>
     public abstract string KeyRole { get; }
 
     /// <summary>The types of the record's key.</summary>
@@ -40,10 +42,10 @@ internal abstract class Input
     /// <summary>The windows of the keys; null where they have none.</summary>
     public WindowClause? Window => Source.Window;
 
-    /// <summary>The source in whose form keys are written to partition the records; null for the form that keys have within queries.</summary>
+    /// <summary>The source whose key format determines how the records are partitioned; null for the internal key format of queries.</summary>
     public abstract Source? Partitioning { get; }
 
-    /// <summary>How rows are written within a query.</summary>
+    /// <summary>Serializes rows for state stores and internal topics.</summary>
     public RowSerde Rows => new([.. Scope.Columns.Select(column => column.Type)]);
 
     public abstract KStream<SqlKey, object?[]> Stream(StreamsBuilder builder);
@@ -51,9 +53,11 @@ internal abstract class Input
     /// <remarks>Called where <see cref="IsTable"/> is true.</remarks>
     public abstract KTable<SqlKey, object?[]> Table(StreamsBuilder builder);
 
-    /// <summary>With each column named in one way, so that all ways to name one are the same.</summary>
-    public Expression Plain(Expression expression) => expression.Replace(part => part is ColumnReference reference && Scope.TryFind(reference) is { } column ? new ColumnReference(column.Source, column.Name) : null);
+    /// <summary>Qualifies every column reference in the same way, so that equivalent expressions compare equal.</summary>
+    public Expression Plain(Expression expression) => expression.Replace(part =>
+        part is ColumnReference reference && Scope.TryFind(reference) is { } column ? new ColumnReference(column.Source, column.Name) : null);
 
-    /// <summary>Writes keys so that equal ones come to the partition that <paramref name="partitioning"/> has them in.</summary>
-    protected ISerde<SqlKey> KeysAs(Source? partitioning) => partitioning is null ? new KeySerde(KeyTypes, Window) : new KeyFormat(partitioning.CreateKeyFormat(), partitioning.Window);
+    /// <summary>Serializes keys so that each goes to the same partition as in <paramref name="partitioning"/>.</summary>
+    protected ISerde<SqlKey> KeysAs(Source? partitioning) =>
+        partitioning is null ? new KeySerde(KeyTypes, Window) : new KeyFormat(partitioning.CreateKeyFormat(), partitioning.Window);
 }

@@ -4,14 +4,16 @@ using Milena.Sql.Formats;
 namespace Milena.Sql.Execution;
 
 /// <summary>
-/// How the records of both sides of a join are spread over partitions: as one of them is already, so that only the other has to go through a topic of the query, if any.
+/// How both sides of a join are co-partitioned. The existing partitioning of one side is used if possible, so that at most the other side
+/// needs a repartition topic.
 /// </summary>
-/// <param name="Source">In whose form keys are written; null for the form that keys have within queries.</param>
-/// <param name="Keys">Writes them.</param>
+/// <param name="Source">The source whose key format is used; null for the internal key format of queries.</param>
+/// <param name="Keys">Serializes the keys.</param>
 internal sealed record JoinPartitioning(Source? Source, ISerde<SqlKey> Keys)
 {
     /// <param name="movesStreams">
-    /// Whether a table stays where it is, and the stream that it is joined to moves. Otherwise the first records of the stream overtake the table. Queries of earlier versions go on as they began.
+    /// Whether a stream-table join repartitions the stream instead of the table. If the table is repartitioned, the first stream records overtake it.
+    /// Queries of earlier versions keep their original behavior.
     /// </param>
     public static JoinPartitioning Of(JoinSide left, JoinSide right, bool movesStreams)
     {
@@ -22,12 +24,14 @@ internal sealed record JoinPartitioning(Source? Source, ISerde<SqlKey> Keys)
 
         var first = left.IsKey ? left : right.IsKey ? right : null;
         var source = first?.Input.Partitioning;
-        // Keys with the ids of schemas are no more the same on both sides.
+        // Keys that contain schema ids may have different bytes on the two sides, so they need the internal key format.
         var isOwn = source is null || new[] { left, right }.Any(side => side.IsKey && side.Input is SourceInput && side.Input.Partitioning is null);
-        return isOwn ? new JoinPartitioning(null, new KeySerde([left.On.Type!], left.Input.Window)) : new JoinPartitioning(source, new KeyFormat(source!.CreateKeyFormat(), source.Window));
+        return isOwn
+            ? new JoinPartitioning(null, new KeySerde([left.On.Type!], left.Input.Window))
+            : new JoinPartitioning(source, new KeyFormat(source!.CreateKeyFormat(), source.Window));
     }
 
-    /// <summary>Whether the records of a side lie that way already.</summary>
+    /// <summary>Whether the records of a side are already partitioned in this way.</summary>
     public bool Has(JoinSide side) => side.IsKey && side.Input.Partitioning is var own && (own, Source) switch
     {
         (null, null) => side.Input is not SourceInput,

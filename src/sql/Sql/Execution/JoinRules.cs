@@ -2,13 +2,13 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Which joins there are.</summary>
-/// <param name="isForeign">Whether entries of the left table refer to those of the right one.</param>
+/// <summary>Checks that a join is supported.</summary>
+/// <param name="isForeign">Whether it is a foreign-key join: rows of the left table refer to rows of the right table.</param>
 internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause, bool isForeign)
 {
     private string Names => $"{left.Input.Sources[^1].Name} {clause.Kind} {right.Input.Source.Name}";
 
-    /// <exception cref="SqlException">There is no such join.</exception>
+    /// <exception cref="SqlException">The join is not supported.</exception>
     public void Check(Binary on, JoinPartitioning partitioning)
     {
         var condition = $"{ExpressionText.Of(on.Left)} = {ExpressionText.Of(on.Right)}";
@@ -23,17 +23,23 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
 
         if (isForeign && clause.Kind is "OUTER" or "RIGHT")
         {
-            throw new SqlException(clause.Kind == "OUTER" ? $"Invalid join type: full-outer join not supported for foreign-key table-table join. Got {Names}." : "RIGHT OUTER JOIN on a foreign key is not supported");
+            throw new SqlException(
+                clause.Kind == "OUTER"
+                    ? $"Invalid join type: full-outer join not supported for foreign-key table-table join. Got {Names}."
+                    : "RIGHT OUTER JOIN on a foreign key is not supported");
         }
 
         if (isForeign && left.Input is JoinedInput)
         {
-            throw new SqlException($"Invalid join condition: foreign-key table-table joins are not supported as part of n-way joins. Got {condition}.");
+            throw new SqlException(
+                $"Invalid join condition: foreign-key table-table joins are not supported as part of n-way joins. Got {condition}.");
         }
 
         if (left.On.Type != right.On.Type)
         {
-            throw new SqlException($"Invalid join condition: types don't match. Got {ExpressionText.Of(left.Expression)}{{{left.On.Type}}} = {ExpressionText.Of(right.Expression)}{{{right.On.Type}}}.");
+            throw new SqlException(
+                $"Invalid join condition: types don't match. Got {ExpressionText.Of(left.Expression)}{{{left.On.Type}}} = "
+                    + $"{ExpressionText.Of(right.Expression)}{{{right.On.Type}}}.");
         }
     }
 
@@ -52,23 +58,28 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
 
         if (isRightTable && clause.Before is not null)
         {
-            throw new SqlException($"A window definition was provided for a {(isLeftTable ? "Table" : "Stream")}-Table join. These joins are not windowed. Please drop the window definition (ie. the WITHIN clause) and try to execute your join again.");
+            throw new SqlException(
+                $"A window definition was provided for a {(isLeftTable ? "Table" : "Stream")}-Table join. These joins are not windowed. "
+                    + "Please drop the window definition (ie. the WITHIN clause) and try to execute your join again.");
         }
 
         if (!isLeftTable && isRightTable && clause.Kind is "OUTER" or "RIGHT")
         {
-            throw new SqlException($"Invalid join type: {(clause.Kind == "OUTER" ? "full-outer" : "right")} join not supported for stream-table join. Got {Names}.");
+            throw new SqlException(
+                $"Invalid join type: {(clause.Kind == "OUTER" ? "full-outer" : "right")} join not supported for stream-table join. Got {Names}.");
         }
     }
 
-    /// <summary>Keys with windows are only the same as others with such, and records that have them stay in their partitions.</summary>
+    /// <summary>Windowed keys can be joined only with windowed keys, and windowed records cannot be repartitioned.</summary>
     private void CheckWindows(JoinPartitioning partitioning)
     {
         var (one, other) = (left.Input.Window, right.Input.Window);
         if (one is null != other is null)
         {
             static string TextOf(WindowClause? window) => window?.Kind ?? "not";
-            throw new SqlException($"Can not join windowed source to non-windowed source.\n`{NameOf(left)}` is {TextOf(one)} windowed\n`{NameOf(right)}` is {TextOf(other)} windowed");
+            throw new SqlException(
+                $"Can not join windowed source to non-windowed source.\n`{NameOf(left)}` is {TextOf(one)} windowed\n"
+                    + $"`{NameOf(right)}` is {TextOf(other)} windowed");
         }
 
         if (one is null || other is null)
@@ -79,8 +90,10 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
         if (one.IsSession != other.IsSession)
         {
             throw new SqlException(
-                $"Incompatible windowed sources.\nLeft source: {one.Kind}\nRight source: {other.Kind}\nSession windowed sources can only be joined to other session windowed sources, and may still not result in expected "
-                + "behaviour as session bounds must be an exact match for the join to work\nHopping and tumbling windowed sources can only be joined to other hopping and tumbling windowed sources");
+                $"Incompatible windowed sources.\nLeft source: {one.Kind}\nRight source: {other.Kind}\n"
+                + "Session windowed sources can only be joined to other session windowed sources, and may still not result in expected "
+                + "behaviour as session bounds must be an exact match for the join to work\n"
+                + "Hopping and tumbling windowed sources can only be joined to other hopping and tumbling windowed sources");
         }
 
         var isSame = (one.Kind, one.Size) == (other.Kind, other.Size) && left.Input.Source.KeyFormat == right.Input.Source.KeyFormat;

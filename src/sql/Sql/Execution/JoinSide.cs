@@ -5,8 +5,8 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>One side of a join: its rows, and what they are joined by.</summary>
-/// <param name="name">Begins the names of the topics and stores that the query makes for it.</param>
+/// <summary>One side of a join: its rows and its join expression.</summary>
+/// <param name="name">The name prefix of this side's topics and stores.</param>
 internal sealed class JoinSide(Input input, Expression expression, string name, FunctionCatalog functions)
 {
     public Input Input => input;
@@ -15,14 +15,17 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
 
     public Compiled On { get; } = new ExpressionCompiler(input.Scope, functions).Compile(expression);
 
-    /// <summary>Whether the rows are joined by the key that they have already.</summary>
+    /// <summary>Whether the join expression is already the key of the rows.</summary>
     public bool IsKey { get; } = input.SameAsKey.Any(one => ExpressionText.Of(one) == ExpressionText.Of(input.Plain(expression)));
 
     /// <summary>The expressions that have the value of the result's key.</summary>
     public IReadOnlyList<Expression> SameAsKey => IsKey ? input.SameAsKey : [input.Plain(expression)];
 
-    /// <summary>The records with what they are joined by as their key, where equal keys of both sides come to one task. Those without a key have no partners.</summary>
-    /// <param name="topic">The name of the topic that they go through for it, if any.</param>
+    /// <summary>
+    /// The records, keyed by the join expression and co-partitioned with the other side. Records with a null key are dropped,
+    /// because they cannot match.
+    /// </summary>
+    /// <param name="topic">The name of the repartition topic, if one is needed.</param>
     public KStream<SqlKey, object?[]> Stream(StreamsBuilder builder, JoinPartitioning partitioning, string topic)
     {
         var rows = input.Stream(builder);
@@ -33,7 +36,10 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
         }
 
         var on = On;
-        return rows.Filter((_, row) => row is not null).SelectKey((_, row) => Planner.KeyOf([on], row)!).Filter((key, _) => key is not null).Repartition(keys: partitioning.Keys, values: input.Rows, name: topic);
+        return rows.Filter((_, row) => row is not null)
+            .SelectKey((_, row) => Planner.KeyOf([on], row)!)
+            .Filter((key, _) => key is not null)
+            .Repartition(keys: partitioning.Keys, values: input.Rows, name: topic);
     }
 
     /// <summary>As <see cref="Stream"/>, for a table.</summary>

@@ -7,7 +7,7 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>A source joined to what stands before it. Rows have the columns of both.</summary>
+/// <summary>A source joined to the input on its left. Rows have the columns of both.</summary>
 internal sealed class JoinedInput : Input
 {
     private static readonly TimeSpan DefaultGrace = TimeSpan.FromDays(1);
@@ -23,12 +23,14 @@ internal sealed class JoinedInput : Input
     /// <summary>Columns with the values of the record's key; empty where only the key itself has them.</summary>
     private readonly List<ColumnReference> _keys;
 
-    /// <summary>The column of the key where no column of a source has its values.</summary>
+    /// <summary>A synthetic key column, used if no source column has the key's values.</summary>
     private readonly ScopeColumn? _ownKey;
 
-    /// <param name="prefix">Begins the names of topics and stores. Empty for the last join, whose result the query sees: those on the way to it give no key a name.</param>
+    /// <param name="prefix">
+    /// The name prefix of topics and stores. Empty for the last join, whose result the query sees. Only that join can have a synthetic key column.
+    /// </param>
     /// <param name="movesStreams">As in <see cref="JoinPartitioning.Of"/>.</param>
-    /// <exception cref="SqlException">There is no such join.</exception>
+    /// <exception cref="SqlException">The join is not supported.</exception>
     public JoinedInput(Input left, SourceInput right, JoinClause clause, string prefix, FunctionCatalog functions, bool movesStreams)
     {
         (_left, _right, _clause, _name) = (left, right, clause, $"{prefix}Join");
@@ -41,7 +43,8 @@ internal sealed class JoinedInput : Input
         {
             throw new SqlException(clause.On is Binary { Operator: "AND" or "OR" }
                 ? $"Invalid join condition: joins on multiple conditions are not yet supported. Got {ExpressionText.Of(clause.On)}."
-                : $"Unsupported join expression: {ExpressionText.Of(clause.On)}. Joins need an equality between both sources, such as ON a.id = b.id.");
+                : $"Unsupported join expression: {ExpressionText.Of(clause.On)}. Joins need an equality between both sources, "
+                    + "such as ON a.id = b.id.");
         }
 
         var isFlipped = IsOf(on.Right, left) && IsOf(on.Left, right);
@@ -73,7 +76,7 @@ internal sealed class JoinedInput : Input
         Source = left.Source with { Topic = right.Source.Topic };
     }
 
-    /// <summary>Whether entries of the left table refer to those of the right one.</summary>
+    /// <summary>Whether it is a foreign-key join: rows of the left table refer to rows of the right table.</summary>
     public bool IsForeign { get; }
 
     public override Source Source { get; }
@@ -86,7 +89,8 @@ internal sealed class JoinedInput : Input
 
     public override IReadOnlyList<ScopeColumn> Selectable { get; }
 
-    public override IReadOnlyList<IReadOnlyList<ColumnReference>> Keys => IsForeign ? _left.Keys : [_ownKey is null ? _keys : [new ColumnReference(null, _ownKey.Name)]];
+    public override IReadOnlyList<IReadOnlyList<ColumnReference>> Keys =>
+        IsForeign ? _left.Keys : [_ownKey is null ? _keys : [new ColumnReference(null, _ownKey.Name)]];
 
     public override IReadOnlyList<Expression> SameAsKey { get; }
 
@@ -115,13 +119,20 @@ internal sealed class JoinedInput : Input
         var right = _rightSide.Stream(builder, _partitioning, $"{_name}-right");
         var (before, after) = _clause.Kind == "RIGHT" ? (_clause.After!.Value, _clause.Before!.Value) : (_clause.Before!.Value, _clause.After!.Value);
 
-        // Without a grace period, ksqlDB tells at once of records that have no partner yet.
+        // Without a grace period, ksqlDB emits unmatched records at once.
         var windows = _clause.Grace is { } grace ? JoinWindows.Of(before, after, grace) : JoinWindows.Of(before, after, DefaultGrace).TellingAtOnce();
-        var stores = new StreamJoined<SqlKey, object?[], object?[]> { StoreName = _name, Keys = new KeySerde(KeyTypes, Window), Values = _left.Rows, OtherValues = _right.Rows };
+        var stores = new StreamJoined<SqlKey, object?[], object?[]>
+        {
+            StoreName = _name,
+            Keys = new KeySerde(KeyTypes, Window),
+            Values = _left.Rows,
+            OtherValues = _right.Rows
+        };
         return WithKey(_clause.Kind switch
         {
             "LEFT" => left.LeftJoin(right, Merge, windows, stores),
-            "RIGHT" => right.LeftJoin(left, (row, other) => Merge(other, row), windows, stores with { Values = _right.Rows, OtherValues = _left.Rows }),
+            "RIGHT" =>
+                right.LeftJoin(left, (row, other) => Merge(other, row), windows, stores with { Values = _right.Rows, OtherValues = _left.Rows }),
             "OUTER" => left.OuterJoin(right, Merge, windows, stores),
             _ => left.Join(right, Merge, windows, stores),
         });
@@ -131,12 +142,14 @@ internal sealed class JoinedInput : Input
     {
         if (IsForeign)
         {
-            // Entries of the left table ask for those of the right one where the partitioning has them.
+            // Rows of the left table look up rows of the right table in the partition that the join's partitioning assigns.
             var (referring, referred) = (_left.Table(builder), _rightSide.Table(builder, _partitioning));
             var on = _leftSide.On;
             SqlKey? KeyOf(SqlKey key, object?[] row) => Planner.KeyOf([on], row);
             var store = new Materialized<SqlKey, object?[]> { Name = $"{_name}-Materialize", Keys = new KeySerde(KeyTypes), Values = Rows };
-            return _clause.Kind == "LEFT" ? referring.LeftJoin(referred, KeyOf, Merge, store, _name) : referring.Join(referred, KeyOf, Merge, store, _name);
+            return _clause.Kind == "LEFT"
+                ? referring.LeftJoin(referred, KeyOf, Merge, store, _name)
+                : referring.Join(referred, KeyOf, Merge, store, _name);
         }
 
         var (left, right) = (_leftSide.Table(builder, _partitioning), _rightSide.Table(builder, _partitioning));
@@ -169,7 +182,9 @@ internal sealed class JoinedInput : Input
         return name;
     }
 
-    private object?[] Merge(object?[]? left, object?[]? right) => [.. left ?? new object?[_left.Scope.Columns.Count], .. right ?? new object?[_right.Scope.Columns.Count]];
+    private object?[] Merge(object?[]? left, object?[]? right) =>
+        [.. left ?? new object?[_left.Scope.Columns.Count], .. right ?? new object?[_right.Scope.Columns.Count]];
 
-    private KStream<SqlKey, object?[]> WithKey(KStream<SqlKey, object?[]> rows) => _ownKey is null ? rows : rows.MapValues((key, row) => (object?[])[.. row, key.Values[0]]);
+    private KStream<SqlKey, object?[]> WithKey(KStream<SqlKey, object?[]> rows) =>
+        _ownKey is null ? rows : rows.MapValues((key, row) => (object?[])[.. row, key.Values[0]]);
 }

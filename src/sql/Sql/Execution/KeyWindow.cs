@@ -4,7 +4,10 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>The window of a key. Topics hold both ends of a session, and of others the beginning alone: so those are the same when they begin together.</summary>
+/// <summary>
+/// The window of a key. Topics store both ends of a session window, but only the start of other windows, which are therefore equal if
+/// their starts are equal.
+/// </summary>
 /// <param name="Start">In milliseconds since 1970.</param>
 internal sealed record KeyWindow(long Start, long End, bool IsSession)
 {
@@ -12,10 +15,10 @@ internal sealed record KeyWindow(long Start, long End, bool IsSession)
 
     public override int GetHashCode() => Start.GetHashCode();
 
-    /// <summary>How many bytes stand behind those of the key itself.</summary>
+    /// <summary>The number of bytes that the window adds after the key.</summary>
     public static int LengthOf(WindowClause window) => window.IsSession ? 2 * sizeof(long) : sizeof(long);
 
-    /// <summary>Reads what Kafka Streams writes behind a key.</summary>
+    /// <summary>Reads the window that Kafka Streams appends to a key.</summary>
     /// <exception cref="FormatException">The bytes are too few to hold a window.</exception>
     public static KeyWindow Read(ReadOnlySpan<byte> key, WindowClause window)
     {
@@ -26,7 +29,10 @@ internal sealed record KeyWindow(long Start, long End, bool IsSession)
         }
 
         var start = BinaryPrimitives.ReadInt64BigEndian(key[^sizeof(long)..]);
-        return new KeyWindow(start, window.IsSession ? BinaryPrimitives.ReadInt64BigEndian(key[^length..]) : start + (long)window.Size.TotalMilliseconds, window.IsSession);
+        return new KeyWindow(
+            start,
+            window.IsSession ? BinaryPrimitives.ReadInt64BigEndian(key[^length..]) : start + (long)window.Size.TotalMilliseconds,
+            window.IsSession);
     }
 
     public void Write(IBufferWriter<byte> destination)

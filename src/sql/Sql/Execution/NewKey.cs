@@ -11,7 +11,7 @@ internal sealed class NewKey
     private readonly Input _input;
     private readonly List<(Expression Value, ScopeColumn Column)> _parts = [];
 
-    /// <exception cref="SqlException">An expression makes no sense with these rows.</exception>
+    /// <exception cref="SqlException">An expression is invalid for these rows.</exception>
     public NewKey(IReadOnlyList<Expression> expressions, Input input, FunctionCatalog functions)
     {
         _input = input;
@@ -25,8 +25,14 @@ internal sealed class NewKey
         var numbers = 0;
         foreach (var expression in expressions.Where(one => one is not Literal { Value: null }))
         {
-            var type = compiler.Compile(expression).Type ?? throw new SqlException($"PARTITION BY needs a type, and {ExpressionText.Of(expression)} has none.");
-            _parts.Add((expression, expression is ColumnReference reference ? input.Scope.TryFind(reference)! : new ScopeColumn(null, Projection.NameOf(expression, taken, ref numbers), type)));
+            var type = compiler.Compile(expression).Type
+                ?? throw new SqlException($"PARTITION BY needs a type, and {ExpressionText.Of(expression)} has none.");
+            _parts.Add(
+                (
+                    expression,
+                    expression is ColumnReference reference
+                        ? input.Scope.TryFind(reference)!
+                        : new ScopeColumn(null, Projection.NameOf(expression, taken, ref numbers), type)));
         }
     }
 
@@ -36,25 +42,36 @@ internal sealed class NewKey
         get
         {
             var keys = _parts.ConvertAll(part => part.Column);
-            // Alone, a source does not show what every record has.
-            return [.. keys, .. _input.SelectableWithoutKey.Except(keys).Where(column => _input is JoinedInput || !QueryRules.IsOfEachRecord(column.Name))];
+            // Without a join, a star does not include pseudocolumns such as ROWTIME.
+            return
+            [
+                .. keys,
+                .. _input.SelectableWithoutKey.Except(keys).Where(column => _input is JoinedInput || !QueryRules.IsOfEachRecord(column.Name))
+            ];
         }
     }
 
-    /// <summary>What the results have to ask for.</summary>
+    /// <summary>The expressions that the query must select.</summary>
     public IReadOnlyList<IReadOnlyList<Expression>> Wanted => _parts.ConvertAll(part => new[] { part.Value });
 
-    /// <summary>Puts the expressions of the key in the place of the names that a star gave them.</summary>
+    /// <summary>Replaces the column names that a star generated with the key expressions that they stand for.</summary>
     public List<ResultItem> Resolve(List<ResultItem> items) => items.ConvertAll(item => item.Value is ColumnReference { Source: null } reference
-        && _parts.Find(part => part.Value is not ColumnReference && part.Column.Name == reference.Name).Value is { } value ? item with { Value = value } : item);
+        && _parts.Find(part => part.Value is not ColumnReference && part.Column.Name == reference.Name).Value is { } value
+            ? item with { Value = value }
+            : item);
 
-    /// <summary>Makes the new keys. A row without values has but its old key: what needs more of it is null.</summary>
+    /// <summary>
+    /// Compiles the function that computes the new key. A record without a value has only its old key, so key parts that need other columns are null.
+    /// </summary>
     public Func<SqlKey?, object?[]?, SqlKey?> Compile(FunctionCatalog functions)
     {
         var compiler = new ExpressionCompiler(_input.Scope, functions);
         var old = _input.Keys.Select(names => _input.Scope.Find(names[0])).ToList();
         var parts = _parts.ConvertAll(part => compiler.Compile(part.Value));
-        var ofKey = _parts.ConvertAll(part => part.Value.All.OfType<ColumnReference>().All(reference => old.Contains(_input.Scope.Find(reference))) ? compiler.Compile(part.Value) : new Compiled(SqlType.String, _ => null));
+        var ofKey = _parts.ConvertAll(part =>
+            part.Value.All.OfType<ColumnReference>().All(reference => old.Contains(_input.Scope.Find(reference)))
+                ? compiler.Compile(part.Value)
+                : new Compiled(SqlType.String, _ => null));
         return (key, row) =>
         {
             if (row is not null)

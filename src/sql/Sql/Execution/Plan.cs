@@ -4,18 +4,18 @@ using Milena.Streams;
 namespace Milena.Sql.Execution;
 
 /// <summary>A query that writes into a topic.</summary>
-/// <param name="Sink">What it fills.</param>
+/// <param name="Sink">The stream or table that the query writes to.</param>
 internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnlyList<Source> Sources)
 {
-    /// <summary>Whether the statement that began it made the sink too, and so is not INSERT INTO.</summary>
+    /// <summary>Whether the query's statement also created the sink. False for INSERT INTO.</summary>
     public bool CreatesSink { get; init; }
 
-    /// <summary>Whether it rests until RESUME.</summary>
+    /// <summary>Whether the query is paused until RESUME.</summary>
     public bool IsPaused { get; init; }
 
     public required Query Query { get; init; }
 
-    /// <summary>The statement that began it.</summary>
+    /// <summary>The statement that started the query.</summary>
     public string Text { get; init; } = "";
 
     public SqlSettings Settings { get; init; } = new();
@@ -27,14 +27,19 @@ internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnly
     public bool MovesStreams { get; init; }
 
     /// <summary>
-    /// The stream as it was when the first query of this name began, whose columns the rows have on the way to their groups. Null where they
-    /// have those of <see cref="Sources"/>.
+    /// The source stream as it was when the first query with this id started. Rows in the GROUP BY's repartition topic have its columns. Null if they
+    /// have the columns of <see cref="Sources"/>.
     /// </summary>
     public Source? FirstSource { get; init; }
 
-    /// <summary>Why this node cannot run it, though its statement was accepted: a function is missing here. The topology is empty then.</summary>
+    /// <summary>
+    /// Why this node cannot run the query although its statement was accepted, such as a function that is missing here. The topology is then empty.
+    /// </summary>
     public string? Problem { get; init; }
 
-    /// <summary>Names what it keeps in the cluster: its offsets and its own topics. No other query has ever had it, but one that it has replaced.</summary>
+    /// <summary>
+    /// The name under which the query keeps its offsets and internal topics. It is unique, except that a query inherits it from the
+    /// query that it replaces.
+    /// </summary>
     public string Group { get; init; } = Id;
 }

@@ -6,25 +6,26 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>What a planned query gives, before it has a name and a topic.</summary>
+/// <summary>The output of a planned query, before it has a name and a topic.</summary>
 /// <param name="Keys">The columns of the results' keys.</param>
 /// <param name="Window">The windows of the results' keys; null where they have none.</param>
-/// <param name="Results">The values of <paramref name="Values"/>. Those without a value say that a table's entry is gone.</param>
+/// <param name="Results">The rows, with the columns of <paramref name="Values"/>. A record without a value is a table's tombstone.</param>
 internal sealed record PlannedQuery(
-    StreamsBuilder Builder, bool IsTable, IReadOnlyList<Column> Keys, IReadOnlyList<Column> Values, WindowClause? Window, Input From, KStream<SqlKey, object?[]> Results)
+    StreamsBuilder Builder, bool IsTable, IReadOnlyList<Column> Keys, IReadOnlyList<Column> Values, WindowClause? Window, Input From,
+    KStream<SqlKey, object?[]> Results)
 {
     private static readonly ISerde<SqlKey?> NoKey = new NoKeys();
 
     [ThreadStatic]
     private static ArrayBufferWriter<byte>? _keyWithoutWindow;
 
-    /// <summary>Where the query is for a reader: the names of the columns that were asked for, which are its <see cref="Values"/>.</summary>
+    /// <summary>For a push query: the names of the selected columns, which are its <see cref="Values"/>.</summary>
     public IReadOnlyList<string> Names { get; init; } = [];
 
-    /// <summary>For each of them, which column of the key it repeats; null for none.</summary>
+    /// <summary>For each selected column, the index of the key column that it repeats, or null.</summary>
     public IReadOnlyList<int?> KeyOfValue { get; init; } = [];
 
-    /// <summary>Has the results written to a topic in the formats of a source.</summary>
+    /// <summary>Writes the results to the sink's topic, in the sink's formats.</summary>
     public void Write(Source sink)
     {
         var format = sink.CreateValueFormat();
@@ -37,11 +38,15 @@ internal sealed record PlannedQuery(
         else
         {
             var keys = sink.CreateKeyFormat();
-            stream.To(sink.Topic, new KeyFormat(keys, sink.Window), format, sink.Window is null ? null : (topic, key, _, partitions) => PartitionOf(key, keys, topic, partitions));
+            stream.To(
+                sink.Topic,
+                new KeyFormat(keys, sink.Window),
+                format,
+                sink.Window is null ? null : (topic, key, _, partitions) => PartitionOf(key, keys, topic, partitions));
         }
     }
 
-    /// <summary>All windows of a key lie in one partition, as Kafka Streams has them.</summary>
+    /// <summary>Partitions by the key without its window, so that all windows of a key are in one partition, as in Kafka Streams.</summary>
     private static int? PartitionOf(SqlKey? key, RowFormat keys, string topic, int partitions)
     {
         if (key is null)

@@ -7,15 +7,18 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Makes topologies of queries.</summary>
-/// <param name="partitionsOf">How many partitions a topic has: null for one that is unknown, and for all where nothing is said.</param>
+/// <summary>Builds the topologies of queries.</summary>
+/// <param name="partitionsOf">
+/// Returns a topic's partition count, or null for an unknown topic. If the delegate is null, counts are not checked.
+/// </param>
 /// <param name="movesStreams">As in <see cref="JoinPartitioning.Of"/>.</param>
-internal sealed class Planner(Func<string, Source> sourceOf, FunctionCatalog functions, Func<string, int?>? partitionsOf = null, bool movesStreams = true)
+internal sealed class Planner(
+    Func<string, Source> sourceOf, FunctionCatalog functions, Func<string, int?>? partitionsOf = null, bool movesStreams = true)
 {
-    /// <param name="into">What the results are inserted into; null for a stream or table of their own.</param>
-    /// <param name="isForReader">Whether the rows go to a reader, who gets the columns that are asked for, with or without the key among them.</param>
+    /// <param name="into">The target of INSERT INTO; null if the results are a new stream or table.</param>
+    /// <param name="isForReader">Whether it is a push query. Its client gets exactly the selected columns, which need not include the key.</param>
     /// <param name="firstSource">As <see cref="Execution.Plan.FirstSource"/>.</param>
-    /// <exception cref="SqlException">The query makes no sense, or is of a kind that cannot run yet.</exception>
+    /// <exception cref="SqlException">The query is invalid, or is of a kind that is not supported yet.</exception>
     public PlannedQuery Plan(Query query, Source? into = null, bool isForReader = false, Source? firstSource = null)
     {
         var input = InputOf(query);
@@ -29,13 +32,16 @@ internal sealed class Planner(Func<string, Source> sourceOf, FunctionCatalog fun
 
         rules.Check();
         var newKey = query.PartitionBy.Count == 0 ? null : new NewKey(query.PartitionBy, input, functions);
-        IReadOnlyList<ScopeColumn> all = newKey?.Selectable ?? (isForReader || input is JoinedInput ? input.Selectable : [.. input.Selectable.Where(column => !QueryRules.IsBound(column.Name))]);
-        var items = Projection.Of(query.Items, input.Scope, query.Items.Any(item => item is { IsAll: true, Value: null }) ? all : input.Selectable, functions);
+        IReadOnlyList<ScopeColumn> all = newKey?.Selectable
+            ?? (isForReader || input is JoinedInput ? input.Selectable : [.. input.Selectable.Where(column => !QueryRules.IsBound(column.Name))]);
+        var items = Projection.Of(
+            query.Items, input.Scope, query.Items.Any(item => item is { IsAll: true, Value: null }) ? all : input.Selectable, functions);
         items = Fit(newKey?.Resolve(items) ?? items, into);
         var (names, keys) = (items.ConvertAll(item => item.Name), new List<int?>());
         if (isForReader)
         {
-            (items, keys) = WithKey(items, input, newKey?.Wanted ?? (query.GroupBy.Count > 0 ? [.. query.GroupBy.Select(group => new[] { group })] : input.Keys));
+            (items, keys) = WithKey(
+                items, input, newKey?.Wanted ?? (query.GroupBy.Count > 0 ? [.. query.GroupBy.Select(group => new[] { group })] : input.Keys));
         }
         else
         {
@@ -46,17 +52,21 @@ internal sealed class Planner(Func<string, Source> sourceOf, FunctionCatalog fun
         var planned = query.GroupBy.Count > 0 ? new GroupPlanner(functions, input, query, items, firstSource).Plan(new StreamsBuilder(), where)
             : input.IsTable ? PlanTable(input, items, where)
             : PlanStream(input, newKey, items, where);
-        return planned.Values.Count > 0 ? planned with { Names = names, KeyOfValue = keys } : throw new SqlException("The projection contains no value columns.");
+        return planned.Values.Count > 0
+            ? planned with { Names = names, KeyOfValue = keys }
+            : throw new SqlException("The projection contains no value columns.");
     }
 
-    /// <summary>What cannot be computed for a row is null there, and the others stand.</summary>
+    /// <summary>Evaluates an expression for a row. If that fails, only this value is null; the other columns are not affected.</summary>
     internal static object? Try(Compiled value, object?[] row)
     {
         try
         {
             return value.Evaluate(row);
         }
-        catch (Exception e) when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException or System.Text.RegularExpressions.RegexMatchTimeoutException)
+        catch (Exception e)
+            when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException
+                or System.Text.RegularExpressions.RegexMatchTimeoutException)
         {
             return null;
         }
@@ -75,7 +85,7 @@ internal sealed class Planner(Func<string, Source> sourceOf, FunctionCatalog fun
 
     internal static bool Holds(Compiled? condition, object?[]? row) => condition is null || (row is not null && Try(condition, row) is true);
 
-    /// <returns>Null where the one column is null. With several, records have a key also where all are.</returns>
+    /// <returns>Null if the only key column is null. A key with several columns exists even if all of them are null.</returns>
     internal static SqlKey? KeyOf(IReadOnlyList<Compiled> keys, object?[] row)
     {
         var values = new object?[keys.Count];
@@ -87,16 +97,19 @@ internal sealed class Planner(Func<string, Source> sourceOf, FunctionCatalog fun
         return values is [] or [null] ? null : new SqlKey(values);
     }
 
-    /// <summary>Puts the key before what a reader has asked for, which all becomes values.</summary>
-    /// <returns>The columns, and for each that was asked for the one of the key that it repeats.</returns>
-    private static (List<ResultItem> Items, List<int?> Keys) WithKey(List<ResultItem> items, Input input, IReadOnlyList<IReadOnlyList<Expression>> key)
+    /// <summary>For a push query: puts the key columns first, and turns all selected columns into value columns.</summary>
+    /// <returns>The columns, and for each selected column the index of the key column that it repeats.</returns>
+    private static (List<ResultItem> Items, List<int?> Keys) WithKey(
+        List<ResultItem> items, Input input, IReadOnlyList<IReadOnlyList<Expression>> key)
     {
         var texts = key.Select(part => part.Select(one => ExpressionText.Of(input.Plain(one))).ToList()).ToList();
-        var repeated = items.ConvertAll(item => texts.FindIndex(part => part.Contains(ExpressionText.Of(input.Plain(item.Value)))) is >= 0 and var index ? index : (int?)null);
+        var repeated = items.ConvertAll(item =>
+            texts.FindIndex(part => part.Contains(ExpressionText.Of(input.Plain(item.Value)))) is >= 0 and var index ? index : (int?)null);
         return (
             [
                 .. key.Select((part, index) => new ResultItem($"$K{index}", part[0])),
-                .. items.Select((item, index) => new ResultItem($"$V{index}", repeated[index] is null ? item.Value : new Call("AS_VALUE", [item.Value]))),
+                .. items.Select((item, index) =>
+                    new ResultItem($"$V{index}", repeated[index] is null ? item.Value : new Call("AS_VALUE", [item.Value]))),
             ],
             repeated);
     }
@@ -104,21 +117,31 @@ internal sealed class Planner(Func<string, Source> sourceOf, FunctionCatalog fun
     private static List<(Column Column, Compiled Value)> Columns(List<ResultItem> items, ExpressionCompiler compiler) => [.. items.Select(item =>
     {
         var value = compiler.Compile(item.Value);
-        return (new Column(item.Name, value.Type ?? throw new SqlException("Can't infer a type of null. Please explicitly cast it to a required type, e.g. CAST(null AS VARCHAR).")), value);
+        return (
+            new Column(
+                item.Name,
+                value.Type
+                    ?? throw new SqlException(
+                        "Can't infer a type of null. Please explicitly cast it to a required type, e.g. CAST(null AS VARCHAR).")),
+            value);
     })];
 
-    /// <summary>Has numbers that stand in the query be those decimals that the target has in their place.</summary>
+    /// <summary>Casts numeric literals to the decimal type of the target column at the same position.</summary>
     private static List<ResultItem> Fit(List<ResultItem> items, Source? into)
     {
         var columns = into?.Keys.Concat(into.Values).ToList() ?? [];
-        return [.. items.Select((item, index) => index < columns.Count && columns[index].Type is DecimalType digits && item.Value is Literal { Value: int or long or decimal } ? item with { Value = new Cast(item.Value, digits) } : item)];
+        return [.. items.Select((item, index) =>
+            index < columns.Count && columns[index].Type is DecimalType digits && item.Value is Literal { Value: int or long or decimal }
+                ? item with { Value = new Cast(item.Value, digits) }
+                : item)];
     }
 
     private PlannedQuery PlanStream(Input input, NewKey? newKey, List<ResultItem> items, Compiled? where)
     {
         var tableCalls = new TableCalls(items, input.Scope, functions);
         var compiler = new ExpressionCompiler(tableCalls.Scope, functions);
-        var (keys, values) = ResultKeys.Divide(tableCalls.Items, newKey?.Wanted ?? input.Keys, input, newKey is null ? input.KeyRole : "partitioning expression");
+        var (keys, values) = ResultKeys.Divide(
+            tableCalls.Items, newKey?.Wanted ?? input.Keys, input, newKey is null ? input.KeyRole : "partitioning expression");
         var (keyColumns, valueColumns) = (Columns(keys, compiler), Columns(values, compiler));
         var builder = new StreamsBuilder();
         var rows = input.Stream(builder);
@@ -127,7 +150,14 @@ internal sealed class Planner(Func<string, Source> sourceOf, FunctionCatalog fun
         var select = newKey?.Compile(functions);
         var keyed = select is null ? filtered : filtered.SelectKey((key, row) => select(key, row)!);
         var results = keyed.MapValues(row => row is null ? null! : Results(compiledValues, row));
-        return new PlannedQuery(builder, IsTable: false, [.. keyColumns.Select(column => column.Column)], [.. valueColumns.Select(column => column.Column)], input.Window, input, results);
+        return new PlannedQuery(
+            builder,
+            IsTable: false,
+            [.. keyColumns.Select(column => column.Column)],
+            [.. valueColumns.Select(column => column.Column)],
+            input.Window,
+            input,
+            results);
     }
 
     private PlannedQuery PlanTable(Input input, List<ResultItem> items, Compiled? where)
@@ -140,16 +170,29 @@ internal sealed class Planner(Func<string, Source> sourceOf, FunctionCatalog fun
         var table = input.Table(builder);
         var filtered = where is null ? table : table.Filter((_, row) => Holds(where, row));
         var results = filtered.MapValues(row => Results(compiledValues, row)).ToStream();
-        return new PlannedQuery(builder, IsTable: true, [.. keyColumns.Select(column => column.Column)], [.. valueColumns.Select(column => column.Column)], input.Window, input, results);
+        return new PlannedQuery(
+            builder,
+            IsTable: true,
+            [.. keyColumns.Select(column => column.Column)],
+            [.. valueColumns.Select(column => column.Column)],
+            input.Window,
+            input,
+            results);
     }
 
     private Input InputOf(Query query)
     {
-        var requiresTimes = "true".Equals(functions.Settings.GetValueOrDefault("ksql.timestamp.throw.on.invalid"), StringComparison.OrdinalIgnoreCase);
-        // A star on a join that is partitioned anew shows all columns.
-        var tellsOfRecords = query.PartitionBy.Count > 0 || QueryRules.ExpressionsOf(query).SelectMany(one => one.All).OfType<ColumnReference>().Any(column => QueryRules.IsOfEachRecord(column.Name));
-        SourceInput Of(SourceReference reference, string? name) => new(sourceOf(reference.Name), reference.Known, name, requiresTimes, tellsOfRecords);
-        // Names of what queries keep are those of ksqlDB, where the result of a join stands on the left of the next.
+        var requiresTimes = "true".Equals(
+            functions.Settings.GetValueOrDefault("ksql.timestamp.throw.on.invalid"), StringComparison.OrdinalIgnoreCase);
+        // Pseudocolumns such as ROWTIME are also needed with PARTITION BY, because a star on a repartitioned join includes them.
+        var tellsOfRecords = query.PartitionBy.Count > 0
+            || QueryRules.ExpressionsOf(query)
+                .SelectMany(one => one.All)
+                .OfType<ColumnReference>()
+                .Any(column => QueryRules.IsOfEachRecord(column.Name));
+        SourceInput Of(SourceReference reference, string? name) =>
+            new(sourceOf(reference.Name), reference.Known, name, requiresTimes, tellsOfRecords);
+        // Stores and internal topics have ksqlDB's names. There, the result of a join is the left side of the next join.
         string PrefixOf(int join) => string.Concat(Enumerable.Repeat("L_", query.Joins.Count - 1 - join));
         Input input = Of(query.From, query.Joins.Count == 0 ? query.GroupBy.Count == 0 ? null : "KsqlTopic" : $"KafkaTopic_{PrefixOf(0)}Left");
         for (var i = 0; i < query.Joins.Count; i++)
@@ -161,7 +204,8 @@ internal sealed class Planner(Func<string, Source> sourceOf, FunctionCatalog fun
             {
                 var (left, name) = (query.From.Known, right.Alias);
                 throw new SqlException(
-                    $"Can't join `{left}` with `{name}` since the number of partitions don't match. `{left}` partitions = {one}; `{name}` partitions = {other}. Please repartition either one so that the number of partitions match.");
+                    $"Can't join `{left}` with `{name}` since the number of partitions don't match. `{left}` partitions = {one}; `{name}` partitions "
+                        + $"= {other}. Please repartition either one so that the number of partitions match.");
             }
 
             input = joined;

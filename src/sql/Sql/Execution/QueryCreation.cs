@@ -3,15 +3,16 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Works out what the statements make that begin a query: its columns, its sink, and the topic of that.</summary>
+/// <summary>Prepares the statements that start a persistent query: infers the columns and the sink, and creates the sink's topic.</summary>
 /// <param name="movesStreams">As in <see cref="JoinPartitioning.Of"/>.</param>
 internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStreamHost host, bool movesStreams = true)
 {
-    /// <summary>Begin the names that queries get by themselves.</summary>
+    /// <summary>The prefixes of generated query ids.</summary>
     private static readonly string[] ReservedIds = ["INSERTQUERY_", "CTAS_", "CSAS_", "CST_"];
 
     /// <summary>The topic that the results go to.</summary>
-    public static string TopicOf(CreateAs create, SqlSettings settings) => new SourceProperties(create.Properties).Topic ?? settings.TopicPrefix + create.Name;
+    public static string TopicOf(CreateAs create, SqlSettings settings) =>
+        new SourceProperties(create.Properties).Topic ?? settings.TopicPrefix + create.Name;
 
     /// <exception cref="SqlException">The statement makes no sense.</exception>
     public AddQuery Prepare(CreateAs create)
@@ -54,11 +55,16 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         PrepareTopic(query, sink, properties);
         if (movesStreams)
         {
-            // Where ksqlDB has carried the statement out, it has done this too, and the first record does it again.
+            // Skipped for replayed statements: ksqlDB has already registered the schemas, and writing the first record registers them again.
             sink.RegisterSchemas(onlyFirst: false);
         }
 
-        return new AddQuery(null, create.Query, sink, CreatesSink: true, create.OrReplace, settings) { Planned = query, Expected = ColumnsOf(query.From.Sources), MovesStreams = movesStreams && create.Query.Joins.Count > 0 };
+        return new AddQuery(null, create.Query, sink, CreatesSink: true, create.OrReplace, settings)
+        {
+            Planned = query,
+            Expected = ColumnsOf(query.From.Sources),
+            MovesStreams = movesStreams && create.Query.Joins.Count > 0
+        };
     }
 
     /// <exception cref="SqlException">The statement makes no sense.</exception>
@@ -79,27 +85,41 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
 
         if (sink.IsTable || query.IsTable)
         {
-            throw new SqlException("INSERT INTO can only be used to insert into a stream. " + (sink.IsTable ? $"{sink.Name} is a table." : "The query gives a table."));
+            throw new SqlException(
+                "INSERT INTO can only be used to insert into a stream. " + (sink.IsTable ? $"{sink.Name} is a table." : "The query gives a table."));
         }
 
-        if (!query.Keys.Concat(query.Values).Select(column => (column.Name, column.Type)).SequenceEqual(sink.Keys.Concat(sink.Values).Select(column => (column.Name, column.Type))))
+        if (!query.Keys.Concat(query.Values)
+            .Select(column => (column.Name, column.Type))
+            .SequenceEqual(sink.Keys.Concat(sink.Values).Select(column => (column.Name, column.Type))))
         {
-            throw new SqlException($"Incompatible schema between results and sink. Result schema is {(sink with { Keys = query.Keys, Values = query.Values }).Schema}, but the sink schema is {sink.Schema}.");
+            throw new SqlException(
+                $"Incompatible schema between results and sink. Result schema is {(sink with { Keys = query.Keys, Values = query.Values }).Schema}, "
+                    + $"but the sink schema is {sink.Schema}.");
         }
 
         if ((query.Window?.Kind, query.Window?.Size) != (sink.Window?.Kind, sink.Window?.Size))
         {
-            throw new SqlException($"Incompatible windows between results and sink. Keys of the results have {query.Window?.Kind ?? "no"} windows, and those of {sink.Name} have {sink.Window?.Kind ?? "none"}, or others.");
+            throw new SqlException(
+                $"Incompatible windows between results and sink. Keys of the results have {query.Window?.Kind ?? "no"} windows, "
+                    + $"and those of {sink.Name} have {sink.Window?.Kind ?? "none"}, or others.");
         }
 
         var properties = new SourceProperties(insert.Properties);
         CheckId(properties.QueryId);
         PrepareTopic(query, sink, properties);
-        return new AddQuery(properties.QueryId, insert.Query, sink, CreatesSink: false, OrReplace: false, settings) { Planned = query, Expected = ColumnsOf([.. query.From.Sources, sink]), MovesStreams = movesStreams && insert.Query.Joins.Count > 0 };
+        return new AddQuery(properties.QueryId, insert.Query, sink, CreatesSink: false, OrReplace: false, settings)
+        {
+            Planned = query,
+            Expected = ColumnsOf([.. query.From.Sources, sink]),
+            MovesStreams = movesStreams && insert.Query.Joins.Count > 0
+        };
     }
 
-    /// <summary>Others end the query by this name: it must not be more of a statement than that. Not asked of statements that were carried out before.</summary>
-    /// <exception cref="SqlException">A query cannot have that name.</exception>
+    /// <summary>
+    /// Checks a query id. Other users put it into TERMINATE statements, so it must not be able to inject SQL. Not checked for replayed statements.
+    /// </summary>
+    /// <exception cref="SqlException">The id is not allowed.</exception>
     private void CheckId(string? id)
     {
         if (!movesStreams || id is null)
@@ -118,24 +138,33 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         }
     }
 
-    /// <summary>A topology reads each topic once, in one way. Not asked of statements that were carried out before.</summary>
-    /// <exception cref="SqlException">Two sources with other columns have one topic.</exception>
+    /// <summary>A topology reads each topic only once, in one format. Not checked for replayed statements.</summary>
+    /// <exception cref="SqlException">Two sources with different columns or formats share a topic.</exception>
     private void CheckTopics(PlannedQuery query)
     {
-        if (movesStreams && query.From.Sources.GroupBy(source => source.Topic).FirstOrDefault(topic => topic.DistinctBy(source => (source.Schema, source.KeyFormat, source.ValueFormat)).Count() > 1) is { } shared)
+        if (movesStreams
+            && query.From.Sources.GroupBy(source => source.Topic)
+                .FirstOrDefault(topic => topic.DistinctBy(source => (source.Schema, source.KeyFormat, source.ValueFormat)).Count() > 1) is { } shared)
         {
-            throw new SqlException($"Invalid topology: Topic {shared.Key} has already been registered by another source. {string.Join(" and ", shared.Select(source => source.Name))} read it with other columns.");
+            throw new SqlException(
+                $"Invalid topology: Topic {shared.Key} has already been registered by another source. "
+                    + $"{string.Join(" and ", shared.Select(source => source.Name))} read it with other columns.");
         }
     }
 
-    private static Dictionary<string, string> ColumnsOf(IEnumerable<Source> sources) => sources.DistinctBy(source => source.Name).ToDictionary(source => source.Name, source => source.Schema);
+    private static Dictionary<string, string> ColumnsOf(IEnumerable<Source> sources) =>
+        sources.DistinctBy(source => source.Name).ToDictionary(source => source.Name, source => source.Schema);
 
     private void PrepareTopic(PlannedQuery query, Source sink, SourceProperties properties)
     {
         sink.Validate();
         if (host.PartitionsOf(sink.Topic) is null)
         {
-            host.CreateTopic(sink.Topic, properties.Partitions ?? host.PartitionsOf(query.From.Source.Topic) ?? 1, properties.Replicas, properties.TopicSettings(sink));
+            host.CreateTopic(
+                sink.Topic,
+                properties.Partitions ?? host.PartitionsOf(query.From.Source.Topic) ?? 1,
+                properties.Replicas,
+                properties.TopicSettings(sink));
         }
     }
 }

@@ -3,23 +3,34 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Which queries make sense, before they are planned.</summary>
+/// <summary>Validates a query before it is planned.</summary>
 internal sealed class QueryRules(Query query, Input input, FunctionCatalog functions)
 {
     private static readonly string[] OfEachRecord = ["ROWTIME", "ROWPARTITION", "ROWOFFSET"];
     private static readonly string[] Bounds = ["WINDOWSTART", "WINDOWEND"];
 
     /// <summary>The first call of an aggregate function; null where there is none.</summary>
-    public Call? Aggregate => query.Items.Select(item => item.Value).OfType<Expression>().SelectMany(value => value.All).OfType<Call>().FirstOrDefault(call => functions.HasAggregate(call.Name));
+    public Call? Aggregate => query.Items.Select(item => item.Value)
+        .OfType<Expression>()
+        .SelectMany(value => value.All)
+        .OfType<Call>()
+        .FirstOrDefault(call => functions.HasAggregate(call.Name));
 
     public static bool IsOfEachRecord(string column) => OfEachRecord.Contains(column);
 
     public static bool IsBound(string column) => Bounds.Contains(column);
 
     public static IEnumerable<Expression> ExpressionsOf(Query query) =>
-        query.Items.Select(item => item.Value).Append(query.Where).Append(query.Having).OfType<Expression>().Concat(query.GroupBy).Concat(query.PartitionBy).Concat(query.Joins.Select(join => join.On));
+        query.Items.Select(item => item.Value)
+            .Append(query.Where)
+            .Append(query.Having)
+            .OfType<Expression>()
+            .Concat(query.GroupBy)
+            .Concat(query.PartitionBy)
+            .Concat(query.Joins.Select(join => join.On));
 
-    public static SqlException NoPartitioningOfWindows() => new("Implicit repartitioning of windowed sources is not supported. See https://github.com/confluentinc/ksql/issues/4385.");
+    public static SqlException NoPartitioningOfWindows() =>
+        new("Implicit repartitioning of windowed sources is not supported. See https://github.com/confluentinc/ksql/issues/4385.");
 
     /// <exception cref="SqlException">Clauses or sources do not fit together.</exception>
     public void Check()
@@ -28,7 +39,9 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
         var ofKafka = input.Sources.Where(source => source.ValueFormat == "KAFKA").Select(source => source.Name).ToList();
         if (ofKafka.Count > 0 && (isAggregate || query.Joins.Count > 0))
         {
-            throw new SqlException($"Source(s) {string.Join(", ", ofKafka)} are using the 'KAFKA' value format. This format does not yet support {(query.Joins.Count > 0 ? "JOIN" : "GROUP BY")}.");
+            throw new SqlException(
+                $"Source(s) {string.Join(", ", ofKafka)} are using the 'KAFKA' value format. "
+                    + $"This format does not yet support {(query.Joins.Count > 0 ? "JOIN" : "GROUP BY")}.");
         }
 
         if (query.Window is not null && !isAggregate)
@@ -56,15 +69,20 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
             throw NoPartitioningOfWindows();
         }
 
-        var table = query.Items.Select(item => item.Value).OfType<Expression>().SelectMany(value => value.All).OfType<Call>().FirstOrDefault(call => functions.HasTable(call.Name));
+        var table = query.Items.Select(item => item.Value)
+            .OfType<Expression>()
+            .SelectMany(value => value.All)
+            .OfType<Call>()
+            .FirstOrDefault(call => functions.HasTable(call.Name));
         if (table is not null && (isAggregate || input.IsTable))
         {
-            throw new SqlException(isAggregate ? "Table functions cannot be used with aggregations." : "Table source is not supported with table functions.");
+            throw new SqlException(
+                isAggregate ? "Table functions cannot be used with aggregations." : "Table source is not supported with table functions.");
         }
     }
 
-    /// <summary>What holds for queries whose results are a stream or table of their own.</summary>
-    /// <exception cref="SqlException">The results have names that all records have, or the query has no end.</exception>
+    /// <summary>Checks the additional rules for persistent queries.</summary>
+    /// <exception cref="SqlException">A result column has a reserved name, or the query is not supported as a persistent query.</exception>
     public void CheckPersistent()
     {
         if (input.IsTable && input.Sources.Any(source => source.Window is not null))
@@ -79,7 +97,7 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
 
         foreach (var item in query.Items.Where(item => !item.IsAll))
         {
-            // Joins put the name of the source in front.
+            // Joins prefix the column name with the name of the source.
             var column = item.Value is ColumnReference reference && (input is SourceInput || reference.Source is null) ? reference.Name : null;
             var name = item.Alias ?? column ?? "";
             if (IsOfEachRecord(name) || IsBound(name))

@@ -4,33 +4,34 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Execution;
 
 /// <summary>
-/// What <c>CREATE OR REPLACE</c> may put in the place of a stream or table. The topic stays, and so does what a query keeps: it has to mean the same to the new one.
+/// The rules for <c>CREATE OR REPLACE</c>. The topic and the query's state are kept, so they must mean the same to the replacement.
 /// </summary>
 internal static class Replacement
 {
-    /// <exception cref="SqlException">The source cannot take the place of the one that is there.</exception>
+    /// <exception cref="SqlException">The source cannot replace the existing one.</exception>
     public static AddSource Check(Catalog catalog, AddSource change)
     {
         Check(catalog, change.Source);
         return change;
     }
 
-    /// <exception cref="SqlException">The query or its results cannot take the place of those that are there.</exception>
-    /// <param name="isOld">Whether the statement was carried out before, when another rule held for rows that are kept.</param>
+    /// <exception cref="SqlException">The query or its sink cannot replace the existing one.</exception>
+    /// <param name="isOld">Whether the statement is replayed. It was then accepted under an earlier rule for stored rows.</param>
     public static AddQuery Check(Catalog catalog, AddQuery change, bool isOld = true)
     {
         Check(catalog, change.Sink);
         if (catalog.Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == change.Sink.Name) is { } before)
         {
             Check(before.Query, change.Query, change.Settings.Functions);
-            // Joins and tables keep whole rows of their sources, which would lack the values of new columns for good.
+            // Joins and tables store whole rows of their sources, and the stored rows would never get the values of new columns.
             var keepsRows = before.Sources.Count > 1 || before.Sources.Any(source => source.IsTable);
             var first = before.FirstSource is { } stream ? [stream] : before.Sources;
             var changed = isOld ? null : first.FirstOrDefault(source => !HasSameRows(source, catalog.Find(source.Name)));
             if (changed is not null && keepsRows)
             {
                 throw new SqlException(
-                    $"Query is not upgradeable. {changed.Name} has got other columns since it began, and it keeps rows with the earlier ones. Drop {change.Sink.Name} first to begin anew.");
+                    $"Query is not upgradeable. {changed.Name} has got other columns since it began, and it keeps rows with the earlier ones. "
+                        + $"Drop {change.Sink.Name} first to begin anew.");
             }
 
             return changed is not null && change.Query.GroupBy.Count > 0 ? change with { KeepsColumns = true } : change;
@@ -39,7 +40,7 @@ internal static class Replacement
         return change;
     }
 
-    /// <exception cref="SqlException">The source cannot take the place of the one that is there.</exception>
+    /// <exception cref="SqlException">The source cannot replace the existing one.</exception>
     public static void Check(Catalog catalog, Source after)
     {
         if (!catalog.Sources.TryGetValue(after.Name, out var before))
@@ -51,10 +52,16 @@ internal static class Replacement
         var missing = before.Values.Where((column, index) => after.Values.ElementAtOrDefault(index) != column).ToList();
         var problem = TypeOf(before) != TypeOf(after) ? ("type", TypeOf(before), TypeOf(after))
             : before.Topic != after.Topic ? ("topic", before.Topic, after.Topic)
-            : (before.KeyFormat, before.ValueFormat) != (after.KeyFormat, after.ValueFormat) ? ("formats", $"{before.KeyFormat} and {before.ValueFormat}", $"{after.KeyFormat} and {after.ValueFormat}")
+            : (before.KeyFormat, before.ValueFormat) != (after.KeyFormat, after.ValueFormat)
+                ? ("formats", $"{before.KeyFormat} and {before.ValueFormat}", $"{after.KeyFormat} and {after.ValueFormat}")
             : before.TimeColumn != after.TimeColumn ? ("timestampColumn", before.TimeColumn ?? "none", after.TimeColumn ?? "none")
             : !before.Keys.SequenceEqual(after.Keys) ? ("schema", before.Schema, $"{after.Schema}. (Key columns must be identical.)")
-            : missing.Count > 0 ? ("schema", before.Schema, $"{after.Schema}. (The following columns are changed, missing or reordered: [{string.Join(", ", missing.Select(column => $"`{column.Name}` {column.Type}"))}])")
+            : missing.Count > 0
+                ? (
+                    "schema",
+                    before.Schema,
+                    $"{after.Schema}. (The following columns are changed, missing or reordered: "
+                        + $"[{string.Join(", ", missing.Select(column => $"`{column.Name}` {column.Type}"))}])")
             : default;
         if (problem is var (what, from, to) && what is not null)
         {
@@ -64,12 +71,23 @@ internal static class Replacement
 
     private static bool HasSameRows(Source one, Source other) => one.Schema == other.Schema && one.Window == other.Window;
 
-    /// <summary>Filters and results may change. What is kept between records may not: groups, what is added up for them, and records that wait for partners.</summary>
+    /// <summary>
+    /// Filters and selected columns may change. Anything that shapes the state may not: source, joins, window, grouping, partitioning
+    /// and aggregate functions.
+    /// </summary>
     private static void Check(Query before, Query after, FunctionCatalog functions)
     {
         static string Texts(IEnumerable<Expression> expressions) => string.Join(", ", expressions.Select(ExpressionText.Of));
-        string CallsOf(Query query) => Texts(query.Items.Select(item => item.Value).Append(query.Having).OfType<Expression>().SelectMany(value => value.All).OfType<Call>().Where(call => functions.HasAggregate(call.Name)).DistinctBy(ExpressionText.Of));
-        static string JoinsOf(Query query) => string.Join(", ", query.Joins.Select(join => $"{join with { On = new Star() }} {ExpressionText.Of(join.On)}"));
+        string CallsOf(Query query) => Texts(
+            query.Items.Select(item => item.Value)
+                .Append(query.Having)
+                .OfType<Expression>()
+                .SelectMany(value => value.All)
+                .OfType<Call>()
+                .Where(call => functions.HasAggregate(call.Name))
+                .DistinctBy(ExpressionText.Of));
+        static string JoinsOf(Query query) =>
+            string.Join(", ", query.Joins.Select(join => $"{join with { On = new Star() }} {ExpressionText.Of(join.On)}"));
         var problem = before.From.Name != after.From.Name ? "source"
             : JoinsOf(before) != JoinsOf(after) ? "joins"
             : before.Window != after.Window ? "window"
@@ -79,7 +97,9 @@ internal static class Replacement
             : null;
         if (problem is not null)
         {
-            throw new SqlException($"Query is not upgradeable. The new query must have matching {problem}. Drop the {(after.GroupBy.Count > 0 ? "table" : "stream")} first to begin anew.");
+            throw new SqlException(
+                $"Query is not upgradeable. The new query must have matching {problem}. Drop the {(after.GroupBy.Count > 0 ? "table" : "stream")} "
+                    + "first to begin anew.");
         }
     }
 }

@@ -3,19 +3,22 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Finds out which results are the key: those that ask for the expressions by which records are partitioned.</summary>
+/// <summary>Finds the result columns that form the key: those that select the expressions by which records are partitioned.</summary>
 internal static class ResultKeys
 {
-    /// <param name="wanted">One of each list has to be there.</param>
-    /// <param name="what">They are, for messages.</param>
+    /// <param name="wanted">The query must select one expression from each list.</param>
+    /// <param name="what">What error messages call these expressions.</param>
     /// <exception cref="SqlException">A part of the key is missing, or there twice.</exception>
-    public static (List<ResultItem> Keys, List<ResultItem> Values) Divide(List<ResultItem> items, IReadOnlyList<IReadOnlyList<Expression>> wanted, Input input, string what)
+    public static (List<ResultItem> Keys, List<ResultItem> Values) Divide(
+        List<ResultItem> items, IReadOnlyList<IReadOnlyList<Expression>> wanted, Input input, string what)
     {
         var keys = new List<ResultItem>();
         var texts = items.ConvertAll(item => ExpressionText.Of(input.Plain(item.Value)));
         foreach (var expressions in wanted)
         {
-            var (expression, found) = expressions.Select(one => (one, items.Where((_, index) => texts[index] == ExpressionText.Of(input.Plain(one))).ToList())).FirstOrDefault(one => one.Item2.Count > 0);
+            var (expression, found) = expressions.Select(one =>
+                    (one, items.Where((_, index) => texts[index] == ExpressionText.Of(input.Plain(one))).ToList()))
+                .FirstOrDefault(one => one.Item2.Count > 0);
             if (found is null)
             {
                 throw Missing(wanted, input, what);
@@ -23,7 +26,9 @@ internal static class ResultKeys
 
             if (found.Count > 1)
             {
-                throw Twice($"({NameOf(expression, input)}) more than once, aliased as: {string.Join(" and ", found.Select(item => item.Name).Order(StringComparer.Ordinal))}");
+                throw Twice(
+                    $"({NameOf(expression, input)}) more than once, aliased as: "
+                        + $"{string.Join(" and ", found.Select(item => item.Name).Order(StringComparer.Ordinal))}");
             }
 
             keys.Add(found[0]);
@@ -33,22 +38,29 @@ internal static class ResultKeys
     }
 
     public static SqlException Twice(string which) => new(
-        $"The projection contains a key column {which}.\nEach key column must only be in the projection once. If you intended to copy the key into the value, then consider using the AS_VALUE function to indicate which key reference should be copied.");
+        $"The projection contains a key column {which}.\nEach key column must only be in the projection once. "
+            + "If you intended to copy the key into the value, then consider using the AS_VALUE function to indicate which key reference "
+            + "should be copied.");
 
-    /// <param name="wanted">One of each list has to be there.</param>
-    /// <param name="what">They are, for messages.</param>
+    /// <param name="wanted">The query must select one expression from each list.</param>
+    /// <param name="what">What error messages call these expressions.</param>
     public static SqlException Missing(IReadOnlyList<IReadOnlyList<Expression>> wanted, Input input, string what)
     {
         // Only joins have several columns of one name.
-        string TextOf(Expression expression) => ExpressionText.Of(input.Sources.Count == 1 && expression is ColumnReference column ? new ColumnReference(null, column.Name) : expression);
-        return wanted is [{ Count: > 1 } viable] ? Missing([.. viable.Select(TextOf)], what, "or") : Missing([.. wanted.Select(one => TextOf(one[0]))], what, "and");
+        string TextOf(Expression expression) =>
+            ExpressionText.Of(input.Sources.Count == 1 && expression is ColumnReference column ? new ColumnReference(null, column.Name) : expression);
+        return wanted is [{ Count: > 1 } viable]
+            ? Missing([.. viable.Select(TextOf)], what, "or")
+            : Missing([.. wanted.Select(one => TextOf(one[0]))], what, "and");
     }
 
     private static SqlException Missing(IReadOnlyList<string> names, string what, string conjunction)
     {
         var (isAll, plural) = (conjunction == "and", names.Count > 1 ? "s" : "");
         var list = names.Count > 1 ? $"{string.Join(", ", names.SkipLast(1))} {conjunction} {names[^1]}" : names[0];
-        return new SqlException($"Key{(isAll ? plural : "")} missing from projection (ie, SELECT). The query must include the {what}{plural} {list} in its projection (eg, SELECT {(isAll ? string.Join(", ", names) : names[0])}...).");
+        return new SqlException(
+            $"Key{(isAll ? plural : "")} missing from projection (ie, SELECT). The query must include the {what}{plural} {list} in its projection "
+                + $"(eg, SELECT {(isAll ? string.Join(", ", names) : names[0])}...).");
     }
 
     private static string NameOf(Expression expression, Input input) => input.Plain(expression) is ColumnReference column

@@ -10,12 +10,12 @@ namespace Milena.Sql.Execution;
 /// <param name="TimestampMs">Null where the statement gives no time.</param>
 internal sealed record InsertedRecord(string Topic, byte[]? Key, byte[]? Value, long? TimestampMs);
 
-/// <summary>Makes records of the values that statements and clients insert.</summary>
+/// <summary>Builds records from the values that statements and clients insert.</summary>
 internal static class RowInsertion
 {
     private const string RowTimeName = "ROWTIME";
 
-    /// <summary>The last time that .NET knows.</summary>
+    /// <summary>The latest time that .NET can represent.</summary>
     private const long LastMs = 253402300799999;
 
     /// <exception cref="SqlException">The values do not fit the columns.</exception>
@@ -25,7 +25,8 @@ internal static class RowInsertion
         var columns = insert.Columns.Count > 0 ? insert.Columns : [.. sink.Keys.Concat(sink.Values).Select(column => column.Name)];
         if (columns.Count != insert.Values.Count)
         {
-            throw new SqlException($"Expected a value for each column. Expected Columns: [{string.Join(", ", columns)}]. Got {insert.Values.Count} values.");
+            throw new SqlException(
+                $"Expected a value for each column. Expected Columns: [{string.Join(", ", columns)}]. Got {insert.Values.Count} values.");
         }
 
         var compiler = new ExpressionCompiler(new Scope([]), settings.Functions);
@@ -42,7 +43,9 @@ internal static class RowInsertion
             {
                 return value.Evaluate([]);
             }
-            catch (Exception e) when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException or System.Text.RegularExpressions.RegexMatchTimeoutException)
+            catch (Exception e)
+                when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException
+                    or System.Text.RegularExpressions.RegexMatchTimeoutException)
             {
                 throw new SqlException($"The value of column `{column.Name}` cannot become {column.Type}: {e.Message}", e);
             }
@@ -51,8 +54,8 @@ internal static class RowInsertion
         return RecordOf(sink, columns, ValueOf);
     }
 
-    /// <param name="columns">Those that have a value.</param>
-    /// <param name="valueOf">In the column's type.</param>
+    /// <param name="columns">The names of the columns that have a value.</param>
+    /// <param name="valueOf">Returns a column's value, in the column's type.</param>
     /// <exception cref="SqlException">A column is unknown, or a key is missing that the table needs.</exception>
     public static InsertedRecord RecordOf(Source sink, IEnumerable<string> columns, Func<Column, object?> valueOf)
     {
@@ -65,7 +68,9 @@ internal static class RowInsertion
         var keys = sink.Keys.Select(valueOf).ToArray();
         if (sink.IsTable && Array.Exists(keys, key => key is null))
         {
-            throw new SqlException($"Failed to insert values into '{sink.Name}'. Value for primary key column(s) {string.Join(", ", sink.Keys.Select(column => $"`{column.Name}`"))} is required for tables");
+            throw new SqlException(
+                $"Failed to insert values into '{sink.Name}'. "
+                    + $"Value for primary key column(s) {string.Join(", ", sink.Keys.Select(column => $"`{column.Name}`"))} is required for tables");
         }
 
         var time = (long?)valueOf(new Column(RowTimeName, SqlType.Bigint));
@@ -90,7 +95,8 @@ internal static class RowInsertion
 
         if (sink.Window is not null)
         {
-            throw new SqlException($"Cannot insert values into windowed stream/table: {sink.Name}. The keys of its topic have windows, which a row cannot name.");
+            throw new SqlException(
+                $"Cannot insert values into windowed stream/table: {sink.Name}. The keys of its topic have windows, which a row cannot name.");
         }
     }
 
@@ -108,7 +114,7 @@ internal static class RowInsertion
         }
         catch (Exception e) when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException)
         {
-            // A registered schema may ask for more than the columns do.
+            // A registered schema may be stricter than the columns.
             throw new SqlException($"The row cannot be written: {e.Message}", e);
         }
 

@@ -8,7 +8,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Writes rows for state stores and topics within a query: each value behind a byte that says whether it is there.</summary>
+/// <summary>Serializes rows for state stores and internal topics. Each value is preceded by a byte that is 0 for null and 1 otherwise.</summary>
 internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
 {
     public void Write(object?[] value, IBufferWriter<byte> destination)
@@ -158,7 +158,7 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
     }
 }
 
-/// <summary>Writes keys as <see cref="RowSerde"/> writes rows, with their windows behind them.</summary>
+/// <summary>Serializes keys as <see cref="RowSerde"/> serializes rows, followed by their windows.</summary>
 internal sealed class KeySerde(IReadOnlyList<SqlType> types, WindowClause? window = null) : ISerde<SqlKey>
 {
     private readonly RowSerde _rows = new(types);

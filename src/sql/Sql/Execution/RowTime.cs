@@ -5,10 +5,10 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Takes the time of records from the column that <c>TIMESTAMP</c> names, both of those that are read and of those that are written.</summary>
+/// <summary>Takes record timestamps from the column that <c>TIMESTAMP</c> names, both when reading and when writing.</summary>
 internal sealed class RowTime
 {
-    /// <summary>Records with such a time are left out.</summary>
+    /// <summary>Records with this timestamp are skipped.</summary>
     private static readonly DateTimeOffset NoTime = DateTimeOffset.UnixEpoch.AddMilliseconds(-1);
 
     private readonly int _column;
@@ -28,7 +28,9 @@ internal sealed class RowTime
         var type = (_isKey ? source.Keys : source.Values)[_column].Type;
         if (type == SqlType.String)
         {
-            _pattern = PatternOf(source.TimeFormat ?? throw new SqlException($"A String timestamp field has been specified without also specifying the TIMESTAMP_FORMAT: '{name}'"));
+            _pattern = PatternOf(
+                source.TimeFormat
+                    ?? throw new SqlException($"A String timestamp field has been specified without also specifying the TIMESTAMP_FORMAT: '{name}'"));
         }
         else if (type != SqlType.Bigint && type != SqlType.Timestamp)
         {
@@ -36,17 +38,21 @@ internal sealed class RowTime
         }
         else if (source.TimeFormat is not null)
         {
-            throw new SqlException($"'TIMESTAMP_FORMAT' set in the WITH clause can only be used when the timestamp column is of type STRING: '{name}'");
+            throw new SqlException(
+                $"'TIMESTAMP_FORMAT' set in the WITH clause can only be used when the timestamp column is of type STRING: '{name}'");
         }
     }
 
     /// <exception cref="SqlException">There is no such column, or it holds no times.</exception>
     public static RowTime? Of(Source source) => source.TimeColumn is { } name ? new RowTime(source, name) : null;
 
-    /// <returns>A time before 1970 where the column has none.</returns>
+    /// <returns>A time before 1970 if the column has no valid time.</returns>
     public DateTimeOffset Read(Record<SqlKey, object?[]> record, DateTimeOffset partitionTime) => Of(record) ?? NoTime;
 
-    /// <summary>As <see cref="Read"/>, for queries that stop at a record without a time: it keeps its own until <see cref="Require"/> sees it.</summary>
+    /// <summary>
+    /// As <see cref="Read"/>, for queries that fail on a record without a valid time. Such a record keeps its own timestamp, so that it reaches
+    /// <see cref="Require"/>.
+    /// </summary>
     public DateTimeOffset ReadOrKeep(Record<SqlKey, object?[]> record, DateTimeOffset partitionTime) => Of(record) ?? record.Timestamp;
 
     /// <exception cref="SqlException">The record has no time.</exception>
@@ -54,11 +60,15 @@ internal sealed class RowTime
     {
         if (record.HasValue && Of(record) is null)
         {
-            throw new SqlException($"The column that TIMESTAMP names has no time: {(_isKey ? record.Key.Values : record.Value)[_column] ?? "null"}. With ksql.timestamp.throw.on.invalid=false, such records are left out.");
+            throw new SqlException(
+                $"The column that TIMESTAMP names has no time: {(_isKey ? record.Key.Values : record.Value)[_column] ?? "null"}. "
+                    + "With ksql.timestamp.throw.on.invalid=false, such records are left out.");
         }
     }
 
-    /// <summary>Gives results the time of their column. Those without one are left out; deletions keep theirs.</summary>
+    /// <summary>
+    /// Sets the timestamp of each result from its column. Results without a valid time are dropped; tombstones keep their timestamp.
+    /// </summary>
     public Processor<SqlKey, object?[], SqlKey, object?[]> Writer() => new Stamping(this);
 
     private static TimePattern PatternOf(string text)

@@ -16,7 +16,7 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
 
     public string ValueDelimiter { get; init; } = ",";
 
-    /// <summary>Whether a single value column stands in an object.</summary>
+    /// <summary>Whether a single value column is wrapped in an object.</summary>
     public bool WrapsSingleValue { get; init; } = true;
 
     /// <summary>The windows of its keys; null where they have none.</summary>
@@ -28,13 +28,13 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
     /// <summary>The column that has the time of a record; null for the record's own.</summary>
     public string? TimeColumn { get; init; }
 
-    /// <summary>How that column is written, in Java's letters; null for milliseconds.</summary>
+    /// <summary>The pattern of that column, in Java's date-time syntax; null for milliseconds.</summary>
     public string? TimeFormat { get; init; }
 
     /// <summary>Made by <c>CREATE SOURCE</c>: nothing writes to it, and dropping it leaves the topic alone.</summary>
     public bool IsReadOnly { get; init; }
 
-    /// <summary>Keeps the schemas of formats that have some; null where there is none.</summary>
+    /// <summary>The schema registry, for formats that have schemas; null if there is none.</summary>
     public ISchemaRegistry? Registry { get; init; }
 
     public SchemaSettings KeySchema { get; init; } = new();
@@ -51,17 +51,18 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
         return RowFormat.Create(KeyFormat, Keys, isWrapped: false, KeyDelimiter, new SchemaPlace(Registry, Topic, IsKey: true, settings));
     }
 
-    public RowFormat CreateValueFormat() => RowFormat.Create(ValueFormat, Values, WrapsSingleValue, ValueDelimiter, new SchemaPlace(Registry, Topic, IsKey: false, ValueSchema));
+    public RowFormat CreateValueFormat() =>
+        RowFormat.Create(ValueFormat, Values, WrapsSingleValue, ValueDelimiter, new SchemaPlace(Registry, Topic, IsKey: false, ValueSchema));
 
-    /// <summary>Has the formats say themselves what they cannot write.</summary>
-    /// <exception cref="SqlException">There is something.</exception>
+    /// <summary>Creates the key and value formats, which check that they can write the columns.</summary>
+    /// <exception cref="SqlException">A format cannot write the columns.</exception>
     public void Validate()
     {
         CreateKeyFormat();
         CreateValueFormat();
     }
 
-    /// <summary>Not asked of statements that were carried out before.</summary>
+    /// <summary>Checks the nesting depth of the columns. Not checked for replayed statements.</summary>
     /// <exception cref="SqlException">A column is nested too deeply.</exception>
     public void CheckNesting()
     {
@@ -71,8 +72,8 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
         }
     }
 
-    /// <summary>Makes the schemas with which this writes known, so that other programs find them before the first record.</summary>
-    /// <param name="onlyFirst">Leaves a topic alone that has schemas already.</param>
+    /// <summary>Registers the schemas that this source writes with, so that other programs find them before the first record.</summary>
+    /// <param name="onlyFirst">Whether to skip a subject that already has a schema.</param>
     /// <exception cref="SqlException">The registry refuses one.</exception>
     public void RegisterSchemas(bool onlyFirst)
     {
@@ -88,6 +89,7 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
     }
 
     /// <summary>Its columns as <c>DESCRIBE</c> and clients know them.</summary>
-    public string Schema => string.Join(", ", Keys.Select(column => $"`{column.Name}` {column.Type} KEY").Concat(Values.Select(column => $"`{column.Name}` {column.Type}"))
+    public string Schema => string.Join(", ", Keys.Select(column => $"`{column.Name}` {column.Type} KEY")
+        .Concat(Values.Select(column => $"`{column.Name}` {column.Type}"))
         .Concat(Headers.Select(one => $"`{one.Column.Name}` {one.Column.Type} {(one.Header is null ? "HEADERS" : $"HEADER('{one.Header}')")}")));
 }

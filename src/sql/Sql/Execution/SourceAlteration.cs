@@ -4,10 +4,10 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Works out what ALTER makes of a stream or table. Queries that run keep the columns that they were planned with.</summary>
+/// <summary>Computes the result of ALTER on a stream or table. Running queries keep the columns that they were planned with.</summary>
 internal static class SourceAlteration
 {
-    /// <param name="isOld">Whether ksqlDB has carried it out.</param>
+    /// <param name="isOld">Whether the statement is replayed from ksqlDB.</param>
     /// <exception cref="SqlException">There is no such stream or table, or it cannot have these columns.</exception>
     public static Source Extend(Catalog catalog, AlterSource change, bool isOld)
     {
@@ -20,7 +20,8 @@ internal static class SourceAlteration
 
         if (source.IsReadOnly)
         {
-            throw new SqlException($"Cannot alter {kind.ToLowerInvariant()} '{source.Name}': ALTER operations are not supported on source {kind.ToLowerInvariant()}s.");
+            throw new SqlException(
+                $"Cannot alter {kind.ToLowerInvariant()} '{source.Name}': ALTER operations are not supported on source {kind.ToLowerInvariant()}s.");
         }
 
         if (catalog.Queries.Any(query => query.CreatesSink && query.Sink.Name == source.Name))
@@ -28,7 +29,8 @@ internal static class SourceAlteration
             throw new SqlException("ALTER command is not supported for CREATE ... AS statements.");
         }
 
-        var names = source.Keys.Concat(source.Values).Concat(source.Headers.Select(header => header.Column)).Select(column => column.Name).ToHashSet();
+        var names =
+            source.Keys.Concat(source.Values).Concat(source.Headers.Select(header => header.Column)).Select(column => column.Name).ToHashSet();
         foreach (var (name, type) in change.Columns)
         {
             SourceCreation.CheckName(name);
@@ -43,7 +45,11 @@ internal static class SourceAlteration
             }
         }
 
-        var extended = source with { Values = [.. source.Values, .. change.Columns.Select(column => new Column(column.Name, column.Type))], Text = $"{source.Text};\n{change.Text}" };
+        var extended = source with
+        {
+            Values = [.. source.Values, .. change.Columns.Select(column => new Column(column.Name, column.Type))],
+            Text = $"{source.Text};\n{change.Text}"
+        };
         extended.Validate();
         return extended;
     }

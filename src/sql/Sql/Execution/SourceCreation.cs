@@ -4,7 +4,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Works out what CREATE STREAM or TABLE with columns makes.</summary>
+/// <summary>Prepares CREATE STREAM and CREATE TABLE with columns.</summary>
 internal static class SourceCreation
 {
     private static readonly SqlType AllHeaders = new ArrayType(new StructType([("KEY", SqlType.String), ("VALUE", SqlType.Bytes)]));
@@ -14,25 +14,34 @@ internal static class SourceCreation
     private static readonly string[] OfEachRecord = ["ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"];
 
     /// <summary>Also creates the topic and registers schemas, where the statement asks for them.</summary>
-    /// <param name="isOld">Whether ksqlDB has carried it out. Then its schemas are registered, and a registry that does not answer must not keep the source away.</param>
+    /// <param name="isOld">
+    /// Whether the statement is replayed from ksqlDB. Its schemas are then already registered, and an unavailable registry must not
+    /// prevent creating the source.
+    /// </param>
     /// <exception cref="SqlException">The statement makes no sense.</exception>
     public static AddSource Prepare(CreateSource create, SqlSettings settings, IStreamHost host, bool isOld = false)
     {
         var ids = new Dictionary<string, object?>();
         if (isOld && create.Columns.Count > 0)
         {
-            // ksqlDB keeps the columns that it took from schemas in the statement, and the ids of these beside them.
+            // ksqlDB stores the inferred columns in the statement together with the schema ids. Remove the ids, because
+            // inference refuses to have both.
             ids = create.Properties.Where(property => property.Key.EndsWith("_SCHEMA_ID", StringComparison.OrdinalIgnoreCase)).ToDictionary();
-            create = create with { Properties = create.Properties.Where(property => !SchemaIds.Contains(property.Key)).ToDictionary(StringComparer.OrdinalIgnoreCase) };
+            create = create with
+            {
+                Properties = create.Properties.Where(property => !SchemaIds.Contains(property.Key)).ToDictionary(StringComparer.OrdinalIgnoreCase)
+            };
         }
 
         var properties = new SourceProperties(create.Properties);
         var topic = properties.Topic ?? throw new SqlException("Missing required property \"KAFKA_TOPIC\" which has no default value.");
         var keyFormat = properties.KeyFormat ?? settings.KeyFormat;
         var valueFormat = properties.ValueFormat ?? settings.ValueFormat
-            ?? throw new SqlException("Statement is missing the 'VALUE_FORMAT' property from the WITH clause. Either provide one or set a default via the 'ksql.persistence.default.format.value' config.");
+            ?? throw new SqlException(
+                "Statement is missing the 'VALUE_FORMAT' property from the WITH clause. "
+                    + "Either provide one or set a default via the 'ksql.persistence.default.format.value' config.");
         create = new ColumnInference(host.Schemas).Complete(create, properties, topic, keyFormat, valueFormat);
-        // Records are written with these schemas all the same.
+        // Restore the ids, because records are still written with these schemas.
         properties = new SourceProperties(create.Properties.Concat(ids).ToDictionary(StringComparer.OrdinalIgnoreCase));
         if (create.Columns.Count == 0)
         {
@@ -49,7 +58,8 @@ internal static class SourceCreation
             Registry = host.Schemas,
             Window = properties.Window,
             IsReadOnly = create.IsReadOnly,
-            Headers = [.. create.Columns.Where(column => column.Kind is ColumnKind.Headers or ColumnKind.Header).Select(column => (new Column(column.Name, column.Type), column.Header))],
+            Headers = [.. create.Columns.Where(column => column.Kind is ColumnKind.Headers or ColumnKind.Header)
+                .Select(column => (new Column(column.Name, column.Type), column.Header))],
             Text = create.Text,
         });
         if (source is { Window: not null, Keys.Count: 0 })
@@ -67,7 +77,9 @@ internal static class SourceCreation
         if (host.PartitionsOf(topic) is null)
         {
             host.CreateTopic(topic, properties.Partitions
-                ?? throw new SqlException($"Topic '{topic}' does not exist. If you want to create a new topic for the stream/table please re-run the statement providing the required 'PARTITIONS' configuration in the WITH clause (and optionally 'REPLICAS')."),
+                ?? throw new SqlException(
+                    $"Topic '{topic}' does not exist. If you want to create a new topic for the stream/table please re-run the statement providing "
+                        + "the required 'PARTITIONS' configuration in the WITH clause (and optionally 'REPLICAS')."),
                 properties.Replicas,
                 properties.TopicSettings(source));
         }
@@ -80,7 +92,7 @@ internal static class SourceCreation
         return new AddSource(source, create.OrReplace);
     }
 
-    /// <exception cref="SqlException">It is the name of something that each record has.</exception>
+    /// <exception cref="SqlException">The name is reserved for a pseudocolumn or a window bound.</exception>
     public static void CheckName(string column)
     {
         if (OfEachRecord.Contains(column))
@@ -106,7 +118,9 @@ internal static class SourceCreation
             var type = column.Kind == ColumnKind.Headers ? AllHeaders : SqlType.Bytes;
             if (column.Type != type)
             {
-                throw new SqlException($"Invalid type for {(column.Header is null ? "HEADERS" : $"HEADER('{column.Header}')")} column: expected {type}, got {column.Type}");
+                throw new SqlException(
+                    $"Invalid type for {(column.Header is null ? "HEADERS" : $"HEADER('{column.Header}')")} column: expected {type}, "
+                        + $"got {column.Type}");
             }
         }
 
@@ -119,10 +133,13 @@ internal static class SourceCreation
         if (keys.Find(column => column.Header is null == create.IsTable) is { } wrong)
         {
             throw new SqlException(create.IsTable
-                ? $"Column `{wrong.Name}` is a 'KEY' column: please use 'PRIMARY KEY' for tables. Tables have PRIMARY KEYs, which are unique and NON NULL. Streams have KEYs, which have no uniqueness or NON NULL constraints."
-                : $"Column `{wrong.Name}` is a 'PRIMARY KEY' column: please use 'KEY' for streams. Tables have PRIMARY KEYs, which are unique and NON NULL. Streams have KEYs, which have no uniqueness or NON NULL constraints.");
+                ? $"Column `{wrong.Name}` is a 'KEY' column: please use 'PRIMARY KEY' for tables. Tables have PRIMARY KEYs, which are unique and NON "
+                    + "NULL. Streams have KEYs, which have no uniqueness or NON NULL constraints."
+                : $"Column `{wrong.Name}` is a 'PRIMARY KEY' column: please use 'KEY' for streams. Tables have PRIMARY KEYs, which are unique and "
+                    + "NON NULL. Streams have KEYs, which have no uniqueness or NON NULL constraints.");
         }
     }
 
-    private static List<Column> ColumnsOf(CreateSource create, ColumnKind kind) => [.. create.Columns.Where(column => column.Kind == kind).Select(column => new Column(column.Name, column.Type))];
+    private static List<Column> ColumnsOf(CreateSource create, ColumnKind kind) =>
+        [.. create.Columns.Where(column => column.Kind == kind).Select(column => new Column(column.Name, column.Type))];
 }

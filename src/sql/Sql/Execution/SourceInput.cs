@@ -6,31 +6,40 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>A source as a query reads it: its rows have the key's columns, the value's, those that every record has, and the bounds of the key's window.</summary>
+/// <summary>
+/// A source as a query reads it. Its rows have the key columns, the value columns, the pseudocolumns such as ROWTIME, and the window bounds.
+/// </summary>
 internal sealed class SourceInput : Input
 {
-    private static readonly ScopeColumn[] OfEachRecord = [new(null, "ROWTIME", SqlType.Bigint), new(null, "ROWPARTITION", SqlType.Integer), new(null, "ROWOFFSET", SqlType.Bigint)];
+    private static readonly ScopeColumn[] OfEachRecord =
+        [new(null, "ROWTIME", SqlType.Bigint), new(null, "ROWPARTITION", SqlType.Integer), new(null, "ROWOFFSET", SqlType.Bigint)];
     private static readonly ScopeColumn[] Bounds = [new(null, "WINDOWSTART", SqlType.Bigint), new(null, "WINDOWEND", SqlType.Bigint)];
 
     private readonly string? _name;
     private readonly bool _requiresTimes;
     private readonly bool _tellsOfRecords;
 
-    /// <param name="alias">By which name the query knows it.</param>
-    /// <param name="name">Begins the name of its store, which has to stay when queries are planned in another way; null where a table needs none.</param>
-    /// <param name="requiresTimes">Whether the query stops at a record that has no time in the column that should have it; else such are left out.</param>
-    /// <param name="tellsOfRecords">Whether the query needs the columns that every record has; else they are null.</param>
+    /// <param name="alias">The name by which the query refers to the source.</param>
+    /// <param name="name">
+    /// The name prefix of the source's store, which must stay the same when the planner changes; null if a table needs none.
+    /// </param>
+    /// <param name="requiresTimes">
+    /// Whether the query fails on a record without a valid time in its timestamp column; otherwise such records are skipped.
+    /// </param>
+    /// <param name="tellsOfRecords">Whether the query needs the pseudocolumns; otherwise they are null.</param>
     public SourceInput(Source source, string alias, string? name = null, bool requiresTimes = false, bool tellsOfRecords = true)
     {
         (Source, Alias, _name, _requiresTimes, _tellsOfRecords) = (source, alias, name, requiresTimes, tellsOfRecords);
         List<ScopeColumn> Columns(IEnumerable<Column> columns) => [.. columns.Select(column => new ScopeColumn(alias, column.Name, column.Type))];
         var (keys, values) = (Columns(source.Keys), Columns(source.Values.Concat(source.Headers.Select(header => header.Column))));
-        var (record, bounds) = (OfEachRecord.Select(column => column with { Source = alias }), source.Window is null ? [] : Bounds.Select(column => column with { Source = alias }));
+        var (record, bounds) = (
+            OfEachRecord.Select(column => column with { Source = alias }),
+            source.Window is null ? [] : Bounds.Select(column => column with { Source = alias }));
         Selectable = [.. keys, .. bounds, .. values];
         SelectableWithoutKey = [.. values, .. record, .. keys, .. bounds];
         Scope = new Scope([.. keys, .. values, .. record, .. bounds]);
         Keys = [.. source.Keys.Select(column => new[] { new ColumnReference(alias, column.Name) })];
-        // The same key may have several forms where it begins with the id of a schema.
+        // Equal keys may have different bytes if they begin with a schema id.
         Partitioning = RowFormat.HasSchemas(source.KeyFormat) ? null : source;
     }
 
@@ -63,15 +72,21 @@ internal sealed class SourceInput : Input
         var time = RowTime.Of(Source);
         var required = _requiresTimes ? time : null;
         return builder
-            .Stream<SqlKey, object?[]>(Source.Topic, new KeyFormat(Source.CreateKeyFormat(), Window), Source.CreateValueFormat(), required is not null ? required.ReadOrKeep : time is not null ? time.Read : null)
+            .Stream<SqlKey, object?[]>(
+                Source.Topic,
+                new KeyFormat(Source.CreateKeyFormat(), Window),
+                Source.CreateValueFormat(),
+                required is not null ? required.ReadOrKeep : time is not null ? time.Read : null)
             .ProcessValues(() => new Expansion(Source, Scope.Columns.Count, required, _tellsOfRecords));
     }
 
-    public override KTable<SqlKey, object?[]> Table(StreamsBuilder builder) => Stream(builder).ToTable(new Materialized<SqlKey, object?[]> { Name = _name is null ? null : $"{_name}-Reduce", Keys = KeysAs(Partitioning), Values = Rows });
+    public override KTable<SqlKey, object?[]> Table(StreamsBuilder builder) => Stream(builder)
+        .ToTable(new Materialized<SqlKey, object?[]> { Name = _name is null ? null : $"{_name}-Reduce", Keys = KeysAs(Partitioning), Values = Rows });
 
-    /// <summary>A record without a value stays without one.</summary>
-    /// <param name="columns">How many a row has.</param>
-    private sealed class Expansion(Source source, int columns, RowTime? required, bool tellsOfRecords) : Processor<SqlKey, object?[], SqlKey, object?[]>
+    /// <summary>Expands a record into a full row. A record without a value is forwarded unchanged.</summary>
+    /// <param name="columns">The number of columns in a row.</param>
+    private sealed class Expansion(Source source, int columns, RowTime? required, bool tellsOfRecords)
+        : Processor<SqlKey, object?[], SqlKey, object?[]>
     {
         public override void Process(Record<SqlKey, object?[]> record)
         {
@@ -108,6 +123,7 @@ internal sealed class SourceInput : Input
             Context.Forward(record.WithValue(row));
         }
 
-        private static List<object?> AllHeaders(IReadOnlyList<KeyValuePair<string, byte[]?>> headers) => [.. headers.Select(header => (object?)new object?[] { header.Key, header.Value })];
+        private static List<object?> AllHeaders(IReadOnlyList<KeyValuePair<string, byte[]?>> headers) =>
+            [.. headers.Select(header => (object?)new object?[] { header.Key, header.Value })];
     }
 }

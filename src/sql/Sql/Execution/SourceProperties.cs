@@ -4,13 +4,14 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>What stands in the WITH clause of a stream or table.</summary>
+/// <summary>The properties in the WITH clause of a stream or table.</summary>
 internal sealed class SourceProperties
 {
     private static readonly HashSet<string> Known = new(StringComparer.OrdinalIgnoreCase)
     {
-        "KAFKA_TOPIC", "FORMAT", "KEY_FORMAT", "VALUE_FORMAT", "KEY_DELIMITER", "VALUE_DELIMITER", "PARTITIONS", "REPLICAS", "RETENTION_MS", "CLEANUP_POLICY", "TIMESTAMP", "TIMESTAMP_FORMAT", "WINDOW_TYPE",
-        "WINDOW_SIZE", "WRAP_SINGLE_VALUE", "KEY_SCHEMA_ID", "VALUE_SCHEMA_ID", "KEY_SCHEMA_FULL_NAME", "VALUE_SCHEMA_FULL_NAME", "VALUE_AVRO_SCHEMA_FULL_NAME", "KEY_PROTOBUF_NULLABLE_REPRESENTATION",
+        "KAFKA_TOPIC", "FORMAT", "KEY_FORMAT", "VALUE_FORMAT", "KEY_DELIMITER", "VALUE_DELIMITER", "PARTITIONS", "REPLICAS", "RETENTION_MS",
+        "CLEANUP_POLICY", "TIMESTAMP", "TIMESTAMP_FORMAT", "WINDOW_TYPE", "WINDOW_SIZE", "WRAP_SINGLE_VALUE", "KEY_SCHEMA_ID", "VALUE_SCHEMA_ID",
+        "KEY_SCHEMA_FULL_NAME", "VALUE_SCHEMA_FULL_NAME", "VALUE_AVRO_SCHEMA_FULL_NAME", "KEY_PROTOBUF_NULLABLE_REPRESENTATION",
         "VALUE_PROTOBUF_NULLABLE_REPRESENTATION", "SOURCE_CONNECTOR", "SOURCED_BY_CONNECTOR", "QUERY_ID",
     };
 
@@ -27,13 +28,15 @@ internal sealed class SourceProperties
 
         if (Text("FORMAT") is not null && (Text("KEY_FORMAT") ?? Text("VALUE_FORMAT")) is not null)
         {
-            throw new SqlException($"Cannot supply both '{(Text("KEY_FORMAT") is null ? "VALUE_FORMAT" : "KEY_FORMAT")}' and 'FORMAT' properties, as 'FORMAT' sets both key and value formats.");
+            throw new SqlException(
+                $"Cannot supply both '{(Text("KEY_FORMAT") is null ? "VALUE_FORMAT" : "KEY_FORMAT")}' and 'FORMAT' properties, as 'FORMAT' sets both "
+                    + "key and value formats.");
         }
     }
 
     public string? Topic => Text("KAFKA_TOPIC");
 
-    /// <summary>What a query of INSERT INTO is to be called; null for a name that is made.</summary>
+    /// <summary>The id for the query of an INSERT INTO; null to generate one.</summary>
     public string? QueryId => Text("QUERY_ID")?.ToUpperInvariant();
 
     public string? KeyFormat => (Text("KEY_FORMAT") ?? Text("FORMAT"))?.ToUpperInvariant();
@@ -42,16 +45,17 @@ internal sealed class SourceProperties
 
     public SchemaSettings KeySchema => new(SchemaId("KEY"), Text("KEY_SCHEMA_FULL_NAME"), Nulls("KEY"));
 
-    public SchemaSettings ValueSchema => new(SchemaId("VALUE"), Text("VALUE_SCHEMA_FULL_NAME") ?? Text("VALUE_AVRO_SCHEMA_FULL_NAME"), Nulls("VALUE"));
+    public SchemaSettings ValueSchema =>
+        new(SchemaId("VALUE"), Text("VALUE_SCHEMA_FULL_NAME") ?? Text("VALUE_AVRO_SCHEMA_FULL_NAME"), Nulls("VALUE"));
 
-    /// <summary>Null where nothing is said.</summary>
+    /// <summary>Null if the property is not given.</summary>
     public bool? WrapsSingleValue => Text("WRAP_SINGLE_VALUE") is { } text ? text.Equals("true", StringComparison.OrdinalIgnoreCase) : null;
 
     public int? Partitions => Count("PARTITIONS", "partitions");
 
     public int? Replicas => Count("REPLICAS", "replicas");
 
-    /// <summary>Of a topic that the statement creates, by Kafka's names. Tables keep the last record of each key.</summary>
+    /// <summary>The Kafka settings for a topic that the statement creates. The topics of tables are compacted.</summary>
     public IReadOnlyDictionary<string, string> TopicSettings(Source source)
     {
         var settings = new Dictionary<string, string>();
@@ -64,13 +68,14 @@ internal sealed class SourceProperties
         {
             settings["retention.ms"] = source.IsTable && source.Window is null
                 ? throw new SqlException("Invalid config variable in the WITH clause: RETENTION_MS. Non-windowed tables do not support retention.")
-                : long.TryParse(retention, CultureInfo.InvariantCulture, out _) ? retention : throw new SqlException($"Invalid value {retention} for configuration RETENTION_MS: Not a number of type LONG");
+                : long.TryParse(retention, CultureInfo.InvariantCulture, out _) ? retention
+                : throw new SqlException($"Invalid value {retention} for configuration RETENTION_MS: Not a number of type LONG");
         }
 
         return settings;
     }
 
-    /// <exception cref="SqlException">The size is missing, or no duration.</exception>
+    /// <exception cref="SqlException">The window size is missing, or is not a duration.</exception>
     public WindowClause? Window
     {
         get
@@ -82,10 +87,15 @@ internal sealed class SourceProperties
 
             if (kind == "SESSION")
             {
-                return Text("WINDOW_SIZE") is not null ? throw new SqlException("'WINDOW_SIZE' should not be set for SESSION windows.") : new WindowClause(kind, TimeSpan.Zero, TimeSpan.Zero, null, null);
+                return Text("WINDOW_SIZE") is not null
+                    ? throw new SqlException("'WINDOW_SIZE' should not be set for SESSION windows.")
+                    : new WindowClause(kind, TimeSpan.Zero, TimeSpan.Zero, null, null);
             }
 
-            var parts = (Text("WINDOW_SIZE") ?? throw new SqlException($"{kind} windows require 'WINDOW_SIZE' to be provided in the WITH clause. For example: 'WINDOW_SIZE'='10 SECONDS'")).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            var parts = (Text("WINDOW_SIZE")
+                    ?? throw new SqlException(
+                        $"{kind} windows require 'WINDOW_SIZE' to be provided in the WITH clause. For example: 'WINDOW_SIZE'='10 SECONDS'"))
+                .Split(' ', StringSplitOptions.RemoveEmptyEntries);
             var size = parts is [var number, var unit] && int.TryParse(number, CultureInfo.InvariantCulture, out var count)
                 ? unit.ToUpperInvariant().TrimEnd('S') switch
                 {
@@ -97,12 +107,14 @@ internal sealed class SourceProperties
                     _ => TimeSpan.Zero,
                 }
                 : TimeSpan.Zero;
-            return size > TimeSpan.Zero ? new WindowClause(kind, size, size, null, null) : throw new SqlException("Error in WITH clause property 'WINDOW_SIZE': expected a duration such as '10 SECONDS'.");
+            return size > TimeSpan.Zero
+                ? new WindowClause(kind, size, size, null, null)
+                : throw new SqlException("Error in WITH clause property 'WINDOW_SIZE': expected a duration such as '10 SECONDS'.");
         }
     }
 
-    /// <summary>A source with what is given here, in the place of what it has.</summary>
-    /// <exception cref="SqlException">They do not fit its columns.</exception>
+    /// <summary>Returns the source with these properties overriding its own.</summary>
+    /// <exception cref="SqlException">The properties do not fit the source's columns.</exception>
     public Source ApplyTo(Source source)
     {
         if (WrapsSingleValue is { } isWrapped)
@@ -122,22 +134,29 @@ internal sealed class SourceProperties
         WrapsSingleValue = WrapsSingleValue ?? source.WrapsSingleValue,
         KeySchema = KeySchema with { Name = KeySchema.Name ?? source.KeySchema.Name },
         ValueSchema = ValueSchema with { Name = ValueSchema.Name ?? source.ValueSchema.Name },
-        TimeColumn = Text("TIMESTAMP")?.Trim('`') is { } column ? Text("TIMESTAMP")!.StartsWith('`') ? column : column.ToUpperInvariant() : source.TimeColumn,
+        TimeColumn = Text("TIMESTAMP")?.Trim('`') is { } column
+            ? Text("TIMESTAMP")!.StartsWith('`') ? column : column.ToUpperInvariant()
+            : source.TimeColumn,
         TimeFormat = Text("TIMESTAMP_FORMAT") ?? source.TimeFormat,
     };
 
     private int? Count(string name, string what) => _given.GetValueOrDefault(name) switch
     {
         null => null,
-        var number when int.TryParse(Convert.ToString(number, CultureInfo.InvariantCulture), CultureInfo.InvariantCulture, out var count) && count > 0 => count,
+        var number
+            when int.TryParse(Convert.ToString(number, CultureInfo.InvariantCulture), CultureInfo.InvariantCulture, out var count) && count > 0 =>
+            count,
         _ => throw new SqlException($"Invalid number of {what}: {name} must be a positive integer."),
     };
 
     private int? SchemaId(string part) => Text($"{part}_SCHEMA_ID") is not { } text ? null
-        : int.TryParse(text, CultureInfo.InvariantCulture, out var id) ? id : throw new SqlException($"Invalid value {text} for configuration {part}_SCHEMA_ID: Not a number of type INT");
+        : int.TryParse(text, CultureInfo.InvariantCulture, out var id) ? id
+        : throw new SqlException($"Invalid value {text} for configuration {part}_SCHEMA_ID: Not a number of type INT");
 
     private string? Nulls(string part) => Text($"{part}_PROTOBUF_NULLABLE_REPRESENTATION")?.ToUpperInvariant() is not { } nulls ? null
-        : nulls is "OPTIONAL" or "WRAPPER" ? nulls : throw new SqlException($"Invalid value {nulls} for configuration {part}_PROTOBUF_NULLABLE_REPRESENTATION: String must be one of: OPTIONAL, WRAPPER");
+        : nulls is "OPTIONAL" or "WRAPPER" ? nulls
+        : throw new SqlException(
+            $"Invalid value {nulls} for configuration {part}_PROTOBUF_NULLABLE_REPRESENTATION: String must be one of: OPTIONAL, WRAPPER");
 
     private string? Text(string name) => _given.GetValueOrDefault(name) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
 }

@@ -2,14 +2,17 @@ using Milena.Sql.Functions;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>The settings that a statement is carried out with, by ksqlDB's names. Those of Kafka Streams count with and without the prefix <c>ksql.streams.</c></summary>
+/// <summary>
+/// The settings that a statement is carried out with, by ksqlDB's names. Those of Kafka Streams count with and without the
+/// prefix <c>ksql.streams.</c>
+/// </summary>
 internal sealed class SqlSettings
 {
     private const string StreamsPrefix = "ksql.streams.";
 
     private readonly Dictionary<string, string> _values;
 
-    /// <param name="values">Of one setting, the last value counts.</param>
+    /// <param name="values">If a setting occurs more than once, the last value applies.</param>
     public SqlSettings(params IEnumerable<KeyValuePair<string, string>> values)
     {
         _values = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
@@ -21,7 +24,7 @@ internal sealed class SqlSettings
 
     public IReadOnlyDictionary<string, string> All => _values;
 
-    /// <summary>Those that the program has, with the functions of its users.</summary>
+    /// <summary>The available functions, including user-defined ones.</summary>
     public FunctionCatalog Known { get; init; } = FunctionCatalog.Standard;
 
     public FunctionCatalog Functions => Known.With(_values);
@@ -33,7 +36,7 @@ internal sealed class SqlSettings
 
     public string KeyFormat => this["ksql.persistence.default.format.key"]?.ToUpperInvariant() ?? "KAFKA";
 
-    /// <summary>Begins the names of topics that statements do not name.</summary>
+    /// <summary>The prefix for the names of topics that statements do not name.</summary>
     public string? TopicPrefix => this["ksql.output.topic.name.prefix"];
 
     /// <summary>Null where it is not set.</summary>
@@ -44,11 +47,12 @@ internal sealed class SqlSettings
         ? new SqlSettings(_values.Where(one => !one.Key.Equals(NameOf(name), StringComparison.OrdinalIgnoreCase))) { Known = Known }
         : With([new(name, value)]);
 
-    /// <summary>These, and others that count more.</summary>
+    /// <summary>A copy in which the given settings override these.</summary>
     public SqlSettings With(IEnumerable<KeyValuePair<string, string>> others) => new([.. _values, .. others]) { Known = Known };
 
-    /// <summary>These, for a program with certain functions.</summary>
+    /// <summary>A copy with another function catalog.</summary>
     public SqlSettings With(FunctionCatalog known) => new(_values) { Known = known };
 
-    private static string NameOf(string name) => name.StartsWith(StreamsPrefix, StringComparison.OrdinalIgnoreCase) ? name[StreamsPrefix.Length..] : name;
+    private static string NameOf(string name) =>
+        name.StartsWith(StreamsPrefix, StringComparison.OrdinalIgnoreCase) ? name[StreamsPrefix.Length..] : name;
 }

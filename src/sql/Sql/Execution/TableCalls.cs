@@ -6,7 +6,9 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>The table functions of a SELECT. Each gets a column of its own behind those of the row, and the row comes once for each item of the longest result.</summary>
+/// <summary>
+/// The table functions of a SELECT. Each call adds a column to the row, and the row is repeated for each item of the longest result.
+/// </summary>
 internal sealed class TableCalls
 {
     private readonly List<(string Text, Compiled Items)> _calls = [];
@@ -16,26 +18,31 @@ internal sealed class TableCalls
         var compiler = new ExpressionCompiler(scope, functions);
         Items = items.ConvertAll(item => item with
         {
-            Value = item.Value.Replace(part => part is Call call && functions.HasTable(call.Name) ? new ColumnReference(null, NameOf(IndexOf(call, compiler, functions))) : null),
+            Value = item.Value.Replace(part =>
+                part is Call call && functions.HasTable(call.Name) ? new ColumnReference(null, NameOf(IndexOf(call, compiler, functions))) : null),
         });
-        Scope = new Scope([.. scope.Columns, .. _calls.Select((call, index) => new ScopeColumn(null, NameOf(index), ((ArrayType)call.Items.Type!).Item))]);
+        Scope = new Scope(
+            [.. scope.Columns, .. _calls.Select((call, index) => new ScopeColumn(null, NameOf(index), ((ArrayType)call.Items.Type!).Item))]);
     }
 
-    /// <summary>The results, with columns in the place of the calls.</summary>
+    /// <summary>The selected items, with each call replaced by a reference to its column.</summary>
     public List<ResultItem> Items { get; }
 
     public Scope Scope { get; }
 
-    public static bool IsIn(IEnumerable<ResultItem> items, FunctionCatalog functions) => items.SelectMany(item => item.Value.All).OfType<Call>().Any(call => functions.HasTable(call.Name));
+    public static bool IsIn(IEnumerable<ResultItem> items, FunctionCatalog functions) =>
+        items.SelectMany(item => item.Value.All).OfType<Call>().Any(call => functions.HasTable(call.Name));
 
-    public KStream<SqlKey, object?[]> Expand(KStream<SqlKey, object?[]> rows) => _calls.Count == 0 ? rows : rows.FlatMapValues(row => row is null ? [] : Expand(row));
+    public KStream<SqlKey, object?[]> Expand(KStream<SqlKey, object?[]> rows) =>
+        _calls.Count == 0 ? rows : rows.FlatMapValues(row => row is null ? [] : Expand(row));
 
-    /// <summary>The rows that one makes.</summary>
+    /// <summary>The rows that one input row expands to.</summary>
     public IEnumerable<object?[]> Expand(object?[] row)
     {
-        // What cannot be computed makes no row.
+        // A call that fails counts as an empty list.
         var results = _calls.ConvertAll(call => (List<object?>?)Planner.Try(call.Items, row) ?? []);
-        return Enumerable.Range(0, results.Max(items => items.Count)).Select(index => (object?[])[.. row, .. results.Select(items => index < items.Count ? items[index] : null)]);
+        return Enumerable.Range(0, results.Max(items => items.Count))
+            .Select(index => (object?[])[.. row, .. results.Select(items => index < items.Count ? items[index] : null)]);
     }
 
     private static string NameOf(int index) => $"$T{index}";

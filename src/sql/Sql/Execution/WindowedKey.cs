@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>The key of a record and its window, as Kafka Streams writes them one behind the other.</summary>
+/// <summary>A record key followed by its window, as Kafka Streams writes them.</summary>
 /// <param name="Start">In milliseconds since 1970.</param>
 internal readonly record struct WindowedKey(byte[] Key, long Start, long End)
 {

@@ -5,13 +5,13 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Columns in one line with something in between. A text with that in it, a quote or a line break stands in quotes.</summary>
+/// <summary>Columns in one line, separated by a delimiter. A string that contains the delimiter, a quote or a line break is quoted.</summary>
 internal sealed class DelimitedFormat : RowFormat
 {
     private readonly char _delimiter;
     private readonly List<Func<object, object?>> _casts;
 
-    /// <exception cref="SqlException">A column holds more than one value, or the delimiter is none.</exception>
+    /// <exception cref="SqlException">A column has a nested type, or the delimiter is invalid.</exception>
     public DelimitedFormat(IReadOnlyList<Column> columns, string delimiter)
         : base(columns)
     {
@@ -32,7 +32,9 @@ internal sealed class DelimitedFormat : RowFormat
     }
 
     public override void Write(object?[] value, IBufferWriter<byte> destination) =>
-        Encoding.UTF8.GetBytes(string.Join(_delimiter, value.Select((one, index) => one is null ? "" : Quote(TextOf(one, Columns[index].Type), isFirst: index == 0))), destination);
+        Encoding.UTF8.GetBytes(
+            string.Join(_delimiter, value.Select((one, index) => one is null ? "" : Quote(TextOf(one, Columns[index].Type), isFirst: index == 0))),
+            destination);
 
     public override object?[] Read(ReadOnlySpan<byte> bytes)
     {
@@ -51,13 +53,18 @@ internal sealed class DelimitedFormat : RowFormat
     };
 
     private static string TextOf(object value, SqlType type) =>
-        type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp ? Convert.ToString(value, CultureInfo.InvariantCulture)! : Values.TextOf(value, type);
+        type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp
+            ? Convert.ToString(value, CultureInfo.InvariantCulture)!
+            : Values.TextOf(value, type);
 
-    /// <summary>As the CSV library of ksqlDB: also a line that does not begin with a letter or digit, so that -1 alone is "-1".</summary>
+    /// <summary>
+    /// Quotes like ksqlDB's CSV library. It also quotes a first field that does not begin with a letter or digit, so -1 becomes "-1".
+    /// </summary>
     private string Quote(string text, bool isFirst)
     {
         var isPlain = text.Length == 0 ? !isFirst
-            : (isFirst ? char.IsAsciiLetterOrDigit(text[0]) : text[0] > '#') && text[^1] > ' ' && !text.AsSpan().ContainsAny(_delimiter, '"') && !text.AsSpan().ContainsAny('\n', '\r');
+            : (isFirst ? char.IsAsciiLetterOrDigit(text[0]) : text[0] > '#') && text[^1] > ' ' && !text.AsSpan().ContainsAny(_delimiter, '"')
+                && !text.AsSpan().ContainsAny('\n', '\r');
         return isPlain ? text : $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
     }
 

@@ -7,7 +7,7 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Formats;
 
 /// <summary>Columns as the fields of a JSON object, or the one column alone.</summary>
-/// <remarks>Simple values are read without a document between them and the row: most records have no others.</remarks>
+/// <remarks>Simple values are read directly, without building a JSON document, because most records have only simple values.</remarks>
 internal sealed class JsonFormat : RowFormat
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
@@ -17,12 +17,16 @@ internal sealed class JsonFormat : RowFormat
 
     private readonly (JsonEncodedText Text, byte[] Utf8, bool IsUpper)[] _names;
 
-    /// <exception cref="SqlException">There is a map whose keys are no texts.</exception>
+    /// <exception cref="SqlException">A map has keys that are not strings.</exception>
     public JsonFormat(IReadOnlyList<Column> columns, bool isWrapped)
         : base(columns)
     {
         IsBare = columns.Count == 1 && !isWrapped;
-        _names = [.. columns.Select(column => (JsonEncodedText.Encode(column.Name, Options.Encoder), Encoding.UTF8.GetBytes(column.Name), column.Name == column.Name.ToUpperInvariant()))];
+        _names = [.. columns.Select(column =>
+            (
+                JsonEncodedText.Encode(column.Name, Options.Encoder),
+                Encoding.UTF8.GetBytes(column.Name),
+                column.Name == column.Name.ToUpperInvariant()))];
         foreach (var column in columns)
         {
             CheckMaps(column.Type, "JSON only supports MAP types with STRING keys");
@@ -81,7 +85,7 @@ internal sealed class JsonFormat : RowFormat
             throw new FormatException($"Can't convert type. sourceType: {reader.TokenType}, requiredType: STRUCT");
         }
 
-        // A field that has a column's very name counts before others.
+        // A field with exactly the column's name takes precedence over a field that differs in case.
         Span<bool> isExact = _names.Length <= 256 ? stackalloc bool[_names.Length] : new bool[_names.Length];
         var next = 0;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
@@ -102,8 +106,10 @@ internal sealed class JsonFormat : RowFormat
         return row;
     }
 
-    /// <summary>By its name, else by its name in capitals, as columns have it that stand without quotes in statements.</summary>
-    /// <param name="next">The column that follows the last one: most records have the order of the columns.</param>
+    /// <summary>Finds a field's column by its exact name, or else by its name in upper case, as unquoted column names are stored.</summary>
+    /// <param name="next">
+    /// The column after the previous match. The search starts there, because most records have their fields in column order.
+    /// </param>
     private int FindColumn(ref Utf8JsonReader reader, int next, out bool hasName)
     {
         for (var i = 0; i < _names.Length; i++)

@@ -81,7 +81,7 @@ internal static class JsonValues
         }
     }
 
-    /// <summary>As Java writes it, with a point in any case.</summary>
+    /// <summary>Writes a double as Java does, always with a decimal point.</summary>
     private static void Write(Utf8JsonWriter writer, double number)
     {
         Span<byte> digits = stackalloc byte[32];
@@ -105,11 +105,12 @@ internal static class JsonValues
         }
     }
 
-    /// <summary>With the digits that tell it from other numbers of 32 bits.</summary>
-    public static string TextOf(float number) => Values.TextOf(double.Parse(number.ToString("R", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture));
+    /// <summary>Formats a float with the fewest digits that distinguish it from other floats.</summary>
+    public static string TextOf(float number) =>
+        Values.TextOf(double.Parse(number.ToString("R", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture));
 
-    /// <summary>Reads simple values without a document between: most records have no others.</summary>
-    /// <exception cref="FormatException">The JSON is no value of that type.</exception>
+    /// <summary>Reads simple values directly, without building a JSON document, because most records have only simple values.</summary>
+    /// <exception cref="FormatException">The JSON is not a value of that type.</exception>
     public static object? Read(ref Utf8JsonReader reader, SqlType type)
     {
         switch (reader.TokenType)
@@ -134,7 +135,7 @@ internal static class JsonValues
         }
     }
 
-    /// <exception cref="FormatException">The JSON is no value of that type.</exception>
+    /// <exception cref="FormatException">The JSON is not a value of that type.</exception>
     public static object? Read(JsonElement json, SqlType type)
     {
         if (json.ValueKind == JsonValueKind.Null)
@@ -145,27 +146,42 @@ internal static class JsonValues
         switch (type)
         {
             case StructType fields:
-                return Expect(json, JsonValueKind.Object, type) is var from ? fields.Fields.Select(field => Find(from, field.Name) is { } found ? Read(found, field.Type) : null).ToArray() : null;
+                return Expect(json, JsonValueKind.Object, type) is var from
+                    ? fields.Fields.Select(field => Find(from, field.Name) is { } found ? Read(found, field.Type) : null).ToArray()
+                    : null;
             case ArrayType array:
                 return Expect(json, JsonValueKind.Array, type).EnumerateArray().Select(item => Read(item, array.Item)).ToList();
             case MapType map:
-                return Expect(json, JsonValueKind.Object, type).EnumerateObject().ToDictionary(entry => Casts.Find(SqlType.String, map.Key)!(entry.Name)!, entry => Read(entry.Value, map.Value));
+                return Expect(json, JsonValueKind.Object, type)
+                    .EnumerateObject()
+                    .ToDictionary(entry => Casts.Find(SqlType.String, map.Key)!(entry.Name)!, entry => Read(entry.Value, map.Value));
             case DecimalType digits:
                 return Number(json, type, text => Casts.Read(text, digits));
             case FloatType:
                 return Number(json, type, text => float.Parse(text, CultureInfo.InvariantCulture));
         }
 
-        // Each as an object: numbers of several types would become doubles here.
+        // Cast each number to object. Otherwise the conditional operator would convert all of them to double.
         return type == SqlType.String ? TextOf(json)
             : type == SqlType.Boolean ? json.ValueKind is JsonValueKind.True or JsonValueKind.False ? json.GetBoolean() : throw Wrong(json, type)
             : type == SqlType.Bytes ? Convert.FromBase64String(Expect(json, JsonValueKind.String, type).GetString()!)
             : type == SqlType.Double ? (object)Number(json, type, text => double.Parse(text, CultureInfo.InvariantCulture))
-            : type == SqlType.Bigint || type == SqlType.Timestamp ? (object)Number(json, type, text => json.ValueKind == JsonValueKind.String ? long.Parse(text, CultureInfo.InvariantCulture) : (long)decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture))
-            : (object)Number(json, type, text => json.ValueKind == JsonValueKind.String ? int.Parse(text, CultureInfo.InvariantCulture) : unchecked((int)(long)decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture)));
+            : type == SqlType.Bigint || type == SqlType.Timestamp
+                ? (object)Number(
+                    json,
+                    type,
+                    text => json.ValueKind == JsonValueKind.String
+                        ? long.Parse(text, CultureInfo.InvariantCulture)
+                        : (long)decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture))
+            : (object)Number(
+                json,
+                type,
+                text => json.ValueKind == JsonValueKind.String
+                    ? int.Parse(text, CultureInfo.InvariantCulture)
+                    : unchecked((int)(long)decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture)));
     }
 
-    /// <summary>By its name, else by one that differs in upper and lower case.</summary>
+    /// <summary>Finds a member by its exact name, or else case-insensitively.</summary>
     public static JsonElement? Find(JsonElement json, string name)
     {
         if (json.TryGetProperty(name, out var found))
@@ -187,7 +203,8 @@ internal static class JsonValues
     private static string TextOf(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.String => json.GetString()!,
-        JsonValueKind.Array => $"[{string.Join(", ", json.EnumerateArray().Select(item => item.ValueKind == JsonValueKind.Null ? "null" : TextOf(item)))}]",
+        JsonValueKind.Array =>
+            $"[{string.Join(", ", json.EnumerateArray().Select(item => item.ValueKind == JsonValueKind.Null ? "null" : TextOf(item)))}]",
         JsonValueKind.Object => WithoutSpaces(json),
         _ => json.GetRawText(),
     };
@@ -195,7 +212,8 @@ internal static class JsonValues
     private static string WithoutSpaces(JsonElement json)
     {
         var text = new System.Buffers.ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(text, new JsonWriterOptions { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+        using (var writer = new Utf8JsonWriter(
+            text, new JsonWriterOptions { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
         {
             json.WriteTo(writer);
         }
@@ -212,5 +230,6 @@ internal static class JsonValues
 
     private static JsonElement Expect(JsonElement json, JsonValueKind kind, SqlType type) => json.ValueKind == kind ? json : throw Wrong(json, type);
 
-    private static FormatException Wrong(JsonElement json, SqlType type) => new($"Can't convert type. sourceType: {json.ValueKind}, requiredType: {type}");
+    private static FormatException Wrong(JsonElement json, SqlType type) =>
+        new($"Can't convert type. sourceType: {json.ValueKind}, requiredType: {type}");
 }

@@ -16,7 +16,10 @@ internal sealed class KafkaFormat : RowFormat
     {
         if (columns.Count > 1)
         {
-            throw new SqlException($"The 'KAFKA' format only supports a single field. Got: {string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"))}. Choose another one, as in WITH (KEY_FORMAT='JSON').");
+            throw new SqlException(
+                "The 'KAFKA' format only supports a single field. "
+                    + $"Got: {string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"))}. "
+                    + "Choose another one, as in WITH (KEY_FORMAT='JSON').");
         }
 
         _type = columns.Count == 0 ? SqlType.Bytes : columns[0].Type;

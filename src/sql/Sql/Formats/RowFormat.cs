@@ -14,23 +14,28 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
 {
     protected IReadOnlyList<Column> Columns => columns;
 
-    /// <summary>Whether the value of a single column stands alone: where that is null, the record has no value.</summary>
+    /// <summary>Whether a single column is written unwrapped. If that column is null, the record has no value.</summary>
     public virtual bool IsBare => false;
 
     public abstract void Write(object?[] value, IBufferWriter<byte> destination);
 
     public abstract object?[] Read(ReadOnlySpan<byte> bytes);
 
-    /// <param name="isWrapped">Whether a single column stands in an object, where the format has both ways.</param>
+    /// <param name="isWrapped">Whether a single column is wrapped in an object, if the format supports both forms.</param>
     /// <param name="place">Where the schemas are, for formats that have some.</param>
     /// <exception cref="SqlException">There is no such format, or it cannot write these columns.</exception>
     public static RowFormat Create(string format, IReadOnlyList<Column> columns, bool isWrapped, string delimiter, SchemaPlace place) => format switch
     {
-        not ("AVRO" or "PROTOBUF" or "JSON_SR") when place.Settings.Name is not null => throw new SqlException($"{format} does not support the following configs: [fullSchemaName]"),
+        not ("AVRO" or "PROTOBUF" or "JSON_SR") when place.Settings.Name is not null =>
+            throw new SqlException($"{format} does not support the following configs: [fullSchemaName]"),
         "JSON" => new JsonFormat(columns, isWrapped),
         "KAFKA" => new KafkaFormat(columns),
         "DELIMITED" => new DelimitedFormat(columns, delimiter),
-        "NONE" => columns.Count == 0 ? new NoFormat() : throw new SqlException("The 'NONE' format can only be used when no columns are defined. Got: " + string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"))),
+        "NONE" => columns.Count == 0
+            ? new NoFormat()
+            : throw new SqlException(
+                "The 'NONE' format can only be used when no columns are defined. Got: "
+                    + string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"))),
         "AVRO" or "PROTOBUF" or "PROTOBUF_NOSR" or "JSON_SR" => new SchemaBasedFormat(format, columns, isWrapped, place),
         _ => throw new SqlException($"Unknown format: {format}"),
     };
@@ -38,8 +43,8 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
     /// <summary>Whether records begin with the id of a registered schema.</summary>
     public static bool HasSchemas(string format) => format is "AVRO" or "PROTOBUF" or "JSON_SR";
 
-    /// <summary>Holds WRAP_SINGLE_VALUE against what a format can do.</summary>
-    /// <exception cref="SqlException">It has no such way, or there are several columns.</exception>
+    /// <summary>Checks that a format supports the given WRAP_SINGLE_VALUE.</summary>
+    /// <exception cref="SqlException">The format does not support this value, or there is not exactly one column.</exception>
     public static void CheckWrapping(string format, int columns, bool isWrapped)
     {
         if (format == "NONE" || (format is "DELIMITED" or "KAFKA" && isWrapped) || (format == "PROTOBUF" && !isWrapped))
@@ -53,7 +58,7 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
         }
     }
 
-    /// <exception cref="SqlException">There is a map within the type whose keys are no texts.</exception>
+    /// <exception cref="SqlException">The type contains a map whose keys are not strings.</exception>
     protected static void CheckMaps(SqlType type, string message)
     {
         switch (type)
@@ -85,16 +90,18 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
 }
 
 /// <summary>Keys of a topic. Without key columns, records have none, and those that come are ignored.</summary>
-/// <param name="window">What stands behind each key; null for nothing.</param>
+/// <param name="window">The window that follows each key; null if there is none.</param>
 internal sealed class KeyFormat(RowFormat rows, WindowClause? window = null) : ISerde<SqlKey>
 {
-    /// <summary>Equal maps need not have equal bytes, and keys must.</summary>
-    /// <exception cref="SqlException">There is a map within one of them.</exception>
+    /// <summary>Refuses maps in keys: equal keys must have equal bytes, and equal maps may not.</summary>
+    /// <exception cref="SqlException">A key column contains a map.</exception>
     public static void Check(IReadOnlyList<Column> columns)
     {
         if (columns.FirstOrDefault(column => HasMap(column.Type)) is { } wrong)
         {
-            throw new SqlException($"Map keys, including types that contain maps, are not supported as they may lead to unexpected behavior due to inconsistent serialization. Key column name: `{wrong.Name}`. Column type: {wrong.Type}.");
+            throw new SqlException(
+                "Map keys, including types that contain maps, are not supported as they may lead to unexpected behavior due to inconsistent "
+                    + $"serialization. Key column name: `{wrong.Name}`. Column type: {wrong.Type}.");
         }
     }
 

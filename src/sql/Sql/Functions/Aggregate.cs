@@ -2,12 +2,12 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>A function that adds up many rows.</summary>
-/// <param name="State">The type of what it keeps between two rows.</param>
-/// <param name="Add">Gets what is kept and the arguments of a row, and gives what is kept next.</param>
-/// <param name="Remove">Takes a row out that a table has no more; null where that cannot be done.</param>
-/// <param name="Finish">Makes the result of what is kept.</param>
-/// <param name="Merge">Makes one of what is kept of two sessions that have become one.</param>
+/// <summary>An aggregate function, bound to the argument types of a call.</summary>
+/// <param name="State">The type of the state that is kept between rows.</param>
+/// <param name="Add">Takes the state and a row's arguments, and returns the new state.</param>
+/// <param name="Remove">Takes a row that left a table out of the state; null if the function cannot do that.</param>
+/// <param name="Finish">Computes the result from the state.</param>
+/// <param name="Merge">Combines the states of two session windows that are merged.</param>
 internal sealed record Aggregate(
     SqlType State,
     SqlType Result,
@@ -17,14 +17,18 @@ internal sealed record Aggregate(
     Func<object?, object?> Finish,
     Func<object?, object?, object?> Merge);
 
-/// <summary>What a call of an aggregate function says before there are rows.</summary>
-/// <param name="Types">Those of the arguments.</param>
-/// <param name="Literals">The arguments that stand in the statement as values; null for others.</param>
-internal sealed record AggregateCall(string Name, IReadOnlyList<SqlType> Types, IReadOnlyList<object?> Literals, IReadOnlyDictionary<string, string> Settings)
+/// <summary>What is known about a call of an aggregate function at planning time.</summary>
+/// <param name="Types">The types of the arguments.</param>
+/// <param name="Literals">The values of the literal arguments; null for other arguments.</param>
+internal sealed record AggregateCall(
+    string Name, IReadOnlyList<SqlType> Types, IReadOnlyList<object?> Literals, IReadOnlyDictionary<string, string> Settings)
 {
-    /// <summary>A number that has to stand in the statement.</summary>
-    /// <exception cref="SqlException">It is none, or below 1.</exception>
-    public int CountAt(int index) => Literals[index] is int count and > 0 ? count : throw new SqlException($"Argument {index + 1} of {Name} has to be a number of at least 1, and no expression.");
+    /// <summary>An argument that must be a positive integer literal.</summary>
+    /// <exception cref="SqlException">The argument is not an integer literal, or is below 1.</exception>
+    public int CountAt(int index) => Literals[index] is int count and > 0
+        ? count
+        : throw new SqlException($"Argument {index + 1} of {Name} has to be a number of at least 1, and no expression.");
 
-    public bool FlagAt(int index) => Literals[index] is bool flag ? flag : throw new SqlException($"Argument {index + 1} of {Name} has to be TRUE or FALSE, and no expression.");
+    public bool FlagAt(int index) =>
+        Literals[index] is bool flag ? flag : throw new SqlException($"Argument {index + 1} of {Name} has to be TRUE or FALSE, and no expression.");
 }

@@ -4,7 +4,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Functions that turn bytes into texts and numbers, and back.</summary>
+/// <summary>Functions that convert between bytes and strings or numbers.</summary>
 internal static class BytesFunctions
 {
     private const string Encodings = " Encodings are hex, utf8, ascii and base64.";
@@ -12,12 +12,25 @@ internal static class BytesFunctions
 
     public static void AddTo(FunctionCatalog catalog)
     {
-        catalog.Define("TO_BYTES", "The bytes of a text in an encoding." + Encodings).Form("text STRING, encoding STRING -> BYTES", arguments => BytesOf((string)arguments[0]!, (string)arguments[1]!));
-        catalog.Define("FROM_BYTES", "Bytes as a text in an encoding." + Encodings).Form("bytes BYTES, encoding STRING -> STRING", arguments => TextOf((byte[])arguments[0]!, (string)arguments[1]!));
-        catalog.Define("ENCODE", "Brings a text from one encoding into another." + Encodings).Form("text STRING, from STRING, to STRING -> STRING", arguments => Encode((string)arguments[0]!, (string)arguments[1]!, (string)arguments[2]!));
-        AddNumber(catalog, "INT_FROM_BYTES", "The INTEGER that 4 bytes hold." + Orders, "INTEGER", 4, bytes => BinaryPrimitives.ReadInt32BigEndian(bytes));
-        AddNumber(catalog, "BIGINT_FROM_BYTES", "The BIGINT that 8 bytes hold." + Orders, "BIGINT", 8, bytes => BinaryPrimitives.ReadInt64BigEndian(bytes));
-        AddNumber(catalog, "DOUBLE_FROM_BYTES", "The DOUBLE that 8 bytes hold." + Orders, "DOUBLE", 8, bytes => BinaryPrimitives.ReadDoubleBigEndian(bytes));
+        catalog.Define("TO_BYTES", "The bytes of a text in an encoding." + Encodings)
+            .Form("text STRING, encoding STRING -> BYTES", arguments => BytesOf((string)arguments[0]!, (string)arguments[1]!));
+        catalog.Define("FROM_BYTES", "Bytes as a text in an encoding." + Encodings)
+            .Form("bytes BYTES, encoding STRING -> STRING", arguments => TextOf((byte[])arguments[0]!, (string)arguments[1]!));
+        catalog.Define("ENCODE", "Brings a text from one encoding into another." + Encodings)
+            .Form(
+                "text STRING, from STRING, to STRING -> STRING",
+                arguments => Encode((string)arguments[0]!, (string)arguments[1]!, (string)arguments[2]!));
+        AddNumber(
+            catalog, "INT_FROM_BYTES", "The INTEGER that 4 bytes hold." + Orders, "INTEGER", 4, bytes => BinaryPrimitives.ReadInt32BigEndian(bytes));
+        AddNumber(
+            catalog, "BIGINT_FROM_BYTES", "The BIGINT that 8 bytes hold." + Orders, "BIGINT", 8, bytes => BinaryPrimitives.ReadInt64BigEndian(bytes));
+        AddNumber(
+            catalog,
+            "DOUBLE_FROM_BYTES",
+            "The DOUBLE that 8 bytes hold." + Orders,
+            "DOUBLE",
+            8,
+            bytes => BinaryPrimitives.ReadDoubleBigEndian(bytes));
     }
 
     public static byte[] Join(byte[] separator, IEnumerable<byte[]> parts) =>
@@ -85,7 +98,7 @@ internal static class BytesFunctions
         _ => throw Unknown(encoding),
     };
 
-    /// <remarks>What is no ASCII is shown as the character that stands for what cannot be read.</remarks>
+    /// <remarks>Bytes that are not ASCII become the replacement character U+FFFD.</remarks>
     private static string TextOf(byte[] bytes, string encoding) => encoding.ToUpperInvariant() switch
     {
         "HEX" => Convert.ToHexString(bytes),

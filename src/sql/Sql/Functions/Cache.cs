@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Keeps what was made of texts that come again with each row, such as patterns.</summary>
+/// <summary>Caches what is built from strings that repeat in every row, such as patterns.</summary>
 internal sealed class Cache<T>(Func<string, T> make)
 {
     private const int Capacity = 1000;
@@ -17,7 +17,7 @@ internal sealed class Cache<T>(Func<string, T> make)
             return known;
         }
 
-        // Texts that differ with each row must not fill the memory.
+        // Limit length and count, so that strings that differ in every row do not fill the memory.
         if (text.Length > MaxLength)
         {
             return make(text);

@@ -3,7 +3,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Functions of arrays. Null is an item like others, and the same as another null.</summary>
+/// <summary>Array functions. Null is treated as an ordinary item that equals another null.</summary>
 internal static class CollectionFunctions
 {
     private static readonly IEqualityComparer<object?> SameValues = new ValueComparer();
@@ -12,47 +12,99 @@ internal static class CollectionFunctions
     {
         catalog.Define("ARRAY_LENGTH", "The number of items of an array.").Form("items ARRAY<T> -> INTEGER", arguments => Items(arguments[0]).Count);
         catalog.Define("ARRAY_CONTAINS", "Whether an array has an item; false for a null array.")
-            .Form("items ARRAY<T>, item T -> BOOLEAN", arguments => arguments[0] is not null && Items(arguments[0]).Contains(arguments[1], SameValues), takesNull: true);
-        catalog.Define("ARRAY_DISTINCT", "The different items of an array, in the order in which they come first.").Form("items ARRAY<T> -> ARRAY<T>", arguments => Items(arguments[0]).Distinct(SameValues).ToList());
-        catalog.Define("ARRAY_EXCEPT", "The different items of one array that another does not have.").Form("items ARRAY<T>, without ARRAY<T> -> ARRAY<T>", arguments => Items(arguments[0]).Except(Items(arguments[1]), SameValues).ToList());
-        catalog.Define("ARRAY_INTERSECT", "The different items that both arrays have.").Form("items ARRAY<T>, others ARRAY<T> -> ARRAY<T>", arguments => Items(arguments[0]).Intersect(Items(arguments[1]), SameValues).ToList());
-        catalog.Define("ARRAY_UNION", "The different items of both arrays.").Form("items ARRAY<T>, others ARRAY<T> -> ARRAY<T>", arguments => Items(arguments[0]).Union(Items(arguments[1]), SameValues).ToList());
+            .Form(
+                "items ARRAY<T>, item T -> BOOLEAN",
+                arguments => arguments[0] is not null && Items(arguments[0]).Contains(arguments[1], SameValues),
+                takesNull: true);
+        catalog.Define("ARRAY_DISTINCT", "The different items of an array, in the order in which they come first.")
+            .Form("items ARRAY<T> -> ARRAY<T>", arguments => Items(arguments[0]).Distinct(SameValues).ToList());
+        catalog.Define("ARRAY_EXCEPT", "The different items of one array that another does not have.")
+            .Form("items ARRAY<T>, without ARRAY<T> -> ARRAY<T>", arguments => Items(arguments[0]).Except(Items(arguments[1]), SameValues).ToList());
+        catalog.Define("ARRAY_INTERSECT", "The different items that both arrays have.")
+            .Form(
+                "items ARRAY<T>, others ARRAY<T> -> ARRAY<T>", arguments => Items(arguments[0]).Intersect(Items(arguments[1]), SameValues).ToList());
+        catalog.Define("ARRAY_UNION", "The different items of both arrays.")
+            .Form("items ARRAY<T>, others ARRAY<T> -> ARRAY<T>", arguments => Items(arguments[0]).Union(Items(arguments[1]), SameValues).ToList());
         catalog.Define("ARRAY_CONCAT", "The items of one array, and those of another behind them.")
-            .Form("items ARRAY<T>, others ARRAY<T> -> ARRAY<T>", arguments => arguments[0] is null ? arguments[1] : arguments[1] is null ? arguments[0] : Items(arguments[0]).Concat(Items(arguments[1])).ToList(), takesNull: true);
+            .Form(
+                "items ARRAY<T>, others ARRAY<T> -> ARRAY<T>",
+                arguments => arguments[0] is null ? arguments[1]
+                    : arguments[1] is null ? arguments[0]
+                    : Items(arguments[0]).Concat(Items(arguments[1])).ToList(),
+                takesNull: true);
         catalog.Define("ARRAY_REMOVE", "An array without all items that are the same as a value.")
-            .Form("items ARRAY<T>, item T -> ARRAY<T>", arguments => arguments[0] is null ? null : Items(arguments[0]).Where(item => !Values.AreEqual(item, arguments[1])).ToList(), takesNull: true);
-        catalog.Define("ARRAY_MAX", "The largest item of an array; nulls are ignored.").Form("items ARRAY<T> -> T", arguments => Items(arguments[0]).OfType<object>().DefaultIfEmpty(null!).Max(Comparer<object>.Create(Values.Compare)));
-        catalog.Define("ARRAY_MIN", "The smallest item of an array; nulls are ignored.").Form("items ARRAY<T> -> T", arguments => Items(arguments[0]).OfType<object>().DefaultIfEmpty(null!).Min(Comparer<object>.Create(Values.Compare)));
+            .Form(
+                "items ARRAY<T>, item T -> ARRAY<T>",
+                arguments => arguments[0] is null ? null : Items(arguments[0]).Where(item => !Values.AreEqual(item, arguments[1])).ToList(),
+                takesNull: true);
+        catalog.Define("ARRAY_MAX", "The largest item of an array; nulls are ignored.")
+            .Form(
+                "items ARRAY<T> -> T",
+                arguments => Items(arguments[0]).OfType<object>().DefaultIfEmpty(null!).Max(Comparer<object>.Create(Values.Compare)));
+        catalog.Define("ARRAY_MIN", "The smallest item of an array; nulls are ignored.")
+            .Form(
+                "items ARRAY<T> -> T",
+                arguments => Items(arguments[0]).OfType<object>().DefaultIfEmpty(null!).Min(Comparer<object>.Create(Values.Compare)));
         catalog.Define("ARRAY_SORT", "The items of an array in ascending (ASC) or descending (DESC) order; nulls come last.")
             .Form("items ARRAY<T> -> ARRAY<T>", arguments => Sort(Items(arguments[0]), "ASC"))
             .Form("items ARRAY<T>, direction STRING -> ARRAY<T>", arguments => Sort(Items(arguments[0]), (string)arguments[1]!));
         catalog.Define("ARRAY_JOIN", "The items of an array as one text with a delimiter between them, a comma unless given.")
             .FormOfTypes("items ARRAY<T> -> STRING", types => arguments => Join(arguments[0], types[0], ","))
-            .FormOfTypes("items ARRAY<T>, delimiter STRING -> STRING", types => arguments => Join(arguments[0], types[0], (string?)arguments[1] ?? ""), takesNull: true);
-        catalog.Define("SLICE", "The items of an array from one position to another, both included and counted from 1. Null stands for the first or last; null is the result where the array is shorter.")
-            .Form("items ARRAY<T>, from INTEGER, to INTEGER -> ARRAY<T>", arguments => arguments[0] is null ? null : Slice(Items(arguments[0]), (int?)arguments[1], (int?)arguments[2]), takesNull: true);
-        catalog.Define("AS_VALUE", "The same value. It copies a key column into the value of a record.").Form("key T -> T", arguments => arguments[0]);
+            .FormOfTypes(
+                "items ARRAY<T>, delimiter STRING -> STRING",
+                types => arguments => Join(arguments[0], types[0], (string?)arguments[1] ?? ""),
+                takesNull: true);
+        catalog.Define(
+            "SLICE",
+            "The items of an array from one position to another, both included and counted from 1. Null stands for the first or last; "
+                + "null is the result where the array is shorter.")
+            .Form(
+                "items ARRAY<T>, from INTEGER, to INTEGER -> ARRAY<T>",
+                arguments => arguments[0] is null ? null : Slice(Items(arguments[0]), (int?)arguments[1], (int?)arguments[2]),
+                takesNull: true);
+        catalog.Define("AS_VALUE", "The same value. It copies a key column into the value of a record.")
+            .Form("key T -> T", arguments => arguments[0]);
         catalog.Define("TRANSFORM", "Each item of an array, or each key and value of a map, as functions change it.", category: "LAMBDA")
             .Form("items ARRAY<T>, change (T) => U -> ARRAY<U>", arguments => Items(arguments[0]).ConvertAll(item => Call(arguments[1], item)))
-            .Form("map MAP<K, V>, key (K, V) => T, value (K, V) => U -> MAP<T, U>", arguments => MapFunctions.Transform(MapFunctions.Map(arguments[0]), arguments[1], arguments[2]));
+            .Form(
+                "map MAP<K, V>, key (K, V) => T, value (K, V) => U -> MAP<T, U>",
+                arguments => MapFunctions.Transform(MapFunctions.Map(arguments[0]), arguments[1], arguments[2]));
         catalog.Define("FILTER", "The items of an array, or the entries of a map, for which a function gives true.", category: "LAMBDA")
-            .Form("items ARRAY<T>, condition (T) => BOOLEAN -> ARRAY<T>", arguments => Items(arguments[0]).FindAll(item => Call(arguments[1], item) is true))
-            .Form("map MAP<K, V>, condition (K, V) => BOOLEAN -> MAP<K, V>", arguments => MapFunctions.Map(arguments[0]).Where(entry => Call(arguments[1], entry.Key, entry.Value) is true).ToDictionary());
-        catalog.Define("REDUCE", "Goes through an array or a map with a function that gets what it gave last, and an item or a key and value.", category: "LAMBDA")
-            .Form("items ARRAY<T>, start S, next (S, T) => S -> S", arguments => arguments[0] is null || arguments[1] is null ? arguments[1] : Items(arguments[0]).Aggregate(arguments[1], (state, item) => Call(arguments[2], state, item)), takesNull: true)
-            .Form("map MAP<K, V>, start S, next (S, K, V) => S -> S", arguments => arguments[0] is null || arguments[1] is null ? arguments[1] : MapFunctions.InOrder(arguments[0]).Aggregate(arguments[1], (state, entry) => Call(arguments[2], state, entry.Key, entry.Value)), takesNull: true);
+            .Form(
+                "items ARRAY<T>, condition (T) => BOOLEAN -> ARRAY<T>",
+                arguments => Items(arguments[0]).FindAll(item => Call(arguments[1], item) is true))
+            .Form(
+                "map MAP<K, V>, condition (K, V) => BOOLEAN -> MAP<K, V>",
+                arguments => MapFunctions.Map(arguments[0]).Where(entry => Call(arguments[1], entry.Key, entry.Value) is true).ToDictionary());
+        catalog.Define(
+            "REDUCE",
+            "Goes through an array or a map with a function that gets what it gave last, and an item or a key and value.",
+            category: "LAMBDA")
+            .Form(
+                "items ARRAY<T>, start S, next (S, T) => S -> S",
+                arguments => arguments[0] is null || arguments[1] is null
+                    ? arguments[1]
+                    : Items(arguments[0]).Aggregate(arguments[1], (state, item) => Call(arguments[2], state, item)),
+                takesNull: true)
+            .Form(
+                "map MAP<K, V>, start S, next (S, K, V) => S -> S",
+                arguments => arguments[0] is null || arguments[1] is null
+                    ? arguments[1]
+                    : MapFunctions.InOrder(arguments[0]).Aggregate(arguments[1], (state, entry) => Call(arguments[2], state, entry.Key, entry.Value)),
+                takesNull: true);
     }
 
     public static List<object?> Items(object? value) => value as List<object?> ?? [.. ((IList)value!).Cast<object?>()];
 
-    /// <summary>Calls a function that was given to another.</summary>
+    /// <summary>Calls a lambda.</summary>
     public static object? Call(object? function, params object?[] arguments) => ((Func<object?[], object?>)function!)(arguments);
 
     private static string? Join(object? items, SqlType? type, string delimiter)
     {
         var item = (type as ArrayType)?.Item ?? SqlType.String;
         return items is null ? null
-            : item.IsNumber || item == SqlType.String || item == SqlType.Boolean ? string.Join(delimiter, Items(items).Select(one => one is null ? "null" : Values.TextOf(one, item)))
+            : item.IsNumber || item == SqlType.String || item == SqlType.Boolean
+                ? string.Join(delimiter, Items(items).Select(one => one is null ? "null" : Values.TextOf(one, item)))
             : throw new ArgumentException($"ARRAY_JOIN takes texts, numbers and Booleans, and not {item}.");
     }
 

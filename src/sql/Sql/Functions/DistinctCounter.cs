@@ -5,8 +5,8 @@ using System.Text;
 namespace Milena.Sql.Functions;
 
 /// <summary>
-/// Counts different texts within 16 KB. It keeps the hashes of the first 2,047, and counts those exactly; then it becomes a HyperLogLog,
-/// which keeps for each of 16,384 groups of hashes the longest run of zeros that was seen.
+/// Counts distinct strings in 16 KB. Up to 2,047 strings, it keeps their hashes and counts exactly. Then it becomes a HyperLogLog, which keeps the
+/// longest run of zeros seen in each of 16,384 groups of hashes.
 /// </summary>
 internal static class DistinctCounter
 {
@@ -14,10 +14,10 @@ internal static class DistinctCounter
     private const int Groups = 1 << GroupBits;
     private const int HashSize = sizeof(ulong);
 
-    /// <param name="state">Never changed.</param>
+    /// <param name="state">Not modified.</param>
     public static byte[] Add(byte[] state, string text) => Add(state, HashOf(text));
 
-    /// <summary>Counts what either has seen.</summary>
+    /// <summary>The state for the union of both sets.</summary>
     public static byte[] Merge(byte[] one, byte[] other)
     {
         if (one.Length == Groups && other.Length == Groups)
@@ -43,7 +43,7 @@ internal static class DistinctCounter
 
         var estimate = 0.7213 / (1 + (1.079 / Groups)) * Groups * Groups / state.Sum(run => Math.Pow(2, -run));
         var empty = state.Count(run => run == 0);
-        // Few values are better counted by the groups that have none.
+        // For small counts, the number of empty groups gives a better estimate (linear counting).
         return (long)Math.Round(estimate <= 2.5 * Groups && empty > 0 ? Groups * Math.Log((double)Groups / empty) : estimate);
     }
 
@@ -87,7 +87,8 @@ internal static class DistinctCounter
 
     private static bool Note(byte[] groups, ulong hash)
     {
-        var (group, run) = ((int)(hash >> (64 - GroupBits)), (byte)(BitOperations.LeadingZeroCount((hash << GroupBits) | (1UL << (GroupBits - 1))) + 1));
+        var (group, run) =
+            ((int)(hash >> (64 - GroupBits)), (byte)(BitOperations.LeadingZeroCount((hash << GroupBits) | (1UL << (GroupBits - 1))) + 1));
         if (groups[group] >= run)
         {
             return false;
@@ -97,7 +98,7 @@ internal static class DistinctCounter
         return true;
     }
 
-    /// <summary>The same on every machine, as it is kept: FNV-1a, with its bits mixed once more.</summary>
+    /// <summary>FNV-1a with an extra mixing step. The hash must be the same on every machine, because it is stored in the state.</summary>
     private static ulong HashOf(string text)
     {
         var hash = 14695981039346656037UL;

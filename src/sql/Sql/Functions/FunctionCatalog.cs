@@ -11,11 +11,11 @@ internal enum FunctionKind
     Table,
 }
 
-/// <summary>One form of a function.</summary>
-/// <param name="Call">Gets the arguments and the type of the result.</param>
-/// <param name="TakesNull">Whether it is called with null too. Others then give null.</param>
-/// <param name="Prepare">Makes the call for arguments of certain types; null where the call does not depend on them.</param>
-/// <param name="ResultOf">Finds the type of the result where the signature cannot say it, and else gives null.</param>
+/// <summary>One overload of a function.</summary>
+/// <param name="Call">Receives the arguments and the result type.</param>
+/// <param name="TakesNull">Whether the function is called with null arguments. If not, a null argument makes the result null.</param>
+/// <param name="Prepare">Creates the implementation for given argument types; null if it does not depend on them.</param>
+/// <param name="ResultOf">Computes the result type if the signature cannot express it; returns null to use the signature's.</param>
 internal sealed record Function(
     string Name,
     Signature Signature,
@@ -26,13 +26,14 @@ internal sealed record Function(
 
 /// <summary>What users read about a function.</summary>
 /// <param name="Category">One of ksqlDB's, such as MATHEMATICAL.</param>
-internal sealed record FunctionDescription(string Name, FunctionKind Kind, string Category, string Text, IReadOnlyList<Signature> Forms, FunctionOrigin Origin);
+internal sealed record FunctionDescription(
+    string Name, FunctionKind Kind, string Category, string Text, IReadOnlyList<Signature> Forms, FunctionOrigin Origin);
 
 /// <summary>Where a function comes from.</summary>
-/// <param name="Path">Of the assembly.</param>
+/// <param name="Path">The path of the assembly.</param>
 internal sealed record FunctionOrigin(string Author, string Version, string Path)
 {
-    /// <summary>Of the functions that SQL has by itself.</summary>
+    /// <summary>The origin of built-in functions.</summary>
     public static FunctionOrigin Internal { get; } = new("", "", "internal");
 }
 
@@ -43,28 +44,36 @@ internal sealed class FunctionCatalog
     private readonly IReadOnlyDictionary<string, AggregateDefinition> _aggregates;
     private string _category = "";
 
-    private FunctionCatalog(Dictionary<string, Definition> byName, IReadOnlyDictionary<string, AggregateDefinition> aggregates) => (_byName, _aggregates) = (byName, aggregates);
+    private FunctionCatalog(Dictionary<string, Definition> byName, IReadOnlyDictionary<string, AggregateDefinition> aggregates) =>
+        (_byName, _aggregates) = (byName, aggregates);
 
     public static FunctionCatalog Standard { get; } = Create();
 
     /// <summary>Settings such as <c>ksql.functions.collect_list.limit</c>.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; private init; } = new Dictionary<string, string>();
 
-    /// <summary>All functions in the order of their names, with those that add up rows.</summary>
+    /// <summary>All functions, including aggregate functions, ordered by name.</summary>
     public IEnumerable<FunctionDescription> Descriptions =>
-        _byName.Values.Select(one => new FunctionDescription(one.Name, one.Kind, one.Category, one.Description, [.. one.Forms.Select(form => form.Signature)], one.Origin))
-            .Concat(_aggregates.Values.Select(one => new FunctionDescription(one.Name, FunctionKind.Aggregate, one.Category, one.Description, [.. one.Forms.Select(form => form.Signature)], one.Origin)))
+        _byName.Values.Select(one =>
+            new FunctionDescription(one.Name, one.Kind, one.Category, one.Description, [.. one.Forms.Select(form => form.Signature)], one.Origin))
+            .Concat(
+                _aggregates.Values.Select(one =>
+                    new FunctionDescription(
+                        one.Name, FunctionKind.Aggregate, one.Category, one.Description, [.. one.Forms.Select(form => form.Signature)], one.Origin)))
             .OrderBy(one => one.Name, StringComparer.Ordinal);
 
     public FunctionCatalog With(IReadOnlyDictionary<string, string> settings) => new(_byName, _aggregates) { Settings = settings };
 
-    /// <summary>These functions and others, whose names are new.</summary>
+    /// <summary>A catalog with additional functions. Their names must be new.</summary>
     public FunctionCatalog With(IEnumerable<Definition> functions, IEnumerable<AggregateDefinition> aggregates) =>
-        new(_byName.Values.Concat(functions).ToDictionary(one => one.Name), _aggregates.Values.Concat(aggregates).ToDictionary(one => one.Name)) { Settings = Settings };
+        new(_byName.Values.Concat(functions).ToDictionary(one => one.Name), _aggregates.Values.Concat(aggregates).ToDictionary(one => one.Name))
+        {
+            Settings = Settings
+        };
 
-    /// <summary>Starts a function; its forms follow.</summary>
+    /// <summary>Defines a function. Add its overloads to the result.</summary>
     /// <param name="description">For users, in one or two sentences.</param>
-    /// <param name="category">Null for that of the functions around it.</param>
+    /// <param name="category">Null for the category that is currently being added.</param>
     public Definition Define(string name, string description, FunctionKind kind = FunctionKind.Scalar, string? category = null) =>
         _byName[name] = new Definition(name, description, kind, category ?? _category);
 
@@ -77,24 +86,32 @@ internal sealed class FunctionCatalog
     /// <summary>Whether an expression is the call of an aggregate function.</summary>
     public bool IsAggregate(Expression expression) => expression is Call call && HasAggregate(call.Name);
 
-    /// <summary>The aggregate function that a call means.</summary>
-    /// <param name="arguments">Those of the call, compiled.</param>
-    /// <exception cref="SqlException">It does not take these.</exception>
+    /// <summary>Resolves the call of an aggregate function.</summary>
+    /// <param name="arguments">The compiled arguments of the call.</param>
+    /// <exception cref="SqlException">No overload accepts these arguments.</exception>
     public Aggregate FindAggregate(Call call, Compiled[] arguments) =>
-        _aggregates[call.Name].Call([.. arguments.Select(argument => argument.Type ?? SqlType.String)], [.. call.Arguments.Select(argument => (argument as Literal)?.Value)], Settings);
+        _aggregates[call.Name].Call(
+            [.. arguments.Select(argument => argument.Type ?? SqlType.String)],
+            [.. call.Arguments.Select(argument => (argument as Literal)?.Value)],
+            Settings);
 
-    /// <summary>The form that fits the arguments best.</summary>
-    /// <exception cref="SqlException">There is no such function, or it does not take these.</exception>
-    public (Function Function, IReadOnlyList<SqlType> Parameters, SqlType Result) Find(string name, IReadOnlyList<SqlType?> arguments, FunctionKind kind = FunctionKind.Scalar)
+    /// <summary>Finds the overload that fits the arguments best.</summary>
+    /// <exception cref="SqlException">There is no such function, or no overload accepts these arguments.</exception>
+    public (Function Function, IReadOnlyList<SqlType> Parameters, SqlType Result) Find(
+        string name, IReadOnlyList<SqlType?> arguments, FunctionKind kind = FunctionKind.Scalar)
     {
         if (!_byName.TryGetValue(name, out var definition))
         {
-            throw new SqlException(HasAggregate(name) ? $"The aggregate function {name} cannot stand here." : $"Can't find any functions with the name '{name}'.{Suggest(name)}");
+            throw new SqlException(
+                HasAggregate(name)
+                    ? $"The aggregate function {name} cannot stand here."
+                    : $"Can't find any functions with the name '{name}'.{Suggest(name)}");
         }
 
         if (definition.Kind != kind)
         {
-            throw new SqlException($"The table function {name} can only stand in the SELECT of a query on a stream, and not within another table function.");
+            throw new SqlException(
+                $"The table function {name} can only stand in the SELECT of a query on a stream, and not within another table function.");
         }
 
         var (best, bestBound, distance) = (default(Function), default(Dictionary<string, SqlType>), int.MaxValue);
@@ -122,9 +139,10 @@ internal sealed class FunctionCatalog
         return (best, parameters, result);
     }
 
-    /// <summary>Says which arguments a function takes in place of these.</summary>
+    /// <summary>The error for arguments that match no overload. It lists the valid signatures.</summary>
     public static SqlException Refusal(string name, IEnumerable<SqlType?> arguments, IEnumerable<Signature> forms) => new(
-        $"Function '{name}' does not accept parameters ({string.Join(", ", arguments.Select(type => type?.ToString() ?? "NULL"))}). Valid alternatives are: {string.Join("; ", forms.Select(form => form.TextOf(name)))}");
+        $"Function '{name}' does not accept parameters ({string.Join(", ", arguments.Select(type => type?.ToString() ?? "NULL"))}). "
+            + $"Valid alternatives are: {string.Join("; ", forms.Select(form => form.TextOf(name)))}");
 
     private static FunctionCatalog Create()
     {
@@ -150,9 +168,13 @@ internal sealed class FunctionCatalog
     }
 
     private string Suggest(string name) =>
-        _byName.Keys.FirstOrDefault(known => known.Length > 2 && (known.StartsWith(name, StringComparison.Ordinal) || name.StartsWith(known, StringComparison.Ordinal))) is { } similar ? $" Did you mean {similar}?" : "";
+        _byName.Keys.FirstOrDefault(known =>
+                known.Length > 2
+                    && (known.StartsWith(name, StringComparison.Ordinal) || name.StartsWith(known, StringComparison.Ordinal))) is { } similar
+            ? $" Did you mean {similar}?"
+            : "";
 
-    /// <summary>A function with all its forms.</summary>
+    /// <summary>A function with all its overloads.</summary>
     internal sealed class Definition(string name, string description, FunctionKind kind, string category)
     {
         private readonly List<Function> _forms = [];
@@ -169,28 +191,34 @@ internal sealed class FunctionCatalog
 
         public IReadOnlyList<Function> Forms => _forms;
 
-        /// <param name="signature">What it takes and gives.</param>
-        public Definition Form(string signature, Func<object?[], object?> call, bool takesNull = false, Func<IReadOnlyList<SqlType?>, SqlType?>? resultOf = null) =>
+        /// <param name="signature">The parameter and result types.</param>
+        public Definition Form(
+            string signature, Func<object?[], object?> call, bool takesNull = false, Func<IReadOnlyList<SqlType?>, SqlType?>? resultOf = null) =>
             FormOfResult(signature, (arguments, _) => call(arguments), takesNull, resultOf);
 
-        /// <param name="call">Gets the type of the result too.</param>
-        public Definition FormOfResult(string signature, Func<object?[], SqlType, object?> call, bool takesNull = false, Func<IReadOnlyList<SqlType?>, SqlType?>? resultOf = null)
+        /// <param name="call">Also receives the result type.</param>
+        public Definition FormOfResult(
+            string signature,
+            Func<object?[], SqlType, object?> call,
+            bool takesNull = false,
+            Func<IReadOnlyList<SqlType?>, SqlType?>? resultOf = null)
         {
             _forms.Add(new Function(name, Signature.Parse(signature), call, takesNull, ResultOf: resultOf));
             return this;
         }
 
-        /// <param name="call">Gets the type of the result too.</param>
+        /// <param name="call">Also receives the result type.</param>
         public Definition Form(Signature signature, Func<object?[], SqlType, object?> call, bool takesNull)
         {
             _forms.Add(new Function(name, signature, call, takesNull));
             return this;
         }
 
-        /// <param name="prepare">Makes the call for arguments of certain types.</param>
+        /// <param name="prepare">Creates the implementation for given argument types.</param>
         public Definition FormOfTypes(string signature, Func<IReadOnlyList<SqlType?>, Func<object?[], object?>> prepare, bool takesNull = false)
         {
-            _forms.Add(new Function(name, Signature.Parse(signature), (_, _) => throw new InvalidOperationException($"{name} is not prepared."), takesNull, prepare));
+            _forms.Add(new Function(
+                name, Signature.Parse(signature), (_, _) => throw new InvalidOperationException($"{name} is not prepared."), takesNull, prepare));
             return this;
         }
     }

@@ -4,17 +4,17 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Writes a regular expression of Java as .NET reads it. Groups become numbers, as .NET counts those with names last.</summary>
+/// <summary>Translates a Java regular expression to .NET's syntax. All groups get explicit numbers, because .NET numbers named groups last.</summary>
 /// <remarks>
-/// Both agree in most, and what they agree in stays as it is. Here are Java's classes of ASCII characters (<c>\w</c>, <c>\p{Alpha}</c>), classes within classes and their
-/// intersections (<c>[a-z&amp;&amp;[^bc]]</c>), quantifiers that give nothing back (<c>a*+</c>), and texts that are taken as they are (<c>\Q...\E</c>).
+/// Most of the syntax is the same, and is copied unchanged. These are translated: Java's ASCII classes (<c>\w</c>, <c>\p{Alpha}</c>), nested classes
+/// and intersections (<c>[a-z&amp;&amp;[^bc]]</c>), possessive quantifiers (<c>a*+</c>), and quoted text (<c>\Q...\E</c>).
 /// </remarks>
 internal sealed class JavaPatternReader
 {
-    /// <summary>Classes take room on the stack.</summary>
+    /// <summary>Nested classes use stack space.</summary>
     private const int MaxDepth = 100;
 
-    /// <summary>First and last characters of ranges.</summary>
+    /// <summary>Each class as a list of ranges: pairs of a first and a last character.</summary>
     private static readonly Dictionary<string, string> Classes = new()
     {
         ["d"] = "09",
@@ -66,8 +66,8 @@ internal sealed class JavaPatternReader
 
     private JavaPatternReader(string pattern) => _pattern = pattern;
 
-    /// <returns>The pattern for .NET, and the names of its groups by their numbers; without a name they are empty.</returns>
-    /// <exception cref="FormatException">It is no pattern.</exception>
+    /// <returns>The .NET pattern, and the names of its groups by number. Unnamed groups have an empty name.</returns>
+    /// <exception cref="FormatException">The pattern is invalid.</exception>
     public static (string Pattern, IReadOnlyList<string> Groups) Read(string pattern)
     {
         var reader = new JavaPatternReader(pattern);
@@ -78,7 +78,7 @@ internal sealed class JavaPatternReader
 
     private static string Escaped(char character) => string.Create(CultureInfo.InvariantCulture, $"\\u{(int)character:X4}");
 
-    /// <summary>What lies between the ranges.</summary>
+    /// <summary>The complement of the ranges.</summary>
     private static string Others(string ranges)
     {
         var (others, next) = (new StringBuilder(), 0);
@@ -150,14 +150,17 @@ internal sealed class JavaPatternReader
         return quoted;
     }
 
-    /// <summary>The beginning of a group, without the flags that .NET does not have: it is always so.</summary>
+    /// <summary>
+    /// Translates the start of a group. It drops the flags u, U and d, which .NET lacks because it always behaves as if they were set.
+    /// </summary>
     private string Group()
     {
         _at++;
         if (!IsNext("?") || (IsNext("?<") && !IsNext("?<=") && !IsNext("?<!")))
         {
             var name = IsNext("?") ? Until('>')[2..] : "";
-            _names.Add(name.Length > 0 && _names.Contains(name) ? throw new FormatException($"The pattern {_pattern} has the group {name} twice.") : name);
+            _names.Add(
+                name.Length > 0 && _names.Contains(name) ? throw new FormatException($"The pattern {_pattern} has the group {name} twice.") : name);
             return $"(?<{_names.Count - 1}>";
         }
 
@@ -172,14 +175,15 @@ internal sealed class JavaPatternReader
         return $"(?{string.Concat(flags.Where(flag => flag is not ('u' or 'U' or 'd')))}";
     }
 
-    /// <param name="atom">Where the result has what is repeated.</param>
+    /// <param name="atom">The position in the result where the repeated element starts.</param>
     private void Quantify(int atom)
     {
         if (_pattern[_at] != '{')
         {
             _result.Append(_pattern[_at++]);
         }
-        else if (Braces() is var count && count.Length > 0 && char.IsAsciiDigit(count[0]) && count.All(character => char.IsAsciiDigit(character) || character == ','))
+        else if (Braces() is var count && count.Length > 0 && char.IsAsciiDigit(count[0])
+            && count.All(character => char.IsAsciiDigit(character) || character == ','))
         {
             _result.Append('{').Append(count).Append('}');
         }
@@ -220,15 +224,19 @@ internal sealed class JavaPatternReader
             case 'E':
                 return "";
             case 'k' when !isInClass && IsNext("<"):
-                return _names.IndexOf(Until('>')[1..]) is > 0 and var named ? $@"\k<{named}>" : throw new FormatException($"The pattern {_pattern} refers to a group that is not there.");
+                return _names.IndexOf(Until('>')[1..]) is > 0 and var named
+                    ? $@"\k<{named}>"
+                    : throw new FormatException($"The pattern {_pattern} refers to a group that is not there.");
             case >= '1' and <= '9' when !isInClass:
                 return $@"\k<{letter}>";
             case 'x' when IsNext("{"):
-                return string.Concat(char.ConvertFromUtf32(int.Parse(Braces(), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)).Select(Escaped));
+                return string.Concat(
+                    char.ConvertFromUtf32(int.Parse(Braces(), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)).Select(Escaped));
             case 'p' or 'P':
                 var name = IsNext("{") ? Braces() : _at < _pattern.Length ? _pattern[_at++].ToString() : "";
                 return Known(name, letter == 'P', isInClass)
-                    ?? $"\\{letter}{{{Categories.GetValueOrDefault(name) ?? (name.Length is 3 or 4 && name.StartsWith("Is", StringComparison.Ordinal) ? name[2..] : name)}}}";
+                    ?? $"\\{letter}{{{Categories.GetValueOrDefault(name)
+                        ?? (name.Length is 3 or 4 && name.StartsWith("Is", StringComparison.Ordinal) ? name[2..] : name)}}}";
             case 'u' or 'x' or 'c':
                 var code = _pattern.Substring(_at, Math.Min(letter == 'u' ? 4 : letter == 'x' ? 2 : 1, _pattern.Length - _at));
                 _at += code.Length;
@@ -240,7 +248,7 @@ internal sealed class JavaPatternReader
 
     private string Braces() => Until('}')[1..];
 
-    /// <summary>What stands before a sign, which is passed over.</summary>
+    /// <summary>Returns the text up to a character, and skips that character.</summary>
     private string Until(char sign)
     {
         var end = _pattern.IndexOf(sign, _at);
@@ -250,9 +258,11 @@ internal sealed class JavaPatternReader
     }
 
     private static string? Known(string name, bool isNegated, bool isInClass) =>
-        !Classes.TryGetValue(name, out var ranges) ? null : isInClass ? Ranges(isNegated ? Others(ranges) : ranges) : $"[{(isNegated ? "^" : "")}{Ranges(ranges)}]";
+        !Classes.TryGetValue(name, out var ranges) ? null
+            : isInClass ? Ranges(isNegated ? Others(ranges) : ranges)
+            : $"[{(isNegated ? "^" : "")}{Ranges(ranges)}]";
 
-    /// <summary>A class becomes what takes one character: where it holds others, one that looks ahead with them.</summary>
+    /// <summary>Translates a character class to an expression that matches one character. Intersections become lookaheads.</summary>
     private string Class()
     {
         if (++_depth > MaxDepth)
@@ -276,7 +286,7 @@ internal sealed class JavaPatternReader
             : $"(?:{(isNegated ? "(?!" : "")}{string.Concat(parts.Skip(1).Select(part => $"(?={part})"))}{parts[0]}{(isNegated ? ")[\\s\\S]" : "")})";
     }
 
-    /// <summary>What stands in a class up to its end, or up to the sign for an intersection.</summary>
+    /// <summary>Translates the items of a class up to its end, or up to the next intersection operator.</summary>
     private string Part()
     {
         var (items, classes) = (new StringBuilder(), new List<string>());

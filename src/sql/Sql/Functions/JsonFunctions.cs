@@ -3,7 +3,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Functions of texts that are JSON.</summary>
+/// <summary>Functions on JSON strings.</summary>
 internal static class JsonFunctions
 {
     private static readonly Cache<IReadOnlyList<string>> Paths = new(JsonTexts.PathOf);
@@ -11,13 +11,18 @@ internal static class JsonFunctions
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("EXTRACTJSONFIELD", "What is at a path such as $.items[0].name of a JSON text, as a text; null where there is nothing.")
-            .Form("json STRING, path STRING -> STRING", arguments => Extract(JsonTexts.Parse((string)arguments[0]!), Paths.Get((string)arguments[1]!)));
-        catalog.Define("IS_JSON_STRING", "Whether a text is JSON.").Form("text STRING -> BOOLEAN", arguments => arguments[0] is string text && IsJson(text), takesNull: true);
+            .Form(
+                "json STRING, path STRING -> STRING", arguments => Extract(JsonTexts.Parse((string)arguments[0]!), Paths.Get((string)arguments[1]!)));
+        catalog.Define("IS_JSON_STRING", "Whether a text is JSON.")
+            .Form("text STRING -> BOOLEAN", arguments => arguments[0] is string text && IsJson(text), takesNull: true);
         catalog.Define("JSON_ARRAY_CONTAINS", "Whether the array of a JSON text has a value of the same type.")
             .Form("json STRING, value T -> BOOLEAN", arguments => arguments[0] is string text && Contains(text, arguments[1]), takesNull: true);
         catalog.Define("JSON_ARRAY_LENGTH", "The number of items in the array of a JSON text; null where it is no array.")
-            .Form("json STRING -> INTEGER", arguments => JsonTexts.Parse((string)arguments[0]!) is { ValueKind: JsonValueKind.Array } array ? array.GetArrayLength() : null);
-        catalog.Define("JSON_CONCAT", "Joins JSON texts: objects into one object, where the last value of a name counts, and all else into one array.")
+            .Form(
+                "json STRING -> INTEGER",
+                arguments => JsonTexts.Parse((string)arguments[0]!) is { ValueKind: JsonValueKind.Array } array ? array.GetArrayLength() : null);
+        catalog.Define(
+            "JSON_CONCAT", "Joins JSON texts: objects into one object, where the last value of a name counts, and all else into one array.")
             .Form("first STRING, texts STRING... -> STRING", arguments => Concat([.. arguments.Select(text => JsonTexts.Parse((string)text!))]));
         catalog.Define("JSON_ITEMS", "The items in the array of a JSON text, each as JSON.")
             .Form("json STRING -> ARRAY<STRING>", arguments => JsonTexts.Parse((string)arguments[0]!) is { ValueKind: JsonValueKind.Array } array
@@ -27,7 +32,9 @@ internal static class JsonFunctions
             .Form("json STRING -> ARRAY<STRING>", arguments => JsonTexts.Parse((string)arguments[0]!) is { ValueKind: JsonValueKind.Object } fields
                 ? fields.EnumerateObject().Select(field => (object?)field.Name).Distinct().ToList() : null);
         catalog.Define("JSON_RECORDS", "The names and values in the object of a JSON text as a map of texts; null where it is no object.")
-            .Form("json STRING -> MAP<STRING, STRING>", arguments => JsonTexts.Parse((string)arguments[0]!) is { ValueKind: JsonValueKind.Object } fields ? Records(fields) : null);
+            .Form(
+                "json STRING -> MAP<STRING, STRING>",
+                arguments => JsonTexts.Parse((string)arguments[0]!) is { ValueKind: JsonValueKind.Object } fields ? Records(fields) : null);
         catalog.Define("TO_JSON_STRING", "Any value as JSON. Names are sorted; dates and times are texts, and bytes base64.")
             .FormOfTypes("value T -> STRING", types => arguments => JsonTexts.TextOf(arguments[0], types[0]), takesNull: true);
     }
@@ -77,13 +84,14 @@ internal static class JsonFunctions
         }
     }
 
-    /// <summary>A number with a point is no whole number.</summary>
+    /// <summary>Compares a JSON value with an SQL value. A number with a decimal point never equals an integer.</summary>
     private static bool IsSame(JsonElement json, object? value) => value switch
     {
         null => json.ValueKind == JsonValueKind.Null,
         bool flag => json.ValueKind == (flag ? JsonValueKind.True : JsonValueKind.False),
         string text => json.ValueKind == JsonValueKind.String && json.GetString() == text,
-        int or long => json.ValueKind == JsonValueKind.Number && json.TryGetInt64(out var number) && !IsFraction(json) && number == Convert.ToInt64(value, null),
+        int or long =>
+            json.ValueKind == JsonValueKind.Number && json.TryGetInt64(out var number) && !IsFraction(json) && number == Convert.ToInt64(value, null),
         double number => json.ValueKind == JsonValueKind.Number && IsFraction(json) && json.GetDouble().Equals(number),
         _ => false,
     };
@@ -99,10 +107,13 @@ internal static class JsonFunctions
 
         if (texts.Any(json => json.ValueKind != JsonValueKind.Object))
         {
-            return $"[{string.Join(',', texts.SelectMany(json => json.ValueKind == JsonValueKind.Array ? json.EnumerateArray().AsEnumerable() : [json]).Select(JsonTexts.TextOf))}]";
+            return $"[{string.Join(
+                ',',
+                texts.SelectMany(json => json.ValueKind == JsonValueKind.Array ? json.EnumerateArray().AsEnumerable() : [json])
+                    .Select(JsonTexts.TextOf))}]";
         }
 
-        // A dictionary keeps the order in which names came first.
+        // The dictionary keeps the names in the order of their first occurrence.
         var fields = new Dictionary<string, JsonElement>();
         foreach (var field in texts.SelectMany(json => json.EnumerateObject()))
         {

@@ -6,11 +6,11 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Reads JSON texts, and writes them without spaces and with as few escapes as there can be.</summary>
+/// <summary>Parses JSON, and writes it without spaces and with as few escapes as possible.</summary>
 internal static class JsonTexts
 {
-    /// <summary>The first value of a text; an undefined one where there is none.</summary>
-    /// <exception cref="FormatException">The text is no JSON.</exception>
+    /// <summary>The first JSON value in a string; an undefined element if there is none.</summary>
+    /// <exception cref="FormatException">The string is not valid JSON.</exception>
     public static JsonElement Parse(string text)
     {
         if (string.IsNullOrWhiteSpace(text))
@@ -42,7 +42,8 @@ internal static class JsonTexts
     {
         (null, _) or (_, null) => "null",
         (IList items, ArrayType array) => $"[{string.Join(',', items.Cast<object?>().Select(item => TextOf(item, array.Item)))}]",
-        (IDictionary<object, object?> map, MapType of) => Fields(map.Select(entry => (Values.TextOf(entry.Key, of.Key), TextOf(entry.Value, of.Value)))),
+        (IDictionary<object, object?> map, MapType of) =>
+            Fields(map.Select(entry => (Values.TextOf(entry.Key, of.Key), TextOf(entry.Value, of.Value)))),
         (object?[] fields, StructType of) => Fields(of.Fields.Select((field, index) => (field.Name, TextOf(fields[index], field.Type)))),
         (bool or int or long, _) when type == SqlType.Boolean || type.IsNumber => Values.TextOf(value, type),
         (decimal number, _) => number.ToString(CultureInfo.InvariantCulture),
@@ -72,7 +73,7 @@ internal static class JsonTexts
     }
 
     /// <summary>The names and indexes of a path such as <c>$.items[0]["first name"]</c>.</summary>
-    /// <exception cref="FormatException">It is no path.</exception>
+    /// <exception cref="FormatException">The path is invalid.</exception>
     public static IReadOnlyList<string> PathOf(string path)
     {
         var wrong = new FormatException($"Invalid JSON path: '{path}'. It looks like $.items[0].name.");
@@ -118,8 +119,8 @@ internal static class JsonTexts
         return names;
     }
 
-    /// <summary>Half a character may be escaped in JSON, and shows only when the text is taken.</summary>
-    /// <exception cref="InvalidOperationException">There is one.</exception>
+    /// <summary>Checks for escaped unpaired surrogates. The parser accepts them, and they fail only when the string is read.</summary>
+    /// <exception cref="InvalidOperationException">The JSON contains an unpaired surrogate.</exception>
     private static JsonElement Checked(JsonElement json)
     {
         _ = TextOf(json);

@@ -2,28 +2,32 @@ using System.Globalization;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Upper and lower case as Java has them. .NET changes each letter by itself, and keeps those that would become several.</summary>
+/// <summary>Converts case as Java does. .NET converts each letter separately, and leaves unchanged the letters that would become several.</summary>
 internal static class LetterCase
 {
-    /// <summary>Letters with what they become, from SpecialCasing.txt of Unicode.</summary>
+    /// <summary>Each word is a letter followed by its upper-case form, from Unicode's SpecialCasing.txt.</summary>
     private const string Several = """
         ßSS ŉʼN ǰJ̌ ΐΪ́ ΰΫ́ ևԵՒ ẖH̱ ẗT̈ ẘW̊ ẙY̊ ẚAʾ ὐΥ̓ ὒΥ̓̀ ὔΥ̓́ ὖΥ̓͂ ᾀἈΙ ᾁἉΙ ᾂἊΙ ᾃἋΙ ᾄἌΙ ᾅἍΙ ᾆἎΙ ᾇἏΙ ᾈἈΙ ᾉἉΙ ᾊἊΙ ᾋἋΙ ᾌἌΙ ᾍἍΙ ᾎἎΙ ᾏἏΙ ᾐἨΙ ᾑἩΙ ᾒἪΙ ᾓἫΙ ᾔἬΙ ᾕἭΙ ᾖἮΙ ᾗἯΙ
         ᾘἨΙ ᾙἩΙ ᾚἪΙ ᾛἫΙ ᾜἬΙ ᾝἭΙ ᾞἮΙ ᾟἯΙ ᾠὨΙ ᾡὩΙ ᾢὪΙ ᾣὫΙ ᾤὬΙ ᾥὭΙ ᾦὮΙ ᾧὯΙ ᾨὨΙ ᾩὩΙ ᾪὪΙ ᾫὫΙ ᾬὬΙ ᾭὭΙ ᾮὮΙ ᾯὯΙ ᾲᾺΙ ᾳΑΙ ᾴΆΙ ᾶΑ͂ ᾷΑ͂Ι ᾼΑΙ ῂῊΙ ῃΗΙ ῄΉΙ ῆΗ͂ ῇΗ͂Ι ῌΗΙ ῒΪ̀ ΐΪ́ ῖΙ͂
         ῗΪ͂ ῢΫ̀ ΰΫ́ ῤΡ̓ ῦΥ͂ ῧΫ͂ ῲῺΙ ῳΩΙ ῴΏΙ ῶΩ͂ ῷΩ͂Ι ῼΩΙ ﬀFF ﬁFI ﬂFL ﬃFFI ﬄFFL ﬅST ﬆST ﬓՄՆ ﬔՄԵ ﬕՄԻ ﬖՎՆ ﬗՄԽ ıI ſS
         """;
 
-    private static readonly Dictionary<char, string> Uppers = Several.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).ToDictionary(one => one[0], one => one[1..]);
+    private static readonly Dictionary<char, string> Uppers = Several.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+        .ToDictionary(one => one[0], one => one[1..]);
 
     private static readonly Dictionary<char, string> Lowers = new() { ['\u0130'] = "i\u0307", ['\u212A'] = "k" };
 
     public static string Upper(string text) => Replace(text, Uppers).ToUpperInvariant();
 
-    public static string Lower(string text) => Replace(text.Contains('Σ', StringComparison.Ordinal) ? WithLastSigmas(text) : text, Lowers).ToLowerInvariant();
+    public static string Lower(string text) =>
+        Replace(text.Contains('Σ', StringComparison.Ordinal) ? WithLastSigmas(text) : text, Lowers).ToLowerInvariant();
 
     private static string Replace(string text, Dictionary<char, string> letters) =>
-        System.Text.Ascii.IsValid(text) || !text.Any(letters.ContainsKey) ? text : string.Concat(text.Select(letter => letters.GetValueOrDefault(letter) ?? letter.ToString()));
+        System.Text.Ascii.IsValid(text) || !text.Any(letters.ContainsKey)
+            ? text
+            : string.Concat(text.Select(letter => letters.GetValueOrDefault(letter) ?? letter.ToString()));
 
-    /// <summary>A sigma looks different at the end of a word that has other letters.</summary>
+    /// <summary>Converts a sigma at the end of a word to the final sigma, unless it is the word's only letter.</summary>
     private static string WithLastSigmas(string text) => string.Create(text.Length, text, (result, from) =>
     {
         for (var i = 0; i < from.Length; i++)
@@ -32,14 +36,18 @@ internal static class LetterCase
         }
     });
 
-    /// <summary>Whether a letter with a case comes next, behind accents and apostrophes.</summary>
+    /// <summary>Whether the next character in this direction is a cased letter, ignoring accents and apostrophes.</summary>
     private static bool HasLetter(string text, int at, int step)
     {
         do
         {
             at += step;
         }
-        while (at >= 0 && at < text.Length && (text[at] is '\'' or '’' or '.' or ':' || char.GetUnicodeCategory(text[at]) is UnicodeCategory.NonSpacingMark or UnicodeCategory.Format or UnicodeCategory.ModifierSymbol));
-        return at >= 0 && at < text.Length && char.GetUnicodeCategory(text[at]) is UnicodeCategory.UppercaseLetter or UnicodeCategory.LowercaseLetter or UnicodeCategory.TitlecaseLetter;
+        while (at >= 0 && at < text.Length
+            && (text[at] is '\'' or '’' or '.' or ':'
+                || char.GetUnicodeCategory(text[at]) is UnicodeCategory.NonSpacingMark or UnicodeCategory.Format or UnicodeCategory.ModifierSymbol));
+        return at >= 0 && at < text.Length
+            && char.GetUnicodeCategory(text[at])
+                is UnicodeCategory.UppercaseLetter or UnicodeCategory.LowercaseLetter or UnicodeCategory.TitlecaseLetter;
     }
 }

@@ -17,10 +17,19 @@ internal static class ListAggregates
             type,
             type,
             new List<object?>(),
-            (state, row) => Items(state).Count >= limit || (isDistinct && Items(state).Exists(item => Values.AreEqual(item, row[0]))) ? state : new List<object?>([.. Items(state), row[0]]),
-            isDistinct ? null : (state, row) => Items(state).FindLastIndex(item => Values.AreEqual(item, row[0])) is >= 0 and var index ? Items(state).Where((_, at) => at != index).ToList() : state,
+            (state, row) => Items(state).Count >= limit || (isDistinct && Items(state).Exists(item => Values.AreEqual(item, row[0])))
+                ? state
+                : new List<object?>([.. Items(state), row[0]]),
+            isDistinct
+                ? null
+                : (state, row) => Items(state).FindLastIndex(item => Values.AreEqual(item, row[0])) is >= 0 and var index
+                    ? Items(state).Where((_, at) => at != index).ToList()
+                    : state,
             state => state,
-            (one, other) => Items(one).Concat(isDistinct ? Items(other).Where(item => !Items(one).Exists(known => Values.AreEqual(known, item))) : Items(other)).Take(limit).ToList());
+            (one, other) => Items(one)
+                .Concat(isDistinct ? Items(other).Where(item => !Items(one).Exists(known => Values.AreEqual(known, item))) : Items(other))
+                .Take(limit)
+                .ToList());
     }
 
     public static Aggregate CountDistinct(SqlType type) => new(
@@ -53,11 +62,12 @@ internal static class ListAggregates
 
             return changed;
         };
-        object? Merge(object? one, object? other) => ((Dictionary<object, object?>)other!).Aggregate(one, (state, entry) => Change((long)entry.Value!)(state, [entry.Key]));
+        object? Merge(object? one, object? other) =>
+            ((Dictionary<object, object?>)other!).Aggregate(one, (state, entry) => Change((long)entry.Value!)(state, [entry.Key]));
         return new Aggregate(type, type, new Dictionary<object, object?>(), Change(1), Change(-1), state => state, Merge);
     }
 
-    /// <summary>With more columns than the one that is sorted, each item is a struct of all.</summary>
+    /// <summary>TOPK. With additional columns, each item is a struct of all the columns.</summary>
     public static Aggregate Top(AggregateCall call)
     {
         if (call.Types.Count < 2)
@@ -68,7 +78,9 @@ internal static class ListAggregates
         var count = call.CountAt(call.Types.Count - 1);
         var columns = call.Types.Count - 1;
         var isStruct = columns > 1;
-        var item = isStruct ? new StructType([.. call.Types.Take(columns).Select((type, index) => (index == 0 ? "sort_col" : $"col{index - 1}", type))]) : call.Types[0];
+        var item = isStruct
+            ? new StructType([.. call.Types.Take(columns).Select((type, index) => (index == 0 ? "sort_col" : $"col{index - 1}", type))])
+            : call.Types[0];
         object Sorted(object? one) => isStruct ? ((object?[])one!)[0]! : one!;
         return Largest(item, count, Sorted, row => isStruct ? row[..columns] : row[0], isDistinct: false);
     }
@@ -86,9 +98,13 @@ internal static class ListAggregates
             list,
             list,
             new List<object?>(),
-            (state, row) => row[0] is null || (isDistinct && Items(state).Exists(one => Values.AreEqual(one, row[0]))) ? state : Best(Items(state).Append(make(row))),
+            (state, row) => row[0] is null || (isDistinct && Items(state).Exists(one => Values.AreEqual(one, row[0])))
+                ? state
+                : Best(Items(state).Append(make(row))),
             null,
             state => state,
-            (one, other) => Best(Items(one).Concat(isDistinct ? Items(other).Where(item => !Items(one).Exists(known => Values.AreEqual(known, item))) : Items(other))));
+            (one, other) => Best(
+                Items(one)
+                    .Concat(isDistinct ? Items(other).Where(item => !Items(one).Exists(known => Values.AreEqual(known, item))) : Items(other))));
     }
 }

@@ -2,17 +2,24 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Functions of maps. Where the order of entries shows, it is that of a Java HashMap, which queries written for ksqlDB have seen so far.</summary>
+/// <summary>Map functions. Where the order of entries is visible, it is the order of a Java HashMap, as queries written for ksqlDB expect.</summary>
 internal static class MapFunctions
 {
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("AS_MAP", "A map of an array with keys and one with values. Keys without a value have null.")
-            .Form("keys ARRAY<STRING>, values ARRAY<T> -> MAP<STRING, T>", arguments => OfArrays(CollectionFunctions.Items(arguments[0]), CollectionFunctions.Items(arguments[1])));
-        catalog.Define("MAP_KEYS", "The keys of a map.").Form("map MAP<K, V> -> ARRAY<K>", arguments => InOrder(arguments[0]).Select(entry => (object?)entry.Key).ToList());
-        catalog.Define("MAP_VALUES", "The values of a map, in the order of MAP_KEYS.").Form("map MAP<K, V> -> ARRAY<V>", arguments => InOrder(arguments[0]).Select(entry => entry.Value).ToList());
+            .Form(
+                "keys ARRAY<STRING>, values ARRAY<T> -> MAP<STRING, T>",
+                arguments => OfArrays(CollectionFunctions.Items(arguments[0]), CollectionFunctions.Items(arguments[1])));
+        catalog.Define("MAP_KEYS", "The keys of a map.")
+            .Form("map MAP<K, V> -> ARRAY<K>", arguments => InOrder(arguments[0]).Select(entry => (object?)entry.Key).ToList());
+        catalog.Define("MAP_VALUES", "The values of a map, in the order of MAP_KEYS.")
+            .Form("map MAP<K, V> -> ARRAY<V>", arguments => InOrder(arguments[0]).Select(entry => entry.Value).ToList());
         catalog.Define("MAP_UNION", "The entries of two maps; where both have a key, the value of the second.")
-            .Form("map MAP<K, V>, others MAP<K, V> -> MAP<K, V>", arguments => Union([.. arguments.OfType<Dictionary<object, object?>>()]), takesNull: true);
+            .Form(
+                "map MAP<K, V>, others MAP<K, V> -> MAP<K, V>",
+                arguments => Union([.. arguments.OfType<Dictionary<object, object?>>()]),
+                takesNull: true);
         catalog.Define("ENTRIES", "The entries of a map as structs with the key K and the value V, sorted by key if wanted.")
             .Form("map MAP<STRING, V>, is_sorted BOOLEAN -> ARRAY<STRUCT<K STRING, V V>>", arguments => Entries(arguments[0], (bool)arguments[1]!));
     }
@@ -34,7 +41,7 @@ internal static class MapFunctions
         return result;
     }
 
-    /// <summary>By the bucket in which a HashMap of that size keeps each key.</summary>
+    /// <summary>Orders the entries by the bucket that each key has in a Java HashMap of this size.</summary>
     public static IEnumerable<KeyValuePair<object, object?>> InOrder(object? map)
     {
         var entries = Map(map);
@@ -47,7 +54,7 @@ internal static class MapFunctions
         return entries.OrderBy(entry => HashOf(entry.Key) is var hash ? (hash ^ (int)((uint)hash >> 16)) & (buckets - 1) : 0);
     }
 
-    /// <summary>As hashCode of Java has it.</summary>
+    /// <summary>Java's hashCode.</summary>
     private static int HashOf(object key) => key switch
     {
         string text => text.Aggregate(0, (hash, character) => unchecked((hash * 31) + character)),
@@ -86,5 +93,6 @@ internal static class MapFunctions
     }
 
     private static List<object?> Entries(object? map, bool isSorted) =>
-        [.. (isSorted ? Map(map).OrderBy(entry => (string)entry.Key, StringComparer.Ordinal) : InOrder(map)).Select(entry => new[] { entry.Key, entry.Value })];
+        [.. (isSorted ? Map(map).OrderBy(entry => (string)entry.Key, StringComparer.Ordinal) : InOrder(map))
+            .Select(entry => new[] { entry.Key, entry.Value })];
 }

@@ -3,28 +3,34 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Aggregate functions that calculate.</summary>
+/// <summary>Arithmetic aggregate functions.</summary>
 internal static class NumberAggregates
 {
     public static Aggregate Count() => new(
-        SqlType.Bigint, SqlType.Bigint, 0L, (state, row) => row is [null] ? state : (long)state! + 1, (state, row) => row is [null] ? state : (long)state! - 1, state => state, (one, other) => (long)one! + (long)other!);
+        SqlType.Bigint, SqlType.Bigint, 0L, (state, row) => row is [null] ? state : (long)state! + 1,
+        (state, row) => row is [null] ? state : (long)state! - 1, state => state, (one, other) => (long)one! + (long)other!);
 
-    /// <summary>Whole numbers go on with the smallest one behind the largest. A decimal that does not fit stops the query.</summary>
+    /// <summary>SUM. Integers wrap around on overflow. A decimal overflow fails the query.</summary>
     public static Aggregate Sum(SqlType type) => new(
-        type, type, Zero(type), (state, row) => row[0] is null ? state : Plus(state!, row[0]!, 1, type), (state, row) => row[0] is null ? state : Plus(state!, row[0]!, -1, type), state => state, (one, other) => Plus(one!, other!, 1, type));
+        type, type, Zero(type), (state, row) => row[0] is null ? state : Plus(state!, row[0]!, 1, type),
+        (state, row) => row[0] is null ? state : Plus(state!, row[0]!, -1, type), state => state, (one, other) => Plus(one!, other!, 1, type));
 
     public static Aggregate SumOfLists(ArrayType type)
     {
-        Func<object?, object?[], object?> Change(int sign) => (state, row) => row[0] is null ? state : CollectionFunctions.Items(row[0]).OfType<object>().Aggregate(state!, (sum, item) => Plus(sum, item, sign, type.Item));
-        return new Aggregate(type.Item, type.Item, Zero(type.Item), Change(1), Change(-1), state => state, (one, other) => Plus(one!, other!, 1, type.Item));
+        Func<object?, object?[], object?> Change(int sign) => (state, row) => row[0] is null
+            ? state
+            : CollectionFunctions.Items(row[0]).OfType<object>().Aggregate(state!, (sum, item) => Plus(sum, item, sign, type.Item));
+        return new Aggregate(
+            type.Item, type.Item, Zero(type.Item), Change(1), Change(-1), state => state, (one, other) => Plus(one!, other!, 1, type.Item));
     }
 
     public static Aggregate Average(SqlType type)
     {
-        // Sums of whole numbers stay exact.
+        // Sum integers as BIGINT, so that the sum stays exact.
         var sum = type == SqlType.Integer || type == SqlType.Bigint ? SqlType.Bigint : SqlType.Double;
         var convert = Casts.Find(type, sum)!;
-        Func<object?, object?[], object?> Change(int sign) => (state, row) => row[0] is null ? state : new[] { Plus(Field(state, 0), convert(row[0]!)!, sign, sum), (long)Field(state, 1) + sign };
+        Func<object?, object?[], object?> Change(int sign) =>
+            (state, row) => row[0] is null ? state : new[] { Plus(Field(state, 0), convert(row[0]!)!, sign, sum), (long)Field(state, 1) + sign };
         return new Aggregate(
             new StructType([("SUM", sum), ("COUNT", SqlType.Bigint)]),
             SqlType.Double,
@@ -35,8 +41,10 @@ internal static class NumberAggregates
             (one, other) => new[] { Plus(Field(one, 0), Field(other, 0), 1, sum), (long)Field(one, 1) + (long)Field(other, 1) });
     }
 
-    /// <summary>Keeps the sum of squared distances from the average with each row, which stays exact where squares of large numbers would not.</summary>
-    /// <param name="finish">Gets the variance.</param>
+    /// <summary>
+    /// Updates the sum of squared deviations from the mean with each row. Unlike a plain sum of squares, this stays accurate for large numbers.
+    /// </summary>
+    /// <param name="finish">Computes the result from the variance.</param>
     public static Aggregate Deviation(Func<double, double> finish)
     {
         static double Distance(object? state, double value, long count) => Math.Pow((value * count) - ((double)Field(state, 0) + value), 2);
@@ -52,7 +60,12 @@ internal static class NumberAggregates
                 }
 
                 var (value, count) = (ToDouble(row[0]!), (long)Field(state, 1) + 1);
-                return new object[] { (double)Field(state, 0) + value, count, (double)Field(state, 2) + (count > 1 ? Distance(state, value, count) / ((double)count * (count - 1)) : 0) };
+                return new object[]
+                {
+                    (double)Field(state, 0) + value,
+                    count,
+                    (double)Field(state, 2) + (count > 1 ? Distance(state, value, count) / ((double)count * (count - 1)) : 0)
+                };
             },
             (state, row) =>
             {
@@ -84,7 +97,15 @@ internal static class NumberAggregates
             return (object?[])[.. sums, (long)Field(state, 5) + sign];
         };
         return new Aggregate(
-            new StructType([("X_SUM", SqlType.Double), ("Y_SUM", SqlType.Double), ("X_SQUARED_SUM", SqlType.Double), ("Y_SQUARED_SUM", SqlType.Double), ("XY_SUM", SqlType.Double), ("COUNT", SqlType.Bigint)]),
+            new StructType(
+                [
+                    ("X_SUM", SqlType.Double),
+                    ("Y_SUM", SqlType.Double),
+                    ("X_SQUARED_SUM", SqlType.Double),
+                    ("Y_SQUARED_SUM", SqlType.Double),
+                    ("XY_SUM", SqlType.Double),
+                    ("COUNT", SqlType.Bigint)
+                ]),
             SqlType.Double,
             new object[] { 0.0, 0.0, 0.0, 0.0, 0.0, 0L },
             Change(1),
@@ -92,12 +113,15 @@ internal static class NumberAggregates
             state =>
             {
                 var (x, y, count) = ((double)Field(state, 0), (double)Field(state, 1), (long)Field(state, 5));
-                return ((count * (double)Field(state, 4)) - (x * y)) / Math.Sqrt(((count * (double)Field(state, 2)) - (x * x)) * ((count * (double)Field(state, 3)) - (y * y)));
+                return ((count * (double)Field(state, 4)) - (x * y))
+                    / Math.Sqrt(((count * (double)Field(state, 2)) - (x * x)) * ((count * (double)Field(state, 3)) - (y * y)));
             },
-            (one, other) => ((object?[])one!).Zip((object?[])other!, (left, right) => left is long count ? count + (long)right! : (object?)((double)left! + (double)right!)).ToArray());
+            (one, other) => ((object?[])one!)
+                .Zip((object?[])other!, (left, right) => left is long count ? count + (long)right! : (object?)((double)left! + (double)right!))
+                .ToArray());
     }
 
-    /// <summary>Between two sets of values lies the distance of their averages too.</summary>
+    /// <summary>Merges two states. The combined sum of squared deviations also includes a term for the difference of the two means.</summary>
     private static object MergeDeviations(object? one, object? other)
     {
         var (first, second) = ((long)Field(one, 1), (long)Field(other, 1));
@@ -114,7 +138,8 @@ internal static class NumberAggregates
 
     private static double ToDouble(object value) => Convert.ToDouble(value, CultureInfo.InvariantCulture);
 
-    private static object Zero(SqlType type) => type is DecimalType digits ? Casts.Fit(0, digits) : type == SqlType.Double ? 0.0 : type == SqlType.Bigint ? 0L : (object)0;
+    private static object Zero(SqlType type) =>
+        type is DecimalType digits ? Casts.Fit(0, digits) : type == SqlType.Double ? 0.0 : type == SqlType.Bigint ? 0L : (object)0;
 
     private static object Plus(object state, object value, int sign, SqlType type) => state switch
     {

@@ -35,7 +35,7 @@ internal static class NumberFunctions
             catalog.Define(name, description).Form("value DOUBLE -> DOUBLE", arguments => call((double)arguments[0]!));
         }
 
-        // The smallest number has no positive twin, and stays as it is.
+        // The smallest integer has no positive counterpart, so ABS returns it unchanged.
         catalog.Define("ABS", "A number without its sign.")
             .Form("value INTEGER -> INTEGER", arguments => (int)arguments[0]! is < 0 and var value ? unchecked(-value) : arguments[0])
             .Form("value BIGINT -> BIGINT", arguments => (long)arguments[0]! is < 0 and var value ? unchecked(-value) : arguments[0])
@@ -47,59 +47,104 @@ internal static class NumberFunctions
             .Form("value INTEGER -> INTEGER", arguments => Math.Sign((int)arguments[0]!))
             .Form("value BIGINT -> INTEGER", arguments => Math.Sign((long)arguments[0]!))
             .Form("value DOUBLE -> INTEGER", arguments => (double)arguments[0]! is var value && double.IsNaN(value) ? 0 : Math.Sign(value));
-        AddRounding(catalog, "ROUND", "Rounds to a number of decimal places, 0 unless given; a negative number rounds before the point. Halves are rounded up.", RoundUp);
-        AddRounding(catalog, "TRUNC", "Cuts off all but a number of decimal places, 0 unless given; a negative number cuts before the point.", (value, places) => Scale(value, places, decimal.Truncate));
-        catalog.Define("POWER", "A number raised to a power.").Form("base DOUBLE, exponent DOUBLE -> DOUBLE", arguments => Math.Pow((double)arguments[0]!, (double)arguments[1]!));
-        catalog.Define("ATAN2", "The angle of the point (x, y), in radians.").Form("y DOUBLE, x DOUBLE -> DOUBLE", arguments => Math.Atan2((double)arguments[0]!, (double)arguments[1]!));
+        AddRounding(
+            catalog,
+            "ROUND",
+            "Rounds to a number of decimal places, 0 unless given; a negative number rounds before the point. Halves are rounded up.",
+            RoundUp);
+        AddRounding(
+            catalog,
+            "TRUNC",
+            "Cuts off all but a number of decimal places, 0 unless given; a negative number cuts before the point.",
+            (value, places) => Scale(value, places, decimal.Truncate));
+        catalog.Define("POWER", "A number raised to a power.")
+            .Form("base DOUBLE, exponent DOUBLE -> DOUBLE", arguments => Math.Pow((double)arguments[0]!, (double)arguments[1]!));
+        catalog.Define("ATAN2", "The angle of the point (x, y), in radians.")
+            .Form("y DOUBLE, x DOUBLE -> DOUBLE", arguments => Math.Atan2((double)arguments[0]!, (double)arguments[1]!));
         catalog.Define("LOG", "The natural logarithm, or that to a base.")
             .Form("value DOUBLE -> DOUBLE", arguments => Math.Log((double)arguments[0]!))
-            .Form("base DOUBLE, value DOUBLE -> DOUBLE", arguments => (double)arguments[0]! is <= 0 or 1 ? double.NaN : Math.Log((double)arguments[1]!) / Math.Log((double)arguments[0]!));
+            .Form(
+                "base DOUBLE, value DOUBLE -> DOUBLE",
+                arguments => (double)arguments[0]! is <= 0 or 1 ? double.NaN : Math.Log((double)arguments[1]!) / Math.Log((double)arguments[0]!));
         catalog.Define("PI", "The number pi.").Form(" -> DOUBLE", _ => Math.PI);
         catalog.Define("RANDOM", "A random number of at least 0 and below 1.").Form(" -> DOUBLE", _ => Random.Shared.NextDouble());
-        catalog.Define("GREATEST", "The largest of several values of one type; nulls are ignored.").Form("first ORDERED, values ORDERED... -> ORDERED", arguments => Best(arguments, 1), takesNull: true, resultOf: types => OneType("GREATEST", types));
-        catalog.Define("LEAST", "The smallest of several values of one type; nulls are ignored.").Form("first ORDERED, values ORDERED... -> ORDERED", arguments => Best(arguments, -1), takesNull: true, resultOf: types => OneType("LEAST", types));
-        catalog.Define("GENERATE_SERIES", "An array of the whole numbers from one to another, both included, with a step between them, 1 or -1 unless given.", category: "ARRAY")
-            .Form("from INTEGER, to INTEGER -> ARRAY<INTEGER>", arguments => Series((int)arguments[0]!, (int)arguments[1]!, null, number => (int)number))
+        catalog.Define("GREATEST", "The largest of several values of one type; nulls are ignored.")
+            .Form(
+                "first ORDERED, values ORDERED... -> ORDERED",
+                arguments => Best(arguments, 1),
+                takesNull: true,
+                resultOf: types => OneType("GREATEST", types));
+        catalog.Define("LEAST", "The smallest of several values of one type; nulls are ignored.")
+            .Form(
+                "first ORDERED, values ORDERED... -> ORDERED",
+                arguments => Best(arguments, -1),
+                takesNull: true,
+                resultOf: types => OneType("LEAST", types));
+        catalog.Define(
+            "GENERATE_SERIES",
+            "An array of the whole numbers from one to another, both included, with a step between them, 1 or -1 unless given.",
+            category: "ARRAY")
+            .Form(
+                "from INTEGER, to INTEGER -> ARRAY<INTEGER>",
+                arguments => Series((int)arguments[0]!, (int)arguments[1]!, null, number => (int)number))
             .Form("from BIGINT, to BIGINT -> ARRAY<BIGINT>", arguments => Series((long)arguments[0]!, (long)arguments[1]!, null, number => number))
-            .Form("from INTEGER, to INTEGER, step INTEGER -> ARRAY<INTEGER>", arguments => Series((int)arguments[0]!, (int)arguments[1]!, (int)arguments[2]!, number => (int)number))
-            .Form("from BIGINT, to BIGINT, step INTEGER -> ARRAY<BIGINT>", arguments => Series((long)arguments[0]!, (long)arguments[1]!, (int)arguments[2]!, number => number));
-        catalog.Define("GEO_DISTANCE", "The distance of two points on earth, given as latitude and longitude in degrees, in kilometers (KM) or miles (MI).")
+            .Form(
+                "from INTEGER, to INTEGER, step INTEGER -> ARRAY<INTEGER>",
+                arguments => Series((int)arguments[0]!, (int)arguments[1]!, (int)arguments[2]!, number => (int)number))
+            .Form(
+                "from BIGINT, to BIGINT, step INTEGER -> ARRAY<BIGINT>",
+                arguments => Series((long)arguments[0]!, (long)arguments[1]!, (int)arguments[2]!, number => number));
+        catalog.Define(
+            "GEO_DISTANCE", "The distance of two points on earth, given as latitude and longitude in degrees, in kilometers (KM) or miles (MI).")
             .Form("lat1 DOUBLE, lon1 DOUBLE, lat2 DOUBLE, lon2 DOUBLE -> DOUBLE", arguments => Distance(arguments, "KM"))
-            .Form("lat1 DOUBLE, lon1 DOUBLE, lat2 DOUBLE, lon2 DOUBLE, unit STRING -> DOUBLE", arguments => Distance(arguments, (string?)arguments[4] ?? "KM"), takesNull: true);
+            .Form(
+                "lat1 DOUBLE, lon1 DOUBLE, lat2 DOUBLE, lon2 DOUBLE, unit STRING -> DOUBLE",
+                arguments => Distance(arguments, (string?)arguments[4] ?? "KM"),
+                takesNull: true);
     }
 
-    /// <summary>Exact where the root is a whole number, which the library of the system may miss by a digit.</summary>
-    private static double CubeRoot(double value) => Math.Cbrt(value) is var root && Math.Round(root) is var whole && whole * whole * whole == value ? whole : root;
+    /// <summary>The cube root. It is exact if the root is an integer, which the system's library may miss in the last digit.</summary>
+    private static double CubeRoot(double value) =>
+        Math.Cbrt(value) is var root && Math.Round(root) is var whole && whole * whole * whole == value ? whole : root;
 
-    private static void AddWhole(FunctionCatalog catalog, string name, string description, Func<double, double> ofDouble, Func<decimal, decimal> ofDecimal) => catalog.Define(name, description)
-        .Form("value INTEGER -> INTEGER", arguments => arguments[0])
-        .Form("value BIGINT -> BIGINT", arguments => arguments[0])
-        .Form("value DOUBLE -> DOUBLE", arguments => ofDouble((double)arguments[0]!))
-        .FormOfResult("value DECIMAL -> DECIMAL", (arguments, type) => Casts.Fit(ofDecimal((decimal)arguments[0]!), (DecimalType)type));
+    private static void AddWhole(
+        FunctionCatalog catalog, string name, string description, Func<double, double> ofDouble, Func<decimal, decimal> ofDecimal) =>
+        catalog.Define(name, description)
+            .Form("value INTEGER -> INTEGER", arguments => arguments[0])
+            .Form("value BIGINT -> BIGINT", arguments => arguments[0])
+            .Form("value DOUBLE -> DOUBLE", arguments => ofDouble((double)arguments[0]!))
+            .FormOfResult("value DECIMAL -> DECIMAL", (arguments, type) => Casts.Fit(ofDecimal((decimal)arguments[0]!), (DecimalType)type));
 
-    /// <param name="round">Gets a number and the decimal places that stay.</param>
-    private static void AddRounding(FunctionCatalog catalog, string name, string description, Func<decimal, int, decimal> round) => catalog.Define(name, description)
-        .Form("value INTEGER -> BIGINT", arguments => (long)(int)arguments[0]!)
-        .Form("value BIGINT -> BIGINT", arguments => arguments[0])
-        .Form("value DOUBLE -> BIGINT", arguments => Casts.Find(SqlType.Double, SqlType.Bigint)!(name == "ROUND" ? RoundUp((double)arguments[0]!) : arguments[0]!))
-        .Form("value DOUBLE, places INTEGER -> DOUBLE", arguments => RoundDouble((double)arguments[0]!, (int)arguments[1]!, round))
-        .FormOfResult(
-            "value DECIMAL -> DECIMAL",
-            (arguments, type) => Casts.Fit(round((decimal)arguments[0]!, 0), (DecimalType)type),
-            resultOf: types => types[0] is DecimalType type ? new DecimalType(Math.Max(1, type.Precision - type.Scale), 0) : new DecimalType(1, 0))
-        .FormOfResult("value DECIMAL, places INTEGER -> DECIMAL", (arguments, type) => Casts.Fit(round((decimal)arguments[0]!, (int)arguments[1]!), (DecimalType)type));
+    /// <param name="round">Takes a number and the count of decimal places to keep.</param>
+    private static void AddRounding(FunctionCatalog catalog, string name, string description, Func<decimal, int, decimal> round) =>
+        catalog.Define(name, description)
+            .Form("value INTEGER -> BIGINT", arguments => (long)(int)arguments[0]!)
+            .Form("value BIGINT -> BIGINT", arguments => arguments[0])
+            .Form(
+                "value DOUBLE -> BIGINT",
+                arguments => Casts.Find(SqlType.Double, SqlType.Bigint)!(name == "ROUND" ? RoundUp((double)arguments[0]!) : arguments[0]!))
+            .Form("value DOUBLE, places INTEGER -> DOUBLE", arguments => RoundDouble((double)arguments[0]!, (int)arguments[1]!, round))
+            .FormOfResult(
+                "value DECIMAL -> DECIMAL",
+                (arguments, type) => Casts.Fit(round((decimal)arguments[0]!, 0), (DecimalType)type),
+                resultOf: types =>
+                    types[0] is DecimalType type ? new DecimalType(Math.Max(1, type.Precision - type.Scale), 0) : new DecimalType(1, 0))
+            .FormOfResult(
+                "value DECIMAL, places INTEGER -> DECIMAL",
+                (arguments, type) => Casts.Fit(round((decimal)arguments[0]!, (int)arguments[1]!), (DecimalType)type));
 
-    /// <summary>By its digits as they are written, so that 1.005 is not 1.00499.</summary>
+    /// <summary>Rounds the decimal representation, so that 1.005 is not treated as 1.00499.</summary>
     private static double RoundDouble(double value, int places, Func<decimal, int, decimal> round) =>
         double.IsNaN(value) || double.IsInfinity(value) ? throw new ArithmeticException($"{Values.TextOf(value)} cannot be rounded.")
         : Math.Abs(value) >= 1e28 ? value
-        // Zero has no sign here, and gets rid of it by the sum.
+        // Adding 0.0 turns a negative zero into a positive one.
         : (double)round(Casts.DigitsOf(value), places) + 0.0;
 
-    /// <summary>Adding a half would change large numbers.</summary>
+    /// <summary>Rounds half up. It does not add 0.5 first, because that would change large numbers.</summary>
     private static double RoundUp(double value) => Math.Floor(value) is var floor && value - floor >= 0.5 ? floor + 1 : floor;
 
-    private static decimal RoundUp(decimal value, int places) => Scale(value, places, scaled => decimal.Floor(scaled) is var floor && scaled - floor >= 0.5m ? floor + 1 : floor);
+    private static decimal RoundUp(decimal value, int places) =>
+        Scale(value, places, scaled => decimal.Floor(scaled) is var floor && scaled - floor >= 0.5m ? floor + 1 : floor);
 
     private static decimal Scale(decimal value, int places, Func<decimal, decimal> toWhole)
     {
@@ -109,7 +154,7 @@ internal static class NumberFunctions
         }
 
         var factor = Enumerable.Repeat(10m, Math.Min(Math.Abs(places), 28)).Aggregate(1m, (product, ten) => product * ten);
-        // What is before the point is taken apart, so that many places do not overflow.
+        // Scale only the fraction, so that many decimal places do not overflow.
         var whole = decimal.Truncate(value);
         return places >= 0 ? whole + (toWhole((value - whole) * factor) / factor) : toWhole(value / factor) * factor;
     }
@@ -117,14 +162,20 @@ internal static class NumberFunctions
     private static object? Best(object?[] values, int sign) =>
         values.OfType<object>().Aggregate((object?)null, (best, one) => best is null || Values.Compare(one, best) * sign > 0 ? one : best);
 
-    /// <summary>As in ksqlDB, whole numbers of several types are only compared where there is a DOUBLE that says how.</summary>
-    /// <exception cref="SqlException">The types leave open what is meant.</exception>
+    /// <summary>
+    /// Checks that the argument types are unambiguous. As in ksqlDB, different number types may be mixed only if one of them is DOUBLE.
+    /// </summary>
+    /// <exception cref="SqlException">The types are ambiguous.</exception>
     private static SqlType? OneType(string name, IReadOnlyList<SqlType?> types)
     {
         var known = types.OfType<SqlType>().ToList();
-        return known.Count > 0 && (known.Contains(SqlType.Double) || known.DistinctBy(type => type.IsNumber ? type is DecimalType ? "DECIMAL" : type.ToString() : "").Count() == 1)
+        return known.Count > 0
+            && (known.Contains(SqlType.Double)
+                || known.DistinctBy(type => type.IsNumber ? type is DecimalType ? "DECIMAL" : type.ToString() : "").Count() == 1)
             ? null
-            : throw new SqlException($"Function '{name}' cannot be resolved due to ambiguous method parameters ({string.Join(", ", types.Select(type => type?.ToString() ?? "null"))}). CAST them to one type.");
+            : throw new SqlException(
+                $"Function '{name}' cannot be resolved due to ambiguous method parameters "
+                    + $"({string.Join(", ", types.Select(type => type?.ToString() ?? "null"))}). CAST them to one type.");
     }
 
     private static List<object?> Series(long from, long to, int? given, Func<long, object> convert)
@@ -141,7 +192,7 @@ internal static class NumberFunctions
             : [.. Enumerable.Range(0, (int)count).Select(index => (object?)convert(from + ((long)index * step)))];
     }
 
-    /// <summary>In this order, results have the digits that users know.</summary>
+    /// <summary>The order of the operations matters: it gives the exact digits that users expect.</summary>
     private static double Radians(double degrees) => degrees / 180 * Math.PI;
 
     private static object? Distance(object?[] arguments, string unit)
@@ -164,6 +215,9 @@ internal static class NumberFunctions
             _ => throw new ArgumentException($"GEO_DISTANCE measures in KM or MI, and not in '{unit}'."),
         };
         static double Haversine(double angle) => Math.Pow(Math.Sin(angle / 2), 2);
-        return 2 * Math.Asin(Math.Sqrt(Haversine(Radians(lat2 - lat1)) + (Haversine(Radians(lon2 - lon1)) * Math.Cos(Radians(lat1)) * Math.Cos(Radians(lat2))))) * radius;
+        return 2
+            * Math.Asin(Math.Sqrt(
+                Haversine(Radians(lat2 - lat1)) + (Haversine(Radians(lon2 - lon1)) * Math.Cos(Radians(lat1)) * Math.Cos(Radians(lat2)))))
+            * radius;
     }
 }

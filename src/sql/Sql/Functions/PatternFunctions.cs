@@ -1,6 +1,6 @@
 namespace Milena.Sql.Functions;
 
-/// <summary>Functions with the regular expressions of Java. A pattern that takes too long on a text gives up, and the result is null.</summary>
+/// <summary>Functions with Java regular expressions. If a match takes too long, the result is null.</summary>
 internal static class PatternFunctions
 {
     private static readonly Cache<JavaPattern> Patterns = new(pattern => new JavaPattern(pattern));
@@ -8,13 +8,19 @@ internal static class PatternFunctions
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("REGEXP_REPLACE", "Replaces all that matches a regular expression. $1 stands for the first group.")
-            .Form("text STRING, pattern STRING, new STRING -> STRING", arguments => Of(arguments[1]).Replace((string)arguments[0]!, (string)arguments[2]!, TextFunctions.MaxLength));
+            .Form(
+                "text STRING, pattern STRING, new STRING -> STRING",
+                arguments => Of(arguments[1]).Replace((string)arguments[0]!, (string)arguments[2]!, TextFunctions.MaxLength));
         catalog.Define("REGEXP_EXTRACT", "The first part of a text that matches a regular expression, or a group of it.")
             .Form("pattern STRING, text STRING -> STRING", arguments => Extract(arguments, 0).FirstOrDefault())
-            .Form("pattern STRING, text STRING, group INTEGER -> STRING", arguments => HasGroup(arguments) ? Extract(arguments, (int)arguments[2]!).FirstOrDefault() : null);
+            .Form(
+                "pattern STRING, text STRING, group INTEGER -> STRING",
+                arguments => HasGroup(arguments) ? Extract(arguments, (int)arguments[2]!).FirstOrDefault() : null);
         catalog.Define("REGEXP_EXTRACT_ALL", "All parts of a text that match a regular expression, or a group of each.")
             .Form("pattern STRING, text STRING -> ARRAY<STRING>", arguments => Extract(arguments, 0).ToList())
-            .Form("pattern STRING, text STRING, group INTEGER -> ARRAY<STRING>", arguments => HasGroup(arguments) ? Extract(arguments, (int)arguments[2]!).ToList() : null);
+            .Form(
+                "pattern STRING, text STRING, group INTEGER -> ARRAY<STRING>",
+                arguments => HasGroup(arguments) ? Extract(arguments, (int)arguments[2]!).ToList() : null);
         catalog.Define("REGEXP_SPLIT_TO_ARRAY", "Splits a text wherever a regular expression matches.")
             .Form("text STRING, pattern STRING -> ARRAY<STRING>", arguments => Split((string)arguments[0]!, Of(arguments[1])));
     }
@@ -26,7 +32,7 @@ internal static class PatternFunctions
     private static IEnumerable<object?> Extract(object?[] arguments, int group) =>
         Of(arguments[0]).Matches((string)arguments[1]!).Select(match => match.Groups[group] is { Success: true } found ? (object?)found.Value : null);
 
-    /// <summary>Has Java's rule for patterns that match nothing: no empty parts at either end.</summary>
+    /// <summary>Follows Java's rule for patterns that match the empty string: there are no empty parts at either end.</summary>
     private static List<object?> Split(string text, JavaPattern pattern)
     {
         var (parts, start) = (new List<object?>(), 0);

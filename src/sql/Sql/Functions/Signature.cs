@@ -3,13 +3,13 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Stands for any type in a signature, the same one wherever it occurs.</summary>
+/// <summary>A type variable in a signature. It stands for the same type wherever it occurs.</summary>
 internal sealed record AnyType(string Name) : SqlType
 {
     protected override string Text => Name;
 }
 
-/// <summary>A function that is given to another.</summary>
+/// <summary>The type of a lambda argument.</summary>
 internal sealed record LambdaType(IReadOnlyList<SqlType> Parameters, SqlType Result) : SqlType
 {
     protected override string Text => $"({string.Join(", ", Parameters)}) => {Result}";
@@ -20,12 +20,14 @@ internal sealed record LambdaType(IReadOnlyList<SqlType> Parameters, SqlType Res
 }
 
 /// <summary>
-/// What a function takes and gives, written as <c>items ARRAY&lt;T&gt;, item T -> BOOLEAN</c>. Names are in lower case, and may be left out.
-/// Three dots behind the last parameter allow it any number of times. ORDERED stands for a type whose values can be sorted; texts may stand for its dates and times.
+/// The parameter and result types of a function, written as <c>items ARRAY&lt;T&gt;, item T -> BOOLEAN</c>. Parameter names are in lower
+/// case, and are optional. Three dots after the last parameter make it variadic. ORDERED stands for any sortable type; strings are accepted
+/// for its dates and times.
 /// </summary>
 internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlType> Parameters, SqlType Result, bool IsVariadic)
 {
-    private static readonly Dictionary<string, SqlType> Variables = new[] { "T", "U", "K", "V", "S", "ANY", "ORDERED", "DECIMAL" }.ToDictionary(name => name, name => (SqlType)new AnyType(name));
+    private static readonly Dictionary<string, SqlType> Variables =
+        new[] { "T", "U", "K", "V", "S", "ANY", "ORDERED", "DECIMAL" }.ToDictionary(name => name, name => (SqlType)new AnyType(name));
 
     public static Signature Parse(string text)
     {
@@ -38,7 +40,7 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
     /// <summary>Matches arguments with the parameters.</summary>
     /// <param name="arguments">Null for NULL.</param>
     /// <param name="bound">The types that variables stand for.</param>
-    /// <returns>How far the arguments are from the parameters; null where they do not match.</returns>
+    /// <returns>A distance that is lower for a closer match; null if the arguments do not match.</returns>
     public int? Match(IReadOnlyList<SqlType?> arguments, out Dictionary<string, SqlType> bound)
     {
         bound = [];
@@ -63,7 +65,7 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
 
     public SqlType ParameterAt(int index) => Parameters[Math.Min(index, Parameters.Count - 1)];
 
-    /// <summary>A type with what its variables stand for.</summary>
+    /// <summary>Replaces the variables in a type with the types that they are bound to.</summary>
     public static SqlType Bind(SqlType type, Dictionary<string, SqlType> bound) => type switch
     {
         AnyType any => bound.GetValueOrDefault(any.Name) ?? SqlType.String,
@@ -75,7 +77,8 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
 
     /// <summary>As users read it: <c>SLICE(items ARRAY&lt;T&gt;, from INTEGER, to INTEGER)</c>.</summary>
     public string TextOf(string function) =>
-        $"{function}({string.Join(", ", Parameters.Select((type, index) => Names[index].Length == 0 ? type.ToString() : $"{Names[index]} {type}"))}{(IsVariadic ? "..." : "")})";
+        $"{function}({string.Join(", ", Parameters.Select((type, index) => Names[index].Length == 0 ? type.ToString() : $"{Names[index]} {type}"))}"
+            + $"{(IsVariadic ? "..." : "")})";
 
     private static int? Match(SqlType parameter, SqlType? argument, Dictionary<string, SqlType> bound)
     {
@@ -101,7 +104,8 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
                     return 1;
                 }
 
-                if ((Casts.Common(bound[any.Name], argument) ?? (any.Name == "ORDERED" ? TimeOf(bound[any.Name], argument!) ?? TimeOf(argument!, bound[any.Name]) : null)) is not { } common)
+                if ((Casts.Common(bound[any.Name], argument)
+                    ?? (any.Name == "ORDERED" ? TimeOf(bound[any.Name], argument!) ?? TimeOf(argument!, bound[any.Name]) : null)) is not { } common)
                 {
                     return null;
                 }
@@ -115,11 +119,15 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
             case MapType map when argument is MapType given:
                 return Match(map.Key, given.Key, bound) + Match(map.Value, given.Value, bound);
             default:
-                return argument is null ? 1 : parameter == argument ? 0 : Casts.IsImplicit(argument, parameter) ? 10 + (parameter == SqlType.Double ? 5 : 0) : null;
+                return argument is null ? 1
+                    : parameter == argument ? 0
+                    : Casts.IsImplicit(argument, parameter) ? 10 + (parameter == SqlType.Double ? 5 : 0)
+                    : null;
         }
     }
 
-    private static SqlType? TimeOf(SqlType time, SqlType text) => text == SqlType.String && (time == SqlType.Date || time == SqlType.Time || time == SqlType.Timestamp) ? time : null;
+    private static SqlType? TimeOf(SqlType time, SqlType text) =>
+        text == SqlType.String && (time == SqlType.Date || time == SqlType.Time || time == SqlType.Timestamp) ? time : null;
 
     private static IEnumerable<string> Split(string text)
     {
@@ -144,7 +152,9 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
     }
 
     private static (string Name, string Type) NameAndType(string text) =>
-        char.IsAsciiLetterLower(text[0]) && text.IndexOf(' ', StringComparison.Ordinal) is > 0 and var space ? (text[..space], text[(space + 1)..]) : ("", text);
+        char.IsAsciiLetterLower(text[0]) && text.IndexOf(' ', StringComparison.Ordinal) is > 0 and var space
+            ? (text[..space], text[(space + 1)..])
+            : ("", text);
 
     private static SqlType TypeOf(string text)
     {

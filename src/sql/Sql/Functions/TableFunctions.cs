@@ -2,19 +2,23 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Functions that make several rows of one. They give an array, and each of its items becomes a row.</summary>
+/// <summary>Table functions, which turn one row into several. Each returns an array, and each item of the array becomes a row.</summary>
 internal static class TableFunctions
 {
     private const int MaxColumns = 20;
 
     public static void AddTo(FunctionCatalog catalog)
     {
-        catalog.Define("EXPLODE", "A row for each item of an array.", FunctionKind.Table).Form("items ARRAY<T> -> ARRAY<T>", arguments => arguments[0]);
+        catalog.Define("EXPLODE", "A row for each item of an array.", FunctionKind.Table)
+            .Form("items ARRAY<T> -> ARRAY<T>", arguments => arguments[0]);
         catalog.Define("CUBE_EXPLODE", "A row for each way to replace some of the items of an array by null.", FunctionKind.Table)
             .Form("columns ARRAY<T> -> ARRAY<ARRAY<T>>", arguments => Cube(CollectionFunctions.Items(arguments[0])));
     }
 
-    /// <summary>Counts up in binary digits, where 1 stands for the item and 0 for null. What is null already counts once.</summary>
+    /// <summary>
+    /// Builds all combinations in binary counting order, where 1 stands for the item and 0 for null. An item that is already
+    /// null adds no combinations.
+    /// </summary>
     private static List<object?> Cube(List<object?> columns)
     {
         if (columns.Count > MaxColumns)
@@ -25,7 +29,8 @@ internal static class TableFunctions
         var rows = new List<object?> { new List<object?>() };
         foreach (var column in columns)
         {
-            rows = [.. rows.Cast<List<object?>>().SelectMany(row => column is null ? [[.. row, null]] : new List<object?>[] { [.. row, null], [.. row, column] })];
+            rows = [.. rows.Cast<List<object?>>()
+                .SelectMany(row => column is null ? [[.. row, null]] : new List<object?>[] { [.. row, null], [.. row, column] })];
         }
 
         return rows;

@@ -5,10 +5,10 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Functions of texts, and those that stand in for nulls.</summary>
+/// <summary>String functions, and functions that replace nulls.</summary>
 internal static class TextFunctions
 {
-    /// <summary>The most characters or bytes that are made of shorter ones.</summary>
+    /// <summary>The maximum length of a result that is built from shorter inputs, in characters or bytes.</summary>
     public const int MaxLength = 1 << 24;
 
     public static void AddTo(FunctionCatalog catalog)
@@ -19,50 +19,91 @@ internal static class TextFunctions
         catalog.Define("LEN", "The number of characters of a text, or of bytes.")
             .Form("text STRING -> INTEGER", arguments => Text(arguments[0]).Length)
             .Form("bytes BYTES -> INTEGER", arguments => ((byte[])arguments[0]!).Length);
-        catalog.Define("INITCAP", "The text with the first letter of each word in upper case and all others in lower case.").Form("text STRING -> STRING", arguments => Capitals(Text(arguments[0])));
+        catalog.Define("INITCAP", "The text with the first letter of each word in upper case and all others in lower case.")
+            .Form("text STRING -> STRING", arguments => Capitals(Text(arguments[0])));
         catalog.Define("CONCAT", "Joins texts or bytes; nulls are left out.")
             .Form("texts STRING... -> STRING", arguments => string.Concat(arguments), takesNull: true)
             .Form("bytes BYTES... -> BYTES", arguments => arguments.OfType<byte[]>().SelectMany(one => one).ToArray(), takesNull: true);
         catalog.Define("CONCAT_WS", "Joins texts or bytes with a separator between them; nulls are left out.")
-            .Form("separator STRING, first STRING, texts STRING... -> STRING", arguments => arguments[0] is string separator ? string.Join(separator, arguments.Skip(1).OfType<string>()) : null, takesNull: true)
-            .Form("separator BYTES, first BYTES, bytes BYTES... -> BYTES", arguments => arguments[0] is byte[] separator ? BytesFunctions.Join(separator, arguments.Skip(1).OfType<byte[]>()) : null, takesNull: true);
+            .Form(
+                "separator STRING, first STRING, texts STRING... -> STRING",
+                arguments => arguments[0] is string separator ? string.Join(separator, arguments.Skip(1).OfType<string>()) : null,
+                takesNull: true)
+            .Form(
+                "separator BYTES, first BYTES, bytes BYTES... -> BYTES",
+                arguments => arguments[0] is byte[] separator ? BytesFunctions.Join(separator, arguments.Skip(1).OfType<byte[]>()) : null,
+                takesNull: true);
         catalog.Define("REPLACE", "Replaces one text by another wherever it occurs.")
             .Form("text STRING, old STRING, new STRING -> STRING", arguments => Replace(Text(arguments[0]), Text(arguments[1]), Text(arguments[2])));
-        catalog.Define("SUBSTRING", "The part of a text or of bytes from a position on, counted from 1, or from the end where it is negative, with a length if given.")
-            .Form("text STRING, position INTEGER -> STRING", arguments => Text(arguments[0])[Range(Text(arguments[0]).Length, (int)arguments[1]!, int.MaxValue)])
-            .Form("text STRING, position INTEGER, length INTEGER -> STRING", arguments => Text(arguments[0])[Range(Text(arguments[0]).Length, (int)arguments[1]!, (int)arguments[2]!)])
-            .Form("bytes BYTES, position INTEGER -> BYTES", arguments => ((byte[])arguments[0]!)[Range(((byte[])arguments[0]!).Length, (int)arguments[1]!, int.MaxValue)])
-            .Form("bytes BYTES, position INTEGER, length INTEGER -> BYTES", arguments => ((byte[])arguments[0]!)[Range(((byte[])arguments[0]!).Length, (int)arguments[1]!, (int)arguments[2]!)]);
+        catalog.Define(
+            "SUBSTRING",
+            "The part of a text or of bytes from a position on, counted from 1, or from the end where it is negative, with a length if given.")
+            .Form(
+                "text STRING, position INTEGER -> STRING",
+                arguments => Text(arguments[0])[Range(Text(arguments[0]).Length, (int)arguments[1]!, int.MaxValue)])
+            .Form(
+                "text STRING, position INTEGER, length INTEGER -> STRING",
+                arguments => Text(arguments[0])[Range(Text(arguments[0]).Length, (int)arguments[1]!, (int)arguments[2]!)])
+            .Form(
+                "bytes BYTES, position INTEGER -> BYTES",
+                arguments => ((byte[])arguments[0]!)[Range(((byte[])arguments[0]!).Length, (int)arguments[1]!, int.MaxValue)])
+            .Form(
+                "bytes BYTES, position INTEGER, length INTEGER -> BYTES",
+                arguments => ((byte[])arguments[0]!)[Range(((byte[])arguments[0]!).Length, (int)arguments[1]!, (int)arguments[2]!)]);
         AddPadding(catalog, "LPAD", "Brings a text or bytes to a length, by padding in front or by cutting at the end.", isLeft: true);
         AddPadding(catalog, "RPAD", "Brings a text or bytes to a length, by padding or cutting at the end.", isLeft: false);
-        catalog.Define("INSTR", "The position of a text in another, counted from 1, or 0. The search starts at a position, from the end where that is negative, and finds the given occurrence.")
+        catalog.Define(
+            "INSTR",
+            "The position of a text in another, counted from 1, or 0. The search starts at a position, from the end where that is negative, "
+                + "and finds the given occurrence.")
             .Form("text STRING, part STRING -> INTEGER", arguments => Find(arguments, 1, 1), takesNull: true)
             .Form("text STRING, part STRING, position INTEGER -> INTEGER", arguments => Find(arguments, (int?)arguments[2], 1), takesNull: true)
-            .Form("text STRING, part STRING, position INTEGER, occurrence INTEGER -> INTEGER", arguments => Find(arguments, (int?)arguments[2], (int?)arguments[3]), takesNull: true);
+            .Form(
+                "text STRING, part STRING, position INTEGER, occurrence INTEGER -> INTEGER",
+                arguments => Find(arguments, (int?)arguments[2], (int?)arguments[3]),
+                takesNull: true);
         catalog.Define("CHR", "The character of a number in Unicode, or of an escape such as \\u0041.")
-            .Form("code INTEGER -> STRING", arguments => (int)arguments[0]! is >= 0 and <= 0x10FFFF and var code ? code <= char.MaxValue ? ((char)code).ToString() : char.ConvertFromUtf32(code) : null)
+            .Form(
+                "code INTEGER -> STRING",
+                arguments => (int)arguments[0]! is >= 0 and <= 0x10FFFF and var code
+                    ? code <= char.MaxValue ? ((char)code).ToString() : char.ConvertFromUtf32(code)
+                    : null)
             .Form("escape STRING -> STRING", arguments => Unescape(Text(arguments[0])));
-        catalog.Define("MD5", "The MD5 hash of a text, in hexadecimal digits.").Form("text STRING -> STRING", arguments => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(Text(arguments[0])))));
+        catalog.Define("MD5", "The MD5 hash of a text, in hexadecimal digits.")
+            .Form("text STRING -> STRING", arguments => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(Text(arguments[0])))));
         catalog.Define("UUID", "A new random UUID, or that of 16 bytes.")
             .Form(" -> STRING", _ => Guid.NewGuid().ToString())
-            .Form("bytes BYTES -> STRING", arguments => arguments[0] is byte[] { Length: 16 } bytes ? new Guid(bytes, bigEndian: true).ToString() : null);
+            .Form(
+                "bytes BYTES -> STRING",
+                arguments => arguments[0] is byte[] { Length: 16 } bytes ? new Guid(bytes, bigEndian: true).ToString() : null);
         catalog.Define("SPLIT", "Splits a text or bytes at a delimiter; an empty one splits at each character.")
             .Form("text STRING, delimiter STRING -> ARRAY<STRING>", arguments => Split(Text(arguments[0]), Text(arguments[1])))
             .Form("bytes BYTES, delimiter BYTES -> ARRAY<BYTES>", arguments => BytesFunctions.Split((byte[])arguments[0]!, (byte[])arguments[1]!));
         catalog.Define("SPLIT_TO_MAP", "Splits a text into entries, and each entry into a key and a value.")
-            .Form("text STRING, entries STRING, pairs STRING -> MAP<STRING, STRING>", arguments => SplitToMap(Text(arguments[0]), Text(arguments[1]), Text(arguments[2])));
+            .Form(
+                "text STRING, entries STRING, pairs STRING -> MAP<STRING, STRING>",
+                arguments => SplitToMap(Text(arguments[0]), Text(arguments[1]), Text(arguments[2])));
         catalog.Define("ELT", "The text at a position of the list, counted from 1; null outside of it.")
-            .Form("position INTEGER, texts STRING... -> STRING", arguments => arguments[0] is int index && index > 0 && index < arguments.Length ? arguments[index] : null, takesNull: true);
+            .Form(
+                "position INTEGER, texts STRING... -> STRING",
+                arguments => arguments[0] is int index && index > 0 && index < arguments.Length ? arguments[index] : null,
+                takesNull: true);
         catalog.Define("FIELD", "The position of a text in the list behind it, counted from 1, or 0.")
-            .Form("text STRING, texts STRING... -> INTEGER", arguments => arguments[0] is null || arguments.Length == 1 ? 0 : Math.Max(0, Array.IndexOf(arguments, arguments[0], 1)), takesNull: true);
-        catalog.Define("COALESCE", "The first value that is not null.", category: "CONDITIONAL").Form("first T, values T... -> T", arguments => arguments.FirstOrDefault(one => one is not null), takesNull: true);
-        catalog.Define("IFNULL", "The first value, or the second where the first is null.", category: "CONDITIONAL").Form("value T, otherwise T -> T", arguments => arguments[0] ?? arguments[1], takesNull: true);
-        catalog.Define("NULLIF", "Null where both values are the same, and else the first.", category: "CONDITIONAL").Form("value T, other T -> T", arguments => Values.AreEqual(arguments[0], arguments[1]) ? null : arguments[0], takesNull: true);
+            .Form(
+                "text STRING, texts STRING... -> INTEGER",
+                arguments => arguments[0] is null || arguments.Length == 1 ? 0 : Math.Max(0, Array.IndexOf(arguments, arguments[0], 1)),
+                takesNull: true);
+        catalog.Define("COALESCE", "The first value that is not null.", category: "CONDITIONAL")
+            .Form("first T, values T... -> T", arguments => arguments.FirstOrDefault(one => one is not null), takesNull: true);
+        catalog.Define("IFNULL", "The first value, or the second where the first is null.", category: "CONDITIONAL")
+            .Form("value T, otherwise T -> T", arguments => arguments[0] ?? arguments[1], takesNull: true);
+        catalog.Define("NULLIF", "Null where both values are the same, and else the first.", category: "CONDITIONAL")
+            .Form("value T, other T -> T", arguments => Values.AreEqual(arguments[0], arguments[1]) ? null : arguments[0], takesNull: true);
     }
 
     public static string Text(object? value) => (string)value!;
 
-    /// <summary>A text without what Java takes for spaces: all characters up to the space.</summary>
+    /// <summary>Trims as Java does: it removes all characters up to U+0020 from both ends.</summary>
     public static string Trim(string text)
     {
         var (start, end) = (0, text.Length);
@@ -80,8 +121,14 @@ internal static class TextFunctions
     }
 
     private static void AddPadding(FunctionCatalog catalog, string name, string description, bool isLeft) => catalog.Define(name, description)
-        .Form("text STRING, length INTEGER, padding STRING -> STRING", arguments => Pad(Text(arguments[0]).ToCharArray(), (int)arguments[1]!, Text(arguments[2]).ToCharArray(), isLeft) is { } padded ? new string(padded) : null)
-        .Form("bytes BYTES, length INTEGER, padding BYTES -> BYTES", arguments => Pad((byte[])arguments[0]!, (int)arguments[1]!, (byte[])arguments[2]!, isLeft));
+        .Form(
+            "text STRING, length INTEGER, padding STRING -> STRING",
+            arguments => Pad(Text(arguments[0]).ToCharArray(), (int)arguments[1]!, Text(arguments[2]).ToCharArray(), isLeft) is { } padded
+                ? new string(padded)
+                : null)
+        .Form(
+            "bytes BYTES, length INTEGER, padding BYTES -> BYTES",
+            arguments => Pad((byte[])arguments[0]!, (int)arguments[1]!, (byte[])arguments[2]!, isLeft));
 
     private static string Capitals(string text)
     {
@@ -94,10 +141,13 @@ internal static class TextFunctions
         return result.ToString();
     }
 
-    /// <summary>An empty text occurs before each character and at the end.</summary>
+    /// <summary>An empty search string matches before each character and at the end.</summary>
     private static string Replace(string text, string old, string with) =>
-        (long)text.Length / Math.Max(1, old.Length) * with.Length > MaxLength && (old.Length == 0 || (long)text.Split(old).Length * with.Length > MaxLength) ? throw new ArgumentException($"REPLACE makes texts of at most {MaxLength} characters.")
-        : old.Length > 0 ? text.Replace(old, with, StringComparison.Ordinal) : text.Aggregate(new StringBuilder(with), (result, character) => result.Append(character).Append(with)).ToString();
+        (long)text.Length / Math.Max(1, old.Length) * with.Length > MaxLength
+                && (old.Length == 0 || (long)text.Split(old).Length * with.Length > MaxLength)
+            ? throw new ArgumentException($"REPLACE makes texts of at most {MaxLength} characters.")
+        : old.Length > 0 ? text.Replace(old, with, StringComparison.Ordinal)
+        : text.Aggregate(new StringBuilder(with), (result, character) => result.Append(character).Append(with)).ToString();
 
     private static Range Range(int size, int position, int length)
     {
@@ -135,12 +185,13 @@ internal static class TextFunctions
 
     private static object Find(object?[] arguments, int? position, int? occurrence)
     {
-        if (arguments[0] is not string text || arguments[1] is not string part || position is not { } from || occurrence is not (> 0 and var left) || from == 0 || Math.Abs((long)from) > text.Length)
+        if (arguments[0] is not string text || arguments[1] is not string part || position is not { } from || occurrence is not (> 0 and var left)
+            || from == 0 || Math.Abs((long)from) > text.Length)
         {
             return 0;
         }
 
-        // Backwards, the position is the last character that may belong to the text that is sought.
+        // In a backward search, the position is the last character that may be part of the match.
         var step = Math.Sign(from);
         for (var at = from > 0 ? from - 1 : text.Length + from + 1 - part.Length; at >= 0 && at <= text.Length - part.Length; at += step)
         {
@@ -178,7 +229,9 @@ internal static class TextFunctions
     }
 
     private static List<object?> Split(string text, string delimiter) =>
-        delimiter.Length > 0 || text.Length == 0 ? [.. text.Split(delimiter)] : [.. text.EnumerateRunes().Select(character => (object?)character.ToString())];
+        delimiter.Length > 0 || text.Length == 0
+            ? [.. text.Split(delimiter)]
+            : [.. text.EnumerateRunes().Select(character => (object?)character.ToString())];
 
     private static Dictionary<object, object?>? SplitToMap(string text, string entries, string pairs)
     {

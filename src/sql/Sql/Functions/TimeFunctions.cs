@@ -17,30 +17,44 @@ internal static class TimeFunctions
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("FORMAT_DATE", "A DATE as a text." + Patterns).Form("date DATE, pattern STRING -> STRING", arguments => FormatDate(arguments));
-        catalog.Define("DATETOSTRING", "The days since 1970-01-01 as a text." + Patterns + Old).Form("days INTEGER, pattern STRING -> STRING", arguments => FormatDate(arguments));
-        catalog.Define("FORMAT_TIME", "A TIME as a text." + Patterns).Form("time TIME, pattern STRING -> STRING", arguments => Of(arguments[1]).Format((int)arguments[0]!, TimeZoneInfo.Utc, TimeFields.Time));
+        catalog.Define("DATETOSTRING", "The days since 1970-01-01 as a text." + Patterns + Old)
+            .Form("days INTEGER, pattern STRING -> STRING", arguments => FormatDate(arguments));
+        catalog.Define("FORMAT_TIME", "A TIME as a text." + Patterns)
+            .Form("time TIME, pattern STRING -> STRING", arguments => Of(arguments[1]).Format((int)arguments[0]!, TimeZoneInfo.Utc, TimeFields.Time));
         AddFormat(catalog, "FORMAT_TIMESTAMP", "A TIMESTAMP as a text." + Patterns + Zones, "time TIMESTAMP");
         AddFormat(catalog, "TIMESTAMPTOSTRING", "The milliseconds since 1970-01-01 as a text." + Patterns + Zones + Old, "ms BIGINT");
-        catalog.Define("PARSE_DATE", "The DATE that a text holds." + Patterns).Form("text STRING, pattern STRING -> DATE", arguments => ParseDate(arguments));
-        catalog.Define("STRINGTODATE", "The date that a text holds, as days since 1970-01-01." + Patterns + Old).Form("text STRING, pattern STRING -> INTEGER", arguments => Of(arguments[1]).ReadDate((string)arguments[0]!));
-        catalog.Define("PARSE_TIME", "The TIME that a text holds." + Patterns).Form("text STRING, pattern STRING -> TIME", arguments => Of(arguments[1]).ReadTime((string)arguments[0]!));
+        catalog.Define("PARSE_DATE", "The DATE that a text holds." + Patterns)
+            .Form("text STRING, pattern STRING -> DATE", arguments => ParseDate(arguments));
+        catalog.Define("STRINGTODATE", "The date that a text holds, as days since 1970-01-01." + Patterns + Old)
+            .Form("text STRING, pattern STRING -> INTEGER", arguments => Of(arguments[1]).ReadDate((string)arguments[0]!));
+        catalog.Define("PARSE_TIME", "The TIME that a text holds." + Patterns)
+            .Form("text STRING, pattern STRING -> TIME", arguments => Of(arguments[1]).ReadTime((string)arguments[0]!));
         AddParse(catalog, "PARSE_TIMESTAMP", "The TIMESTAMP that a text holds." + Patterns + Zones, "TIMESTAMP");
         AddParse(catalog, "STRINGTOTIMESTAMP", "The time that a text holds, as milliseconds since 1970-01-01." + Patterns + Zones + Old, "BIGINT");
         catalog.Define("CONVERT_TZ", "A TIMESTAMP that shows the time of one time zone, as that of another.")
-            .Form("time TIMESTAMP, from STRING, to STRING -> TIMESTAMP", arguments => (long)arguments[0]! + OffsetMs(arguments[2], arguments[0]) - OffsetMs(arguments[1], arguments[0]));
+            .Form(
+                "time TIMESTAMP, from STRING, to STRING -> TIMESTAMP",
+                arguments => (long)arguments[0]! + OffsetMs(arguments[2], arguments[0]) - OffsetMs(arguments[1], arguments[0]));
         foreach (var (name, verb, sign) in new[] { ("ADD", "Adds a duration to", 1), ("SUB", "Takes a duration from", -1) })
         {
             catalog.Define("TIMESTAMP" + name, $"{verb} a TIMESTAMP." + Units)
-                .Form("unit STRING, count INTEGER, time TIMESTAMP -> TIMESTAMP", arguments => checked((long)arguments[2]! + (sign * Duration(arguments))));
-            // What is less than a day does not count.
+                .Form(
+                    "unit STRING, count INTEGER, time TIMESTAMP -> TIMESTAMP",
+                    arguments => checked((long)arguments[2]! + (sign * Duration(arguments))));
+            // Any remainder of less than a day is dropped.
             catalog.Define("DATE" + name, $"{verb} a DATE." + Units)
-                .Form("unit STRING, count INTEGER, date DATE -> DATE", arguments => checked((int)((Values.MsOf((int)arguments[2]!) + (sign * Duration(arguments))) / MsPerDay)));
+                .Form(
+                    "unit STRING, count INTEGER, date DATE -> DATE",
+                    arguments => checked((int)((Values.MsOf((int)arguments[2]!) + (sign * Duration(arguments))) / MsPerDay)));
             catalog.Define("TIME" + name, $"{verb} a TIME, around midnight if need be." + Units)
-                .Form("unit STRING, count INTEGER, time TIME -> TIME", arguments => Values.TimeOfDay((int)arguments[2]! + (sign * Duration(arguments))));
+                .Form(
+                    "unit STRING, count INTEGER, time TIME -> TIME",
+                    arguments => Values.TimeOfDay((int)arguments[2]! + (sign * Duration(arguments))));
         }
 
         catalog.Define("FROM_DAYS", "The DATE so many days after 1970-01-01.").Form("days INTEGER -> DATE", arguments => arguments[0]);
-        catalog.Define("FROM_UNIXTIME", "The TIMESTAMP so many milliseconds after 1970-01-01.").Form("ms BIGINT -> TIMESTAMP", arguments => arguments[0]);
+        catalog.Define("FROM_UNIXTIME", "The TIMESTAMP so many milliseconds after 1970-01-01.")
+            .Form("ms BIGINT -> TIMESTAMP", arguments => arguments[0]);
         catalog.Define("UNIX_DATE", "The days since 1970-01-01, of today or of a DATE.")
             .Form(" -> INTEGER", _ => Values.DaysOf(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()))
             .Form("date DATE -> INTEGER", arguments => arguments[0]);
@@ -51,20 +65,27 @@ internal static class TimeFunctions
 
     private static TimePattern Of(object? pattern) => Known.Get((string)pattern!);
 
-    private static string FormatDate(object?[] arguments) => Of(arguments[1]).Format(Values.MsOf((int)arguments[0]!), TimeZoneInfo.Utc, TimeFields.Date);
+    private static string FormatDate(object?[] arguments) =>
+        Of(arguments[1]).Format(Values.MsOf((int)arguments[0]!), TimeZoneInfo.Utc, TimeFields.Date);
 
-    private static object ParseDate(object?[] arguments) => Of(arguments[1]).Read((string)arguments[0]!, TimeZones.Gmt, isLenient: true) is var ms && ms % MsPerDay == 0
-        ? Values.DaysOf(ms) : throw new FormatException($"'{arguments[0]}' has a time of day, and a DATE has none.");
+    private static object ParseDate(object?[] arguments) =>
+        Of(arguments[1]).Read((string)arguments[0]!, TimeZones.Gmt, isLenient: true) is var ms && ms % MsPerDay == 0
+            ? Values.DaysOf(ms) : throw new FormatException($"'{arguments[0]}' has a time of day, and a DATE has none.");
 
     private static void AddFormat(FunctionCatalog catalog, string name, string description, string parameter) => catalog.Define(name, description)
         .Form($"{parameter}, pattern STRING -> STRING", arguments => Of(arguments[1]).Format((long)arguments[0]!, TimeZones.Gmt))
-        .Form($"{parameter}, pattern STRING, zone STRING -> STRING", arguments => Of(arguments[1]).Format((long)arguments[0]!, KnownZones.Get((string)arguments[2]!)));
+        .Form(
+            $"{parameter}, pattern STRING, zone STRING -> STRING",
+            arguments => Of(arguments[1]).Format((long)arguments[0]!, KnownZones.Get((string)arguments[2]!)));
 
     private static void AddParse(FunctionCatalog catalog, string name, string description, string type) => catalog.Define(name, description)
         .Form($"text STRING, pattern STRING -> {type}", arguments => Of(arguments[1]).Read((string)arguments[0]!, TimeZoneInfo.Utc))
-        .Form($"text STRING, pattern STRING, zone STRING -> {type}", arguments => Of(arguments[1]).Read((string)arguments[0]!, KnownZones.Get((string)arguments[2]!)));
+        .Form(
+            $"text STRING, pattern STRING, zone STRING -> {type}",
+            arguments => Of(arguments[1]).Read((string)arguments[0]!, KnownZones.Get((string)arguments[2]!)));
 
-    private static long OffsetMs(object? zone, object? time) => (long)KnownZones.Get((string)zone!).GetUtcOffset(Values.TimeOf((long)time!)).TotalMilliseconds;
+    private static long OffsetMs(object? zone, object? time) =>
+        (long)KnownZones.Get((string)zone!).GetUtcOffset(Values.TimeOf((long)time!)).TotalMilliseconds;
 
     /// <returns>Milliseconds.</returns>
     private static long Duration(object?[] arguments) => (int)arguments[1]! * (((string)arguments[0]!).ToUpperInvariant().TrimEnd('S') switch

@@ -14,8 +14,10 @@ internal static class ValueAggregates
         return new Aggregate(type, type, null, (state, row) => Better(state, row[0]), null, state => state, Better);
     }
 
-    /// <summary>Keeps values with numbers that tell which came first: sessions that become one may have taken turns.</summary>
-    /// <param name="count">How many; null for one that is no array.</param>
+    /// <summary>
+    /// EARLIEST_BY_OFFSET and LATEST_BY_OFFSET. Values are kept with sequence numbers, because the rows of two merged sessions may be interleaved.
+    /// </summary>
+    /// <param name="count">The number of values to keep; null for a single value instead of an array.</param>
     public static Aggregate ByOffset(AggregateCall call, int? count, bool ignoresNulls, bool isLatest)
     {
         var type = call.Types[0];
@@ -38,12 +40,13 @@ internal static class ValueAggregates
             },
             (one, other) =>
             {
-                var items = CollectionFunctions.Items(one).Concat(CollectionFunctions.Items(other)).OrderBy(item => (long)((object?[])item!)[0]!).ToList();
+                var items =
+                    CollectionFunctions.Items(one).Concat(CollectionFunctions.Items(other)).OrderBy(item => (long)((object?[])item!)[0]!).ToList();
                 return isLatest ? items.TakeLast(limit).ToList() : items.Take(limit).ToList();
             });
     }
 
-    /// <summary>Keeps each value with how often it came, so that rows can be taken out.</summary>
+    /// <summary>ATTR. It keeps each value with its count, so that rows can be removed.</summary>
     public static Aggregate Single(SqlType type)
     {
         Func<object?, object?[], object?> Change(int by) => (state, row) =>
@@ -65,10 +68,11 @@ internal static class ValueAggregates
             Change(1),
             Change(-1),
             state => CollectionFunctions.Items(state) is [object?[] only] ? only[0] : null,
-            (one, other) => CollectionFunctions.Items(other).Aggregate(one, (state, entry) => Change((int)((object?[])entry!)[1]!)(state, [((object?[])entry)[0]])));
+            (one, other) => CollectionFunctions.Items(other)
+                .Aggregate(one, (state, entry) => Change((int)((object?[])entry!)[1]!)(state, [((object?[])entry)[0]])));
     }
 
-    /// <summary>Larger than any before, also before the program started.</summary>
+    /// <summary>A number that is larger than all earlier ones. It is based on the clock, so that this also holds across restarts.</summary>
     private static long NextNumber()
     {
         while (true)

@@ -1,17 +1,17 @@
 namespace Milena.Sql.Parsing;
 
-/// <param name="Id">Null for all, as in the next two.</param>
+/// <param name="Id">Null for all queries. The same holds for PAUSE and RESUME.</param>
 internal sealed record TerminateQuery(string? Id) : Statement;
 
 internal sealed record PauseQuery(string? Id) : Statement;
 
 internal sealed record ResumeQuery(string? Id) : Statement;
 
-/// <summary>Holds for the statements of one session.</summary>
+/// <summary>SET and UNSET, which apply to the statements of one session.</summary>
 /// <param name="Value">Null for UNSET.</param>
 internal sealed record SetProperty(string Name, string? Value) : Statement;
 
-/// <summary>Holds for all sessions and all later queries.</summary>
+/// <summary>ALTER SYSTEM, which applies to all sessions and all later queries.</summary>
 internal sealed record AlterSystem(string Name, string Value) : Statement;
 
 /// <param name="Value">Null for UNDEFINE.</param>

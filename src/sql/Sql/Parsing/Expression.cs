@@ -2,19 +2,19 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Parsing;
 
-/// <summary>A value as it was written.</summary>
+/// <summary>A parsed expression.</summary>
 internal abstract record Expression
 {
-    /// <summary>The parts, for those that look for something in them.</summary>
+    /// <summary>The direct subexpressions.</summary>
     public virtual IEnumerable<Expression> Parts => [];
 
     public IEnumerable<Expression> All => Parts.SelectMany(part => part.All).Prepend(this);
 }
 
-/// <param name="Value">A text, a whole number, a decimal, a double, a Boolean; null for NULL.</param>
+/// <param name="Value">A string, an integer, a decimal, a double or a Boolean; null for NULL.</param>
 internal sealed record Literal(object? Value) : Expression;
 
-/// <param name="Source">Null where the name stands alone.</param>
+/// <param name="Source">Null if the name is unqualified.</param>
 internal sealed record ColumnReference(string? Source, string Name) : Expression
 {
     public override string ToString() => Source is null ? Name : $"{Source}.{Name}";
@@ -25,7 +25,7 @@ internal sealed record Unary(string Operator, Expression Operand) : Expression
     public override IEnumerable<Expression> Parts => [Operand];
 }
 
-/// <summary>Arithmetic, comparison, AND, OR, and joining texts.</summary>
+/// <summary>Arithmetic, comparison, AND, OR, and string concatenation.</summary>
 internal sealed record Binary(string Operator, Expression Left, Expression Right) : Expression
 {
     public override IEnumerable<Expression> Parts => [Left, Right];
@@ -54,7 +54,12 @@ internal sealed record IsNull(Expression Value) : Expression
 /// <param name="Value">Null where each case has a condition of its own.</param>
 internal sealed record Case(Expression? Value, IReadOnlyList<(Expression When, Expression Then)> Cases, Expression? Else) : Expression
 {
-    public override IEnumerable<Expression> Parts => [.. Value is null ? Array.Empty<Expression>() : [Value], .. Cases.SelectMany(one => new[] { one.When, one.Then }), .. Else is null ? Array.Empty<Expression>() : [Else]];
+    public override IEnumerable<Expression> Parts =>
+        [
+            .. Value is null ? Array.Empty<Expression>() : [Value],
+            .. Cases.SelectMany(one => new[] { one.When, one.Then }),
+            .. Else is null ? Array.Empty<Expression>() : [Else]
+        ];
 }
 
 internal sealed record Cast(Expression Value, SqlType Type) : Expression

@@ -8,10 +8,10 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
 {
     private static readonly string[] Comparisons = ["=", "<>", "!=", "<", "<=", ">", ">="];
 
-    /// <summary>Their first argument is a word such as MINUTES, and no column.</summary>
+    /// <summary>Functions whose first argument is a time unit such as MINUTES, and not a column.</summary>
     private static readonly string[] FunctionsOfUnits = ["DATEADD", "DATESUB", "TIMEADD", "TIMESUB", "TIMESTAMPADD", "TIMESTAMPSUB"];
 
-    /// <summary>What stands side by side is within each other for those that compute it, and longer chains would take their stack.</summary>
+    /// <summary>A chain of operators becomes a nested tree that is evaluated recursively, so longer chains would overflow the stack.</summary>
     private const int MaxOperators = 2000;
 
     private static readonly string[] Units = ["MILLISECOND", "SECOND", "MINUTE", "HOUR", "DAY"];
@@ -32,7 +32,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
     /// <summary>Reads a query that stands in parentheses.</summary>
     protected abstract QueryExpression SubQuery();
 
-    /// <summary>Hears of something that only queries that end can have.</summary>
+    /// <summary>Called for a construct that only pull queries support.</summary>
     protected abstract void Ends(string what);
 
     private Binary Joined(string sign, Expression left, Expression right)
@@ -41,7 +41,9 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         return new Binary(sign, left, right);
     }
 
-    private void CountOperator() => _operators = _operators < MaxOperators ? _operators + 1 : throw Wrong($"an expression has more than {MaxOperators} operators; IN compares a value with many others");
+    private void CountOperator() => _operators = _operators < MaxOperators
+        ? _operators + 1
+        : throw Wrong($"an expression has more than {MaxOperators} operators; IN compares a value with many others");
 
     private Expression Or()
     {
@@ -115,7 +117,9 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         {
             var pattern = Sum();
             var escape = TryTake("ESCAPE") ? Take() : default;
-            return escape.Text is null or { Length: 1 } ? Negated(isNegated, new Like(value, pattern, escape.Text?[0])) : throw Wrong("ESCAPE takes one character");
+            return escape.Text is null or { Length: 1 }
+                ? Negated(isNegated, new Like(value, pattern, escape.Text?[0]))
+                : throw Wrong("ESCAPE takes one character");
         }
 
         return isNegated ? throw Wrong($"expected BETWEEN, IN or LIKE behind NOT, and found {Current}") : value;
@@ -197,13 +201,18 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             case TokenKind.Integer:
                 Take();
                 return int.TryParse(token.Text, CultureInfo.InvariantCulture, out var small) ? new Literal(small)
-                    : long.TryParse(token.Text, CultureInfo.InvariantCulture, out var large) ? new Literal(large) : throw Wrong($"invalid numeric literal: {token.Text} is no BIGINT, and needs a point to be a DECIMAL");
+                    : long.TryParse(token.Text, CultureInfo.InvariantCulture, out var large) ? new Literal(large)
+                    : throw Wrong($"invalid numeric literal: {token.Text} is no BIGINT, and needs a point to be a DECIMAL");
             case TokenKind.Decimal:
                 Take();
-                return decimal.TryParse(token.Text, CultureInfo.InvariantCulture, out var exact) ? new Literal(exact) : throw Wrong($"the number {token.Text} has too many digits");
+                return decimal.TryParse(token.Text, CultureInfo.InvariantCulture, out var exact)
+                    ? new Literal(exact)
+                    : throw Wrong($"the number {token.Text} has too many digits");
             case TokenKind.Double:
                 Take();
-                return double.Parse(token.Text, CultureInfo.InvariantCulture) is var real && double.IsFinite(real) ? new Literal(real) : throw Wrong($"number overflows DOUBLE: {token.Text}");
+                return double.Parse(token.Text, CultureInfo.InvariantCulture) is var real && double.IsFinite(real)
+                    ? new Literal(real)
+                    : throw Wrong($"number overflows DOUBLE: {token.Text}");
         }
 
         if (TryTake("EXISTS", "("))
@@ -278,7 +287,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
 
     private bool IsQuery => Current.Is("SELECT") || Current.Is("WITH");
 
-    /// <summary>Reads a query whose parenthesis is open.</summary>
+    /// <summary>Reads a subquery whose opening parenthesis was already read.</summary>
     private SubQuery SubQuery(SubQueryKind kind, Expression? value)
     {
         var start = Current.Start;
@@ -313,7 +322,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
 
     private Expression NameOrCall()
     {
-        // Some words of the language are functions too.
+        // Some keywords are also function names.
         if (!IsName && !Peek().Is("("))
         {
             throw Wrong($"expected a value, and found {Current}");
@@ -340,7 +349,13 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
                 arguments = [new Star()];
             }
 
-            return new Call(name, arguments is [ColumnReference { Source: null } unit, _, _] && FunctionsOfUnits.Contains(name) && Units.Contains(unit.Name.TrimEnd('S')) ? [new Literal(unit.Name), arguments[1], arguments[2]] : arguments) { IsDistinct = isDistinct };
+            return new Call(
+                name,
+                arguments is [ColumnReference { Source: null } unit, _, _] && FunctionsOfUnits.Contains(name)
+                        && Units.Contains(unit.Name.TrimEnd('S'))
+                    ? [new Literal(unit.Name), arguments[1], arguments[2]]
+                    : arguments)
+            { IsDistinct = isDistinct };
         }
 
         return TryTake(".") ? new ColumnReference(name, Name("the name of a column")) : new ColumnReference(null, name);

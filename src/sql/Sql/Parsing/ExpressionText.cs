@@ -3,7 +3,7 @@ using Milena.Sql.Analysis;
 
 namespace Milena.Sql.Parsing;
 
-/// <summary>Writes expressions as statements do. Two with one text mean the same.</summary>
+/// <summary>Formats expressions as SQL. Two expressions with the same text are equivalent.</summary>
 internal static class ExpressionText
 {
     public static string Of(Expression? expression) => expression switch
@@ -19,7 +19,9 @@ internal static class ExpressionText
         In @in => $"({Of(@in.Value)} IN ({List(@in.Values)}))",
         Like like => $"({Of(like.Value)} LIKE {Of(like.Pattern)} {like.Escape})",
         IsNull isNull => $"({Of(isNull.Value)} IS NULL)",
-        Case @case => $"(CASE {Of(@case.Value)} {string.Join(" ", @case.Cases.Select(one => $"WHEN {Of(one.When)} THEN {Of(one.Then)}"))} ELSE {Of(@case.Else)} END)",
+        Case @case =>
+            $"(CASE {Of(@case.Value)} {string.Join(" ", @case.Cases.Select(one => $"WHEN {Of(one.When)} THEN {Of(one.Then)}"))} ELSE "
+                + $"{Of(@case.Else)} END)",
         Cast cast => $"CAST({Of(cast.Value)} AS {cast.Type})",
         Call call => $"{call.Name}({(call.IsDistinct ? "DISTINCT " : "")}{List(call.Arguments)})",
         SubQuery query => $"({Of(query.Value)} {query.Kind} ({query.Text}))",

@@ -2,14 +2,15 @@ using System.Text;
 
 namespace Milena.Sql.Parsing;
 
-/// <summary>Divides statements into words, names, texts, numbers and symbols.</summary>
+/// <summary>Splits statements into tokens: words, quoted names, strings, numbers and symbols.</summary>
 internal sealed class Lexer(string text)
 {
-    private static readonly string[] Symbols = ["->", "=>", ":=", "<>", "!=", "<=", ">=", "||", "=", "<", ">", "+", "-", "*", "/", "%", "(", ")", "[", "]", ",", ".", ";", "{", "}", "?"];
+    private static readonly string[] Symbols =
+        ["->", "=>", ":=", "<>", "!=", "<=", ">=", "||", "=", "<", ">", "+", "-", "*", "/", "%", "(", ")", "[", "]", ",", ".", ";", "{", "}", "?"];
 
     private int _at;
 
-    /// <exception cref="SqlException">A text has no end, or a character belongs to nothing.</exception>
+    /// <exception cref="SqlException">A string or comment is not terminated, or a character is not valid.</exception>
     public static List<Token> Read(string text)
     {
         var lexer = new Lexer(text);
@@ -55,7 +56,8 @@ internal sealed class Lexer(string text)
             return new Token(TokenKind.Word, Word().ToUpperInvariant(), start, _at);
         }
 
-        var symbol = Symbols.FirstOrDefault(symbol => string.CompareOrdinal(text, _at, symbol, 0, symbol.Length) == 0) ?? throw Wrong($"'{first}' has no meaning here");
+        var symbol = Symbols.FirstOrDefault(symbol => string.CompareOrdinal(text, _at, symbol, 0, symbol.Length) == 0)
+            ?? throw Wrong($"'{first}' has no meaning here");
         _at += symbol.Length;
         return new Token(TokenKind.Symbol, symbol, start, _at);
     }
@@ -85,7 +87,7 @@ internal sealed class Lexer(string text)
         }
     }
 
-    /// <summary>A quote within is written twice.</summary>
+    /// <summary>Reads a quoted string or name. A quote inside it is written twice.</summary>
     private string Quoted(char quote)
     {
         var value = new StringBuilder();

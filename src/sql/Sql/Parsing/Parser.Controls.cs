@@ -1,9 +1,9 @@
 namespace Milena.Sql.Parsing;
 
-/// <content>Reads what controls queries and sessions.</content>
+/// <content>Parses the statements that control queries and sessions.</content>
 internal sealed partial class Parser
 {
-    /// <returns>Null where another statement begins.</returns>
+    /// <returns>Null if the next statement is of another kind.</returns>
     private Statement? Control()
     {
         if (TryTake("TERMINATE"))
@@ -59,7 +59,7 @@ internal sealed partial class Parser
 
     private string? QueryOrAll() => TryTake("ALL") ? null : Name("the id of a query or ALL");
 
-    /// <summary>Names of variables keep their letters.</summary>
+    /// <summary>Reads the name of a variable, which keeps its case.</summary>
     private string Variable()
     {
         var start = Current.Start;
@@ -67,5 +67,6 @@ internal sealed partial class Parser
         return TextFrom(start);
     }
 
-    private string Quoted(string what) => Current.Kind == TokenKind.Text ? Take().Text : throw Wrong($"expected {what} in quotes, and found {Current}");
+    private string Quoted(string what) =>
+        Current.Kind == TokenKind.Text ? Take().Text : throw Wrong($"expected {what} in quotes, and found {Current}");
 }

@@ -1,9 +1,9 @@
 namespace Milena.Sql.Parsing;
 
-/// <content>Reads what tells of streams, queries, topics and connectors.</content>
+/// <content>Parses the read-only statements: SHOW, DESCRIBE, EXPLAIN, PRINT and ASSERT.</content>
 internal sealed partial class Parser
 {
-    /// <returns>Null where another statement begins.</returns>
+    /// <returns>Null if the next statement is of another kind.</returns>
     private Statement? Question()
     {
         if (TryTake("SHOW") || TryTake("LIST"))
@@ -73,7 +73,9 @@ internal sealed partial class Parser
 
         var isAll = TryTake("ALL");
         return TryTake("TOPICS") ? new ShowTopics(isAll, TryTake("EXTENDED"))
-            : throw Wrong($"expected STREAMS, TABLES, QUERIES, TOPICS, FUNCTIONS, PROPERTIES, TYPES, VARIABLES, CONNECTORS or CONNECTOR PLUGINS, and found {Current}");
+            : throw Wrong(
+                "expected STREAMS, TABLES, QUERIES, TOPICS, FUNCTIONS, PROPERTIES, TYPES, VARIABLES, CONNECTORS or CONNECTOR PLUGINS, "
+                    + $"and found {Current}");
     }
 
     private Explain Explain()
@@ -106,15 +108,16 @@ internal sealed partial class Parser
             return new DescribeConnector(Name("the name of a connector"));
         }
 
-        // Names of functions may be words of the language, and a source may be called FUNCTION.
+        // A function's name may be a keyword, and a source may be called FUNCTION.
         if (Current.Is("FUNCTION") && Peek().Kind is TokenKind.Word or TokenKind.QuotedName && !Peek().Is("EXTENDED"))
         {
             Take();
             return new DescribeFunction(Take().Text.ToUpperInvariant());
         }
 
-        // Older versions of ksqlDB had the word in front.
-        var isExtended = Current.Is("EXTENDED") && Peek().Kind is TokenKind.Word or TokenKind.QuotedName && !Peek().Is("EXTENDED") && TryTake("EXTENDED");
+        // Older versions of ksqlDB had EXTENDED before the name.
+        var isExtended = Current.Is("EXTENDED") && Peek().Kind is TokenKind.Word or TokenKind.QuotedName && !Peek().Is("EXTENDED")
+            && TryTake("EXTENDED");
         var name = Name("the name of a stream or table");
         return new DescribeSource(name, TryTake("EXTENDED") || isExtended);
     }
@@ -137,7 +140,11 @@ internal sealed partial class Parser
         if (Current.Is("STREAM") || Current.Is("TABLE"))
         {
             var isTable = Take().Is("TABLE");
-            return new AssertSource(Name($"the name of a {(isTable ? "table" : "stream")}"), isTable, Current.Is("(") ? Columns() : [], TryTake("WITH") ? Properties() : []);
+            return new AssertSource(
+                Name($"the name of a {(isTable ? "table" : "stream")}"),
+                isTable,
+                Current.Is("(") ? Columns() : [],
+                TryTake("WITH") ? Properties() : []);
         }
 
         var isGone = TryTake("NULL");
@@ -163,12 +170,14 @@ internal sealed partial class Parser
         Expect("SCHEMA");
         var subject = TryTake("SUBJECT") ? Resource("the name of a subject") : null;
         var id = TryTake("ID") ? WholeNumber() : (int?)null;
-        return subject is null && id is null ? throw Wrong($"expected SUBJECT or ID, and found {Current}") : new AssertSchema(subject, id, exists, Timeout());
+        return subject is null && id is null
+            ? throw Wrong($"expected SUBJECT or ID, and found {Current}")
+            : new AssertSchema(subject, id, exists, Timeout());
     }
 
     private TimeSpan? Timeout() => TryTake("TIMEOUT") ? Duration() : null;
 
-    /// <summary>Names of topics and subjects keep their letters as they were written, with quotes or without.</summary>
+    /// <summary>Reads the name of a topic or subject, which keeps its case with or without quotes.</summary>
     private string Resource(string what)
     {
         if (Current.Kind == TokenKind.Text)

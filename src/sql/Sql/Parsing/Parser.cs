@@ -2,11 +2,11 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Parsing;
 
-/// <summary>Reads statements. What creates, changes and drops something stands here.</summary>
+/// <summary>Parses statements. This part has the statements that create, change or drop something.</summary>
 internal sealed partial class Parser(string text, IReadOnlyDictionary<string, SqlType> types) : QueryReader(text, types)
 {
     /// <summary>All statements of a text.</summary>
-    /// <param name="types">Types that users have named.</param>
+    /// <param name="types">The user-defined types.</param>
     /// <exception cref="SqlException">Names the line, the column, and what was expected there.</exception>
     public static List<Statement> Parse(string text, IReadOnlyDictionary<string, SqlType> types)
     {
@@ -91,7 +91,9 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
         var properties = TryTake("WITH") ? Properties() : [];
         if (TryTake("AS"))
         {
-            return columns.Count == 0 ? new CreateAs(name, isTable, orReplace, ifNotExists, properties, EndlessQuery($"CREATE {(isTable ? "TABLE" : "STREAM")} AS SELECT")) : throw Wrong("the columns follow from the query, and cannot be listed too");
+            return columns.Count == 0
+                ? new CreateAs(name, isTable, orReplace, ifNotExists, properties, EndlessQuery($"CREATE {(isTable ? "TABLE" : "STREAM")} AS SELECT"))
+                : throw Wrong("the columns follow from the query, and cannot be listed too");
         }
 
         return new CreateSource(name, isTable, orReplace, ifNotExists, isReadOnly, columns, properties);

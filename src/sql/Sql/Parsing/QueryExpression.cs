@@ -1,7 +1,7 @@
 namespace Milena.Sql.Parsing;
 
-/// <summary>A query that ends, with all that may stand around its SELECT, or around several of them.</summary>
-/// <param name="With">Queries that have names here. Each can use those before it.</param>
+/// <summary>A pull query: one or more SELECTs, with the clauses that apply to all of them.</summary>
+/// <param name="With">The named queries of the WITH clause. Each can use the earlier ones.</param>
 internal sealed record QueryExpression(
     IReadOnlyList<(string Name, QueryExpression Query)> With,
     IReadOnlyList<QueryBranch> Branches,
@@ -9,30 +9,30 @@ internal sealed record QueryExpression(
     int? Limit,
     int? Offset);
 
-/// <summary>How a query is put together with those before it.</summary>
+/// <summary>How a query is combined with the queries before it.</summary>
 internal enum SetOperator
 {
     /// <summary>All rows of both.</summary>
     UnionAll,
 
-    /// <summary>Each row of one or the other once, as in the next two.</summary>
+    /// <summary>The distinct rows of either query.</summary>
     Union,
 
-    /// <summary>Those of both.</summary>
+    /// <summary>The distinct rows that both queries have.</summary>
     Intersect,
 
-    /// <summary>Those that only the first one has.</summary>
+    /// <summary>The distinct rows that only the first query has.</summary>
     Except,
 }
 
-/// <summary>One of the queries that are put together: either a SELECT or a query in parentheses.</summary>
+/// <summary>One operand of a set operation: either a SELECT or a query in parentheses.</summary>
 internal sealed record QueryBranch(SetOperator Operator, Query? Select, QueryExpression? Nested)
 {
     /// <summary>The first SELECT within it.</summary>
     public Query First => Select ?? Nested!.Branches[0].First;
 }
 
-/// <param name="NullsFirst">Null where nothing is said: nulls count as the smallest values.</param>
+/// <param name="NullsFirst">Null if not specified; nulls then sort as the smallest values.</param>
 internal sealed record Ordering(Expression Value, bool IsDescending, bool? NullsFirst);
 
 internal enum SubQueryKind
@@ -43,12 +43,12 @@ internal enum SubQueryKind
     /// <summary>Whether there is a row.</summary>
     Exists,
 
-    /// <summary>Whether a value is in its one column.</summary>
+    /// <summary>Whether the query's only column contains a value.</summary>
     In,
 }
 
 /// <summary>A query within an expression.</summary>
-/// <param name="Value">What is looked for, with IN.</param>
+/// <param name="Value">The left operand of IN.</param>
 /// <param name="Text">As it was written.</param>
 internal sealed record SubQuery(SubQueryKind Kind, Expression? Value, QueryExpression Query, string Text) : Expression
 {

@@ -2,12 +2,12 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Parsing;
 
-/// <summary>What only queries that end have: ORDER BY, UNION, WITH, and queries within each other.</summary>
+/// <summary>The syntax that only pull queries have: ORDER BY, UNION, WITH and subqueries.</summary>
 internal partial class QueryReader
 {
     private const string OnlyEnding = "works only in a SELECT that stands by itself and has no EMIT CHANGES";
 
-    /// <summary>Each passes its rows on to the next, and longer chains would take the stack.</summary>
+    /// <summary>Each source passes its rows to the next, so longer chains would overflow the stack.</summary>
     private const int MaxSources = 1000;
 
     private bool _mayEnd;
@@ -25,7 +25,7 @@ internal partial class QueryReader
             : _ending is null ? new Select(first) : throw Wrong($"{_ending} {OnlyEnding}");
     }
 
-    /// <summary>The query of a statement, which has no end.</summary>
+    /// <summary>Reads the query of a statement that starts a persistent query.</summary>
     protected Query EndlessQuery(string statement)
     {
         var query = Query();
@@ -74,10 +74,13 @@ internal partial class QueryReader
             }
         }
 
-        return Current.Is("EMIT") && _ending is not null ? throw Wrong($"{_ending} {OnlyEnding}") : new QueryExpression(with, branches, orderBy, limit, offset);
+        return Current.Is("EMIT") && _ending is not null
+            ? throw Wrong($"{_ending} {OnlyEnding}")
+            : new QueryExpression(with, branches, orderBy, limit, offset);
     }
 
-    private void CountSource() => _sources = _sources < MaxSources ? _sources + 1 : throw Wrong($"a statement reads more than {MaxSources} streams, tables and queries");
+    private void CountSource() =>
+        _sources = _sources < MaxSources ? _sources + 1 : throw Wrong($"a statement reads more than {MaxSources} streams, tables and queries");
 
     private (string Name, QueryExpression Query) NamedQuery()
     {
@@ -89,8 +92,9 @@ internal partial class QueryReader
         return (name, query);
     }
 
-    /// <summary>The SELECT that has read the LIMIT of the whole query; null where parentheses end it.</summary>
-    private static Query? LastSelect(IReadOnlyList<QueryBranch> branches) => branches[^1] is { Nested.Branches: [.., { Operator: SetOperator.Intersect }] last } ? last[^1].Select : branches[^1].Select;
+    /// <summary>The last SELECT, which has consumed the LIMIT of the whole query; null if the query ends with a parenthesis.</summary>
+    private static Query? LastSelect(IReadOnlyList<QueryBranch> branches) =>
+        branches[^1] is { Nested.Branches: [.., { Operator: SetOperator.Intersect }] last } ? last[^1].Select : branches[^1].Select;
 
     /// <summary>INTERSECT binds more tightly than UNION and EXCEPT.</summary>
     private QueryBranch Intersection(SetOperator joinedBy)
@@ -105,7 +109,7 @@ internal partial class QueryReader
         return branches.Count == 1 ? branches[0] : new QueryBranch(joinedBy, null, new QueryExpression([], branches, [], null, null));
     }
 
-    /// <summary>Takes the operator behind some queries.</summary>
+    /// <summary>Reads the set operator that follows the given branches.</summary>
     /// <returns>Whether DISTINCT came with it.</returns>
     private bool BeginNext(IReadOnlyList<QueryBranch> before)
     {
@@ -141,7 +145,7 @@ internal partial class QueryReader
 
     private static bool IsSetOperator(Token token) => token.Is("UNION") || token.Is("INTERSECT") || token.Is("EXCEPT");
 
-    /// <summary>Whether a name comes that says how a source is called here, and no word that goes on with the query.</summary>
+    /// <summary>Whether the next token is an alias for a source, and not a keyword that continues the query.</summary>
     private bool IsOtherName => IsName
         && !Current.Is("EMIT") && !Current.Is("PARTITION")
         && !(IsSetOperator(Current) && (Peek().Is("SELECT") || Peek().Is("ALL") || Peek().Is("DISTINCT") || Peek().Is("(")))

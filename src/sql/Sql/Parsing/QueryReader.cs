@@ -141,7 +141,7 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
     {
         if (!Peek().Is("("))
         {
-            // Windows may have a name, which is of no effect.
+            // A window may have a name, which is ignored.
             Name("TUMBLING, HOPPING or SESSION");
         }
 
@@ -197,7 +197,8 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
         }
         while (depth > 0 && Peek(ahead).Kind != TokenKind.End);
         var next = Peek(ahead);
-        return next.Kind == TokenKind.End || next.Is(";") || next.Is("HAVING") || next.Is("EMIT") || next.Is("LIMIT") || next.Is("PARTITION") || next.Is("GROUP")
+        return next.Kind == TokenKind.End || next.Is(";") || next.Is("HAVING") || next.Is("EMIT") || next.Is("LIMIT") || next.Is("PARTITION")
+            || next.Is("GROUP")
             || next.Is(")") || next.Is("ORDER") || IsSetOperator(next) || next.Is("OFFSET");
     }
 }

@@ -1,9 +1,9 @@
 namespace Milena.Sql.Parsing;
 
-/// <summary>A statement that changes nothing, and only tells what there is.</summary>
+/// <summary>A read-only statement.</summary>
 internal abstract record Question : Statement;
 
-/// <summary>What a list without further words can be about.</summary>
+/// <summary>What a SHOW statement without options can list.</summary>
 internal enum Listed
 {
     ConnectorPlugins,
@@ -20,7 +20,7 @@ internal sealed record ShowSources(bool IsTable, bool IsDescribed, bool IsExtend
 
 internal sealed record ShowQueries(bool IsExtended) : Question;
 
-/// <param name="IsAll">Also those that belong to SQL itself.</param>
+/// <param name="IsAll">Whether to include hidden topics, such as SQL's internal topics.</param>
 internal sealed record ShowTopics(bool IsAll, bool IsExtended) : Question;
 
 /// <param name="IsSource">Null for sources and sinks.</param>
@@ -35,8 +35,8 @@ internal sealed record DescribeConnector(string Name) : Question;
 /// <param name="QueryId">Null where a statement is explained.</param>
 internal sealed record Explain(string? QueryId, Statement? Explained) : Question;
 
-/// <param name="Interval">Shows one record of so many.</param>
-/// <param name="Limit">Null for no end.</param>
+/// <param name="Interval">Only every n-th record is printed.</param>
+/// <param name="Limit">Null for no limit.</param>
 internal sealed record PrintTopic(string Topic, bool FromBeginning, int Interval, int? Limit) : Question;
 
 /// <param name="Timeout">How long to wait for it; null for the default.</param>

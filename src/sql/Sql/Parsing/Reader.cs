@@ -3,18 +3,19 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Parsing;
 
-/// <summary>Walks through the tokens of statements. Names, types and properties are read here.</summary>
-/// <param name="types">Types that users have named.</param>
+/// <summary>Steps through the tokens of statements, and parses names, types and properties.</summary>
+/// <param name="types">The user-defined types.</param>
 internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types)
 {
-    /// <summary>Deeper expressions would take the stack.</summary>
+    /// <summary>Deeper expressions would overflow the stack.</summary>
     private const int MaxDepth = 300;
 
     private static readonly HashSet<string> Reserved =
     [
-        "SELECT", "FROM", "AS", "ALL", "DISTINCT", "WHERE", "WITHIN", "WINDOW", "GROUP", "BY", "HAVING", "LIMIT", "AT", "OR", "AND", "IN", "NOT", "EXISTS", "BETWEEN", "LIKE", "IS", "NULL", "TRUE", "FALSE",
-        "CASE", "WHEN", "THEN", "ELSE", "END", "JOIN", "FULL", "OUTER", "INNER", "LEFT", "RIGHT", "ON", "WITH", "VALUES", "CREATE", "TABLE", "INSERT", "INTO", "DESCRIBE", "CAST", "LIST", "DROP",
-        "TOPIC", "STREAM", "STREAMS", "PRINT", "QUERIES", "TERMINATE", "DELETE", "BEGINNING", "UNSET", "RUN", "SCRIPT", "CONNECTOR", "CONNECTORS", "PROPERTIES", "LOAD", "RENAME",
+        "SELECT", "FROM", "AS", "ALL", "DISTINCT", "WHERE", "WITHIN", "WINDOW", "GROUP", "BY", "HAVING", "LIMIT", "AT", "OR", "AND", "IN", "NOT",
+        "EXISTS", "BETWEEN", "LIKE", "IS", "NULL", "TRUE", "FALSE", "CASE", "WHEN", "THEN", "ELSE", "END", "JOIN", "FULL", "OUTER", "INNER", "LEFT",
+        "RIGHT", "ON", "WITH", "VALUES", "CREATE", "TABLE", "INSERT", "INTO", "DESCRIBE", "CAST", "LIST", "DROP", "TOPIC", "STREAM", "STREAMS",
+        "PRINT", "QUERIES", "TERMINATE", "DELETE", "BEGINNING", "UNSET", "RUN", "SCRIPT", "CONNECTOR", "CONNECTORS", "PROPERTIES", "LOAD", "RENAME",
     ];
 
     private readonly List<Token> _tokens = Lexer.Read(text);
@@ -76,13 +77,18 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types)
             return Take().Text;
         }
 
-        throw Wrong(Current.Kind == TokenKind.Word ? $"{Current} is a word of the language; as {what} it needs back-ticks" : $"expected {what}, and found {Current}");
+        throw Wrong(
+            Current.Kind == TokenKind.Word
+                ? $"{Current} is a word of the language; as {what} it needs back-ticks"
+                : $"expected {what}, and found {Current}");
     }
 
     protected bool IsName => Current.Kind == TokenKind.QuotedName || (Current.Kind == TokenKind.Word && !Reserved.Contains(Current.Text));
 
     protected int WholeNumber() =>
-        Current.Kind == TokenKind.Integer && int.TryParse(Current.Text, CultureInfo.InvariantCulture, out var number) ? Take() is var _ ? number : 0 : throw Wrong($"expected a whole number, and found {Current}");
+        Current.Kind == TokenKind.Integer && int.TryParse(Current.Text, CultureInfo.InvariantCulture, out var number)
+            ? Take() is var _ ? number : 0
+            : throw Wrong($"expected a whole number, and found {Current}");
 
     protected List<T> List<T>(Func<T> read, string separator = ",")
     {
@@ -95,7 +101,7 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types)
         return items;
     }
 
-    /// <summary>Reads something that may hold more of its kind.</summary>
+    /// <summary>Reads a construct that can be nested, and limits the depth.</summary>
     protected T Nested<T>(Func<T> read)
     {
         if (++_depth > MaxDepth)
@@ -193,13 +199,15 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types)
                 Expect(",");
                 var scale = WholeNumber();
                 Expect(")");
-                return scale <= precision && precision > 0 ? new DecimalType(precision, scale) : throw Wrong($"DECIMAL({precision}, {scale}) needs at least one digit, and no more behind the point than in all");
+                return scale <= precision && precision > 0
+                    ? new DecimalType(precision, scale)
+                    : throw Wrong($"DECIMAL({precision}, {scale}) needs at least one digit, and no more behind the point than in all");
             default:
                 var type = name.Kind == TokenKind.Word ? SqlType.Find(name.Text) : null;
                 type ??= types.GetValueOrDefault(name.Text) ?? throw new SqlException($"There is no type {name.Text}.");
                 if (type == SqlType.String && TryTake("("))
                 {
-                    // The length is of no effect.
+                    // The length is ignored.
                     if (!TryTake("STRING"))
                     {
                         WholeNumber();

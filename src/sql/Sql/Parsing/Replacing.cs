@@ -2,10 +2,10 @@ using Milena.Sql.Analysis;
 
 namespace Milena.Sql.Parsing;
 
-/// <summary>Puts other expressions in the place of some parts.</summary>
+/// <summary>Replaces parts of an expression.</summary>
 internal static class Replacing
 {
-    /// <param name="replace">Gives what stands in the place of an expression; null goes on with its parts.</param>
+    /// <param name="replace">Returns the replacement for an expression, or null to continue with its parts.</param>
     public static Expression Replace(this Expression expression, Func<Expression, Expression?> replace)
     {
         if (replace(expression) is { } other)
@@ -22,7 +22,10 @@ internal static class Replacing
             In @in => new In(Next(@in.Value), [.. @in.Values.Select(Next)]),
             Like like => like with { Value = Next(like.Value), Pattern = Next(like.Pattern) },
             IsNull isNull => new IsNull(Next(isNull.Value)),
-            Case @case => new Case(@case.Value is null ? null : Next(@case.Value), [.. @case.Cases.Select(one => (Next(one.When), Next(one.Then)))], @case.Else is null ? null : Next(@case.Else)),
+            Case @case => new Case(
+                @case.Value is null ? null : Next(@case.Value),
+                [.. @case.Cases.Select(one => (Next(one.When), Next(one.Then)))],
+                @case.Else is null ? null : Next(@case.Else)),
             Cast cast => cast with { Value = Next(cast.Value) },
             Call call => call with { Arguments = [.. call.Arguments.Select(Next)] },
             SubQuery query => query with { Value = query.Value is null ? null : Next(query.Value) },

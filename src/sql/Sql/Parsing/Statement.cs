@@ -21,9 +21,11 @@ internal enum ColumnKind
 internal sealed record ColumnDefinition(string Name, SqlType Type, ColumnKind Kind, string? Header);
 
 internal sealed record CreateSource(
-    string Name, bool IsTable, bool OrReplace, bool IfNotExists, bool IsReadOnly, IReadOnlyList<ColumnDefinition> Columns, IReadOnlyDictionary<string, object?> Properties) : Statement;
+    string Name, bool IsTable, bool OrReplace, bool IfNotExists, bool IsReadOnly, IReadOnlyList<ColumnDefinition> Columns,
+    IReadOnlyDictionary<string, object?> Properties) : Statement;
 
-internal sealed record CreateAs(string Name, bool IsTable, bool OrReplace, bool IfNotExists, IReadOnlyDictionary<string, object?> Properties, Query Query) : Statement;
+internal sealed record CreateAs(
+    string Name, bool IsTable, bool OrReplace, bool IfNotExists, IReadOnlyDictionary<string, object?> Properties, Query Query) : Statement;
 
 internal sealed record InsertInto(string Name, IReadOnlyDictionary<string, object?> Properties, Query Query) : Statement;
 
@@ -44,25 +46,27 @@ internal sealed record DropConnector(string Name, bool IfExists) : Statement;
 /// <param name="Query">The first or only one of its queries.</param>
 internal sealed record Select(Query Query) : Statement
 {
-    /// <summary>All of a query that ends; null for one that goes on.</summary>
+    /// <summary>The whole pull query; null for a push query.</summary>
     public QueryExpression? Expression { get; init; }
 }
 
 /// <param name="Alias">Null where none was given.</param>
 /// <param name="Value">Null for all columns.</param>
-/// <param name="Of">All columns of this source, or all fields of <paramref name="Value"/>, where <paramref name="IsAll"/>.</param>
+/// <param name="Of">
+/// If <paramref name="IsAll"/> is true, the source whose columns are selected. Null for all sources, or for all fields of <paramref name="Value"/>.
+/// </param>
 internal sealed record SelectItem(Expression? Value, string? Alias, bool IsAll, string? Of);
 
 internal sealed record SourceReference(string Name, string? Alias)
 {
     public string Known => Alias ?? Name;
 
-    /// <summary>A query in the place of a stream or table.</summary>
+    /// <summary>A subquery in place of a stream or table.</summary>
     public QueryExpression? Query { get; init; }
 }
 
 /// <param name="Kind">INNER, LEFT, RIGHT, OUTER or CROSS.</param>
-/// <param name="Before">How long before a record its partners may be; null for joins with tables.</param>
+/// <param name="Before">How much earlier than a record its matches may be; null for joins with tables.</param>
 internal sealed record JoinClause(string Kind, SourceReference Source, TimeSpan? Before, TimeSpan? After, TimeSpan? Grace, Expression On);
 
 /// <param name="Kind">TUMBLING, HOPPING or SESSION.</param>
@@ -71,7 +75,7 @@ internal sealed record WindowClause(string Kind, TimeSpan Size, TimeSpan Advance
     public bool IsSession => Kind == "SESSION";
 }
 
-/// <param name="Emits">CHANGES, FINAL, or null for a query that ends.</param>
+/// <param name="Emits">CHANGES or FINAL; null without an EMIT clause, as in a pull query.</param>
 internal sealed record Query(
     IReadOnlyList<SelectItem> Items,
     SourceReference From,
@@ -84,6 +88,6 @@ internal sealed record Query(
     string? Emits,
     int? Limit)
 {
-    /// <summary>Whether rows that are there already are left out.</summary>
+    /// <summary>Whether duplicate rows are removed.</summary>
     public bool IsDistinct { get; init; }
 }

@@ -3,12 +3,12 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Sql.Parsing;
 
-/// <summary>Works on statements before they are read: divides a text into them, and puts values in the place of <c>${name}</c>.</summary>
+/// <summary>Preprocesses SQL text: splits it into statements, and substitutes variables of the form <c>${name}</c>.</summary>
 internal static partial class StatementTexts
 {
     /// <summary>
-    /// Divides a text at its semicolons. Statements are read one by one, as each may need what those before it define.
-    /// Each keeps its semicolon, and the comments before it.
+    /// Splits a text at its semicolons. Statements are parsed one by one, because each may need what earlier ones define. Each keeps its semicolon
+    /// and the comments before it.
     /// </summary>
     public static IReadOnlyList<string> Split(string text)
     {
@@ -39,9 +39,11 @@ internal static partial class StatementTexts
         return statements;
     }
 
-    /// <summary>Puts the values of variables in. Within quotes, unknown ones stay as they are, and quotes in a value cannot end the text around it.</summary>
+    /// <summary>
+    /// Substitutes variables. Inside quotes, unknown variables stay unchanged, and quotes in a value are escaped so that they cannot end the string.
+    /// </summary>
     /// <param name="variables">Values by name.</param>
-    /// <exception cref="SqlException">A variable that stands for a name or value is unknown, or has another value than one of these.</exception>
+    /// <exception cref="SqlException">A variable outside quotes is undefined, or its value is not a single token.</exception>
     public static string Substitute(string text, IReadOnlyDictionary<string, string> variables)
     {
         if (!text.Contains("${", StringComparison.Ordinal))
@@ -56,9 +58,16 @@ internal static partial class StatementTexts
             if (text[at] is '\'' or '"' or '`')
             {
                 var quote = text[at].ToString();
-                result.Append(Variable().Replace(text[at..end], match => variables.TryGetValue(match.Groups[1].Value, out var value) ? value.Replace(quote, quote + quote, StringComparison.Ordinal) : match.Value));
+                result.Append(
+                    Variable()
+                        .Replace(
+                            text[at..end],
+                            match => variables.TryGetValue(match.Groups[1].Value, out var value)
+                                ? value.Replace(quote, quote + quote, StringComparison.Ordinal)
+                                : match.Value));
             }
-            else if (text[at] == '$' && Variable().Match(text, at, Math.Min(text.Length - at, MaxName)) is { Success: true } match && match.Index == at)
+            else if (text[at] == '$' && Variable().Match(text, at, Math.Min(text.Length - at, MaxName)) is { Success: true } match
+                && match.Index == at)
             {
                 result.Append(TokenOf(match.Groups[1].Value, variables));
                 end = at + match.Length;
@@ -76,18 +85,20 @@ internal static partial class StatementTexts
 
     private const int MaxName = 260;
 
-    /// <summary>Outside of quotes, a value is a single name, text, number or word: a variable cannot bring in further clauses.</summary>
+    /// <summary>
+    /// The value of a variable outside quotes. It must be a single name, string, number or word, so that a variable cannot inject clauses.
+    /// </summary>
     private static string TokenOf(string name, IReadOnlyDictionary<string, string> variables) =>
         !variables.TryGetValue(name, out var value) ? throw new SqlException($"There is no variable {name}. DEFINE {name} = '…' makes one.")
         : SingleToken().IsMatch(value) ? value
         : throw new SqlException($"The variable {name} cannot stand here, as its value is no name, number or text in quotes. Got: '{value}'");
 
-    /// <summary>Where a comment or a text in quotes ends; else behind this character.</summary>
+    /// <summary>The end of the comment or quoted text that starts here; otherwise the position after this character.</summary>
     private static int EndOfPart(string text, int at)
     {
         if (text[at] is '\'' or '"' or '`')
         {
-            // Two quotes within a text are two texts here, which comes to the same.
+            // A doubled quote is treated as two adjacent strings, which has the same effect.
             var end = text.IndexOf(text[at], at + 1);
             return end < 0 ? text.Length : end + 1;
         }
@@ -102,7 +113,8 @@ internal static partial class StatementTexts
         return at + 1;
     }
 
-    private static bool IsComment(string text, int at) => at + 1 < text.Length && ((text[at] == '-' && text[at + 1] == '-') || (text[at] == '/' && text[at + 1] == '*'));
+    private static bool IsComment(string text, int at) =>
+        at + 1 < text.Length && ((text[at] == '-' && text[at + 1] == '-') || (text[at] == '/' && text[at + 1] == '*'));
 
     [GeneratedRegex(@"\$\{([A-Za-z_][A-Za-z0-9_@]{0,255})\}")]
     private static partial Regex Variable();

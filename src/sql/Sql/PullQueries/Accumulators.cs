@@ -6,14 +6,14 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>The aggregate functions of a query, which add up the rows of each group.</summary>
+/// <summary>The aggregate functions of a pull query.</summary>
 internal sealed class Accumulators
 {
     private readonly List<Call> _calls = [];
     private readonly List<(string Text, Aggregate Aggregate, Compiled[] Arguments, bool IsDistinct)> _all = [];
 
-    /// <param name="expressions">All that is asked about a group.</param>
-    /// <exception cref="SqlException">One is within another, or does not take its arguments.</exception>
+    /// <param name="expressions">All expressions that are evaluated for a group.</param>
+    /// <exception cref="SqlException">Aggregate functions are nested, or one does not accept its arguments.</exception>
     public Accumulators(IEnumerable<Expression> expressions, Scope scope, FunctionCatalog functions)
     {
         var compiler = new ExpressionCompiler(scope, functions);
@@ -39,7 +39,7 @@ internal sealed class Accumulators
 
     public IReadOnlyList<SqlType> Types => _all.ConvertAll(one => one.Aggregate.Result);
 
-    /// <returns>-1 for another expression.</returns>
+    /// <returns>-1 if the expression is not one of the aggregate calls.</returns>
     public int IndexOf(string text) => _all.FindIndex(one => one.Text == text);
 
     /// <summary>The values of a row that the functions get.</summary>
@@ -47,13 +47,13 @@ internal sealed class Accumulators
 
     public Group Begin(object?[] keys) => new(this, keys);
 
-    /// <summary>What is known of one group so far.</summary>
+    /// <summary>The aggregation state of one group.</summary>
     public sealed class Group(Accumulators functions, object?[] keys)
     {
         private readonly object?[] _states = [.. functions._all.Select(one => one.Aggregate.Initial)];
         private readonly HashSet<SqlKey>?[] _seen = [.. functions._all.Select(one => one.IsDistinct ? new HashSet<SqlKey>() : null)];
 
-        /// <param name="held">Counts the values that are kept to know them again.</param>
+        /// <param name="held">Counts the values that are kept in memory for DISTINCT.</param>
         public void Add(object?[][] arguments, Run.Holding held)
         {
             for (var i = 0; i < _states.Length; i++)
@@ -72,7 +72,8 @@ internal sealed class Accumulators
             }
         }
 
-        /// <summary>What the group was made by, the results of the functions, and the bounds of its window.</summary>
-        public object?[] Finish(long? start, long? end) => [.. keys, .. functions._all.Select((one, index) => one.Aggregate.Finish(_states[index])), start, end];
+        /// <summary>The grouping values, the results of the functions, and the bounds of the window.</summary>
+        public object?[] Finish(long? start, long? end) =>
+            [.. keys, .. functions._all.Select((one, index) => one.Aggregate.Finish(_states[index])), start, end];
     }
 }

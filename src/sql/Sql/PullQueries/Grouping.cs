@@ -6,7 +6,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>Puts rows together that are equal in some expressions, and whose time is in one window. Groups come in the order of their first rows.</summary>
+/// <summary>Groups rows by the values of some expressions and by window. Groups are returned in the order of their first rows.</summary>
 internal sealed class Grouping
 {
     private readonly Relation _input;
@@ -16,12 +16,15 @@ internal sealed class Grouping
     private readonly List<string> _texts;
     private readonly Accumulators _functions;
 
-    /// <param name="groups">Without any, all rows are one group, also where there are none.</param>
-    /// <param name="asked">All that is asked about the groups.</param>
-    public Grouping(Relation input, IReadOnlyList<Expression> groups, IEnumerable<Expression> asked, WindowClause? window, FunctionCatalog functions, Run run)
+    /// <param name="groups">The grouping expressions. If there are none, all rows form one group, even if there are no rows.</param>
+    /// <param name="asked">All expressions that are evaluated for a group.</param>
+    public Grouping(
+        Relation input, IReadOnlyList<Expression> groups, IEnumerable<Expression> asked, WindowClause? window, FunctionCatalog functions, Run run)
     {
         (_input, _window, _run) = (input, window, run);
-        if (window is not null && ((window.Size <= TimeSpan.Zero && window.Kind != "SESSION") || (window.Advance <= TimeSpan.Zero && window.Kind == "HOPPING") || window.Advance > window.Size))
+        if (window is not null
+            && ((window.Size <= TimeSpan.Zero && window.Kind != "SESSION") || (window.Advance <= TimeSpan.Zero && window.Kind == "HOPPING")
+                || window.Advance > window.Size))
         {
             throw new SqlException($"A {window.Kind} window needs a size of at least a millisecond, and advances by no more than that.");
         }
@@ -45,8 +48,8 @@ internal sealed class Grouping
 
     public bool IsGroup(Expression expression) => _texts.Contains(_input.Scope.TextOf(expression));
 
-    /// <summary>Makes an expression about the rows of a group one about <see cref="Rows"/>.</summary>
-    /// <exception cref="SqlException">It names a column that differs within a group.</exception>
+    /// <summary>Rewrites an expression over the input rows into an expression over <see cref="Rows"/>.</summary>
+    /// <exception cref="SqlException">The expression uses a column that is neither grouped nor aggregated.</exception>
     public Expression Rewrite(Expression expression) => expression.ReplaceColumns(part =>
     {
         if (part is Literal)
@@ -64,9 +67,11 @@ internal sealed class Grouping
 
         if (part is ColumnReference reference && !IsBound(reference))
         {
-            // A column that is not there at all is told of first.
+            // If the column does not exist at all, report that error instead.
             _input.Scope.Find(reference);
-            throw new SqlException($"Non-aggregate SELECT expression(s) not part of GROUP BY: {reference}. Either add the column to the GROUP BY or remove it from the SELECT.");
+            throw new SqlException(
+                $"Non-aggregate SELECT expression(s) not part of GROUP BY: {reference}. Either add the column to the GROUP BY or remove it "
+                    + "from the SELECT.");
         }
 
         return null;
@@ -111,7 +116,7 @@ internal sealed class Grouping
             yield return _functions.Begin([]).Finish(null, null);
         }
 
-        // Dictionaries without removals keep the order in which entries came.
+        // A dictionary without removals keeps its insertion order.
         foreach (var (group, start) in groups.Values)
         {
             yield return group.Finish(start, start + (long?)_window?.Size.TotalMilliseconds);
@@ -128,7 +133,9 @@ internal sealed class Grouping
         }
     }
 
-    /// <summary>A session goes on as long as the next row comes within the gap, so that rows are taken in the order of their times.</summary>
+    /// <summary>
+    /// Groups rows into session windows. A session continues as long as the next row is within the gap, so the rows are sorted by time first.
+    /// </summary>
     private async IAsyncEnumerable<object?[]> SessionsAsync()
     {
         using var held = _run.Hold();

@@ -6,7 +6,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>Joins rows. The right ones are kept, by what has to be equal, and the left ones pass by.</summary>
+/// <summary>A hash join. The right rows are held in memory, indexed by the values that must be equal, and the left rows are streamed.</summary>
 internal sealed class Joining
 {
     private readonly Relation _left;
@@ -17,7 +17,7 @@ internal sealed class Joining
     private readonly List<Compiled> _conditions = [];
     private readonly Func<object?[], object?[], bool> _isNear;
 
-    /// <param name="on">What the clause asks for, with names that are resolved.</param>
+    /// <param name="on">The join condition, with its names resolved.</param>
     public Joining(Relation left, Relation right, JoinClause clause, Expression on, FunctionCatalog functions, Run run)
     {
         (_left, _right, _clause, _run) = (left, right, clause, run);
@@ -25,7 +25,7 @@ internal sealed class Joining
         var whole = new ExpressionCompiler(Rows.Scope, functions);
         foreach (var condition in Names.PartsOf(on))
         {
-            // All conditions are compiled, so that a wrong one is told of in one way.
+            // Compile every condition, so that invalid ones are all reported in the same way.
             var compiled = whole.Condition(condition);
             if (Equal(condition, functions) is { } sides)
             {
@@ -43,10 +43,12 @@ internal sealed class Joining
     /// <summary>The columns of both sides.</summary>
     public Relation Rows { get; }
 
-    /// <summary>Makes two values that have to be equal ones of one type.</summary>
-    /// <returns>Null where another comparison is meant than that of their bytes.</returns>
+    /// <summary>Casts both operands of an equality to their common type.</summary>
+    /// <returns>Null if the operands cannot be compared as hash keys.</returns>
     public static (Compiled, Compiled)? OfOneType(Compiled one, Compiled other) =>
-        one.Type is not null && other.Type is not null && Casts.Common(one.Type, other.Type) is { } type and not StructType ? (one.As(type), other.As(type)) : null;
+        one.Type is not null && other.Type is not null && Casts.Common(one.Type, other.Type) is { } type and not StructType
+            ? (one.As(type), other.As(type))
+            : null;
 
     private (Compiled Left, Compiled Right)? Equal(Expression condition, FunctionCatalog functions)
     {
@@ -61,14 +63,15 @@ internal sealed class Joining
             : null;
     }
 
-    /// <summary>Whether all columns of an expression come from one side, and there are some.</summary>
+    /// <summary>Whether an expression uses at least one column, and only columns of this side.</summary>
     private bool IsOf(Expression expression, Relation side)
     {
         var other = side == _left ? _right : _left;
-        return Names.ColumnsOf(expression) is { Count: > 0 } columns && columns.TrueForAll(column => side.Scope.Has(column) && !other.Scope.Has(column));
+        return Names.ColumnsOf(expression) is { Count: > 0 } columns
+            && columns.TrueForAll(column => side.Scope.Has(column) && !other.Scope.Has(column));
     }
 
-    /// <summary>Whether the right row is as near in time to the left one as WITHIN wants it.</summary>
+    /// <summary>Returns a test for whether the right row's time is within the WITHIN interval of the left row's.</summary>
     private Func<object?[], object?[], bool> Nearness()
     {
         if (_clause.Before is not { } before || _clause.After is not { } after)
@@ -77,7 +80,8 @@ internal sealed class Joining
         }
 
         var (timeOf, otherTimeOf) = (_left.TimeFor("WITHIN"), _right.TimeFor("WITHIN"));
-        return (row, other) => otherTimeOf(other) - timeOf(row) is { } distance && distance >= -before.TotalMilliseconds && distance <= after.TotalMilliseconds;
+        return (row, other) =>
+            otherTimeOf(other) - timeOf(row) is { } distance && distance >= -before.TotalMilliseconds && distance <= after.TotalMilliseconds;
     }
 
     private async IAsyncEnumerable<object?[]> ReadAsync()
@@ -135,7 +139,7 @@ internal sealed class Joining
         }
     }
 
-    /// <returns>Null where one of the values is null: it equals none.</returns>
+    /// <returns>Null if one of the values is null, because null equals nothing.</returns>
     private SqlKey? KeyOf(object?[] row, bool isLeft)
     {
         var values = new object?[_equal.Count];

@@ -6,10 +6,15 @@ namespace Milena.Sql.PullQueries;
 /// <summary>Finds and replaces the columns that expressions name.</summary>
 internal static class Names
 {
-    /// <summary>As <see cref="Replacing.Replace"/>, but leaves alone what looks like a column and is the parameter of a lambda.</summary>
-    public static Expression ReplaceColumns(this Expression expression, Func<Expression, Expression?> replace) => expression.Replace(part => part is Lambda lambda
-        ? lambda with { Body = lambda.Body.ReplaceColumns(inner => inner is ColumnReference { Source: null } reference && lambda.Parameters.Contains(reference.Name) ? inner : replace(inner)) }
-        : replace(part));
+    /// <summary>As <see cref="Replacing.Replace"/>, but skips references to lambda parameters, which look like columns.</summary>
+    public static Expression ReplaceColumns(this Expression expression, Func<Expression, Expression?> replace) =>
+        expression.Replace(part => part is Lambda lambda
+            ? lambda with
+            {
+                Body = lambda.Body.ReplaceColumns(inner =>
+                    inner is ColumnReference { Source: null } reference && lambda.Parameters.Contains(reference.Name) ? inner : replace(inner))
+            }
+            : replace(part));
 
     /// <summary>The columns that an expression names.</summary>
     public static List<ColumnReference> ColumnsOf(Expression expression)
@@ -27,16 +32,21 @@ internal static class Names
         return columns;
     }
 
-    public static bool Has(this Scope scope, ColumnReference reference) => scope.Columns.Any(column => column.Name == reference.Name && (reference.Source is null || column.Source == reference.Source));
+    public static bool Has(this Scope scope, ColumnReference reference) =>
+        scope.Columns.Any(column => column.Name == reference.Name && (reference.Source is null || column.Source == reference.Source));
 
-    /// <summary>The same for all expressions that mean the same, however they name the columns.</summary>
+    /// <summary>A text that is the same for equivalent expressions, however they qualify their columns.</summary>
     public static string TextOf(this Scope scope, Expression expression) =>
-        ExpressionText.Of(expression.ReplaceColumns(part => part is ColumnReference reference && scope.TryFind(reference) is { } column ? new ColumnReference(column.Source, column.Name) : null));
+        ExpressionText.Of(
+            expression.ReplaceColumns(part =>
+                part is ColumnReference reference && scope.TryFind(reference) is { } column
+                    ? new ColumnReference(column.Source, column.Name)
+                    : null));
 
-    /// <summary>The conditions that AND puts together.</summary>
+    /// <summary>Splits a condition at its ANDs.</summary>
     public static IEnumerable<Expression> PartsOf(Expression? condition)
     {
-        // A long chain leans to the left, and is taken apart without going deeper for each part.
+        // A long chain of ANDs is a left-deep tree. Use a loop, to avoid one level of recursion per part.
         var parts = new Stack<Expression>();
         while (condition is Binary { Operator: "AND" } both)
         {

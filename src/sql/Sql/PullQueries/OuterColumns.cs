@@ -4,18 +4,20 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>The columns around a sub-query, as far as it names some. They have other values each time that it is asked.</summary>
-/// <param name="further">Those around the query that this one is within.</param>
+/// <summary>The columns of the outer query that a correlated subquery uses. Their values change with each evaluation.</summary>
+/// <param name="further">The columns of the next query further out.</param>
 internal sealed class OuterColumns(Scope scope, OuterColumns? further)
 {
     private readonly List<(string Text, Expression Argument, SqlType Type)> _used = [];
 
-    /// <summary>What the query around has to give.</summary>
+    /// <summary>The expressions that the outer query must supply.</summary>
     public IReadOnlyList<Expression> Arguments => _used.ConvertAll(one => one.Argument);
 
     public bool IsUsed => _used.Count > 0;
 
-    /// <summary>How often a column was found: what is planned while this stays the same does not depend on any.</summary>
+    /// <summary>
+    /// The number of references to outer columns so far. A part that is planned without increasing it does not depend on the outer query.
+    /// </summary>
     public int Uses { get; private set; }
 
     public object?[] Values { get; set; } = [];

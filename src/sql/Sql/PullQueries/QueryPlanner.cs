@@ -8,25 +8,30 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>What a query can name besides streams and tables.</summary>
-/// <param name="Queries">Those of WITH.</param>
-/// <param name="Outer">The columns around it; null where it is within no other.</param>
+/// <param name="Queries">The named queries of WITH.</param>
+/// <param name="Outer">The columns of the outer query; null if this is not a subquery.</param>
 internal sealed record Surroundings(ImmutableDictionary<string, SharedRows> Queries, OuterColumns? Outer);
 
-/// <summary>Plans queries that end.</summary>
+/// <summary>Plans pull queries.</summary>
 /// <param name="sourceOf">Finds a stream or table.</param>
-/// <param name="isFilledHere">Whether a query writes a table: ksqlDB answers for no others, except those made by <c>CREATE SOURCE TABLE</c>.</param>
+/// <param name="isFilledHere">
+/// Whether a query writes a table. As in ksqlDB, a plain pull query works only on such tables and on those created by <c>CREATE SOURCE TABLE</c>.
+/// </param>
 internal sealed class QueryPlanner(Func<string, Source> sourceOf, Func<Source, bool> isFilledHere, FunctionCatalog functions, Run run)
 {
     private const string Limits = "ksql.query.pull.limit.clause.enabled";
 
-    private static readonly Query Everything = new([new SelectItem(null, null, IsAll: true, null)], new SourceReference("", null), [], null, null, [], [], null, null, null);
+    private static readonly Query Everything = new(
+        [new SelectItem(null, null, IsAll: true, null)], new SourceReference("", null), [], null, null, [], [], null, null, null);
 
-    /// <exception cref="SqlException">The query makes no sense, or its source cannot be asked.</exception>
+    /// <exception cref="SqlException">The query is invalid, or its source cannot be queried.</exception>
     public Answer Plan(QueryExpression query)
     {
         if (IsPlain(query, out var select) && sourceOf(select!.From.Name) is { IsTable: true, IsReadOnly: false } table && !isFilledHere(table))
         {
-            throw new SqlException($"The `{table.Name}` table isn't queryable. To derive a queryable table, you can do 'CREATE TABLE QUERYABLE_{table.Name} AS SELECT * FROM {table.Name}'.");
+            throw new SqlException(
+                $"The `{table.Name}` table isn't queryable. To derive a queryable table, you can do 'CREATE TABLE QUERYABLE_{table.Name} AS SELECT * "
+                    + $"FROM {table.Name}'.");
         }
 
         if (query.Limit is not null && Run.IsOff(functions.Settings, Limits))
@@ -35,7 +40,9 @@ internal sealed class QueryPlanner(Func<string, Source> sourceOf, Func<Source, b
         }
 
         var result = Plan(query, new Surroundings(ImmutableDictionary<string, SharedRows>.Empty, null));
-        return new Answer([.. result.Selectable.Select(column => new AnswerColumn(column.Name, column.Type, result.Keys.Contains(column.Name)))], ReadAsync(result));
+        return new Answer(
+            [.. result.Selectable.Select(column => new AnswerColumn(column.Name, column.Type, result.Keys.Contains(column.Name)))],
+            ReadAsync(result));
     }
 
     public Relation Plan(QueryExpression query, Surroundings around)
@@ -54,8 +61,11 @@ internal sealed class QueryPlanner(Func<string, Source> sourceOf, Func<Source, b
         }
 
         Relation PlanBranch(QueryBranch branch) => branch.Select is { } select ? selects.Plan(select, [], null, null) : Plan(branch.Nested!, around);
-        var all = query.Branches.Skip(1).Aggregate(PlanBranch(query.Branches[0]), (result, branch) => SetOperation.Of(result, PlanBranch(branch), branch.Operator, run));
-        return query.OrderBy.Count == 0 && query.Limit is null && query.Offset is null ? all : selects.Plan(all, Everything, query.OrderBy, query.Limit, query.Offset);
+        var all = query.Branches.Skip(1)
+            .Aggregate(PlanBranch(query.Branches[0]), (result, branch) => SetOperation.Of(result, PlanBranch(branch), branch.Operator, run));
+        return query.OrderBy.Count == 0 && query.Limit is null && query.Offset is null
+            ? all
+            : selects.Plan(all, Everything, query.OrderBy, query.Limit, query.Offset);
     }
 
     public SourceRows Read(SourceReference reference)
@@ -64,13 +74,17 @@ internal sealed class QueryPlanner(Func<string, Source> sourceOf, Func<Source, b
         return new SourceRows(source, reference.Known, isFilledHere(source), run);
     }
 
-    /// <summary>Whether ksqlDB knows the query too.</summary>
+    /// <summary>Whether the query uses only features that ksqlDB's pull queries have.</summary>
     private bool IsPlain(QueryExpression query, out Query? select)
     {
         select = query.Branches[0].Select;
         return query is { With.Count: 0, Branches.Count: 1, OrderBy.Count: 0, Offset: null }
             && select is { From.Query: null, Joins.Count: 0, GroupBy.Count: 0, Having: null, Window: null, IsDistinct: false }
-            && !select.Items.Select(item => item.Value).Append(select.Where).OfType<Expression>().SelectMany(value => value.All).Any(part => part is SubQuery || functions.IsAggregate(part));
+            && !select.Items.Select(item => item.Value)
+            .Append(select.Where)
+            .OfType<Expression>()
+            .SelectMany(value => value.All)
+            .Any(part => part is SubQuery || functions.IsAggregate(part));
     }
 
     private async IAsyncEnumerable<object?[]> ReadAsync(Relation result, [EnumeratorCancellation] CancellationToken cancellation = default)

@@ -4,7 +4,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>What a SELECT asks for: its columns, and what GROUP BY, HAVING and ORDER BY say, which may name these columns.</summary>
+/// <summary>The result columns of a SELECT, and its GROUP BY, HAVING and ORDER BY expressions, which may refer to these columns.</summary>
 internal sealed class Results
 {
     private readonly Scope _scope;
@@ -14,7 +14,7 @@ internal sealed class Results
     private readonly Dictionary<string, Expression> _named = [];
     private readonly List<string> _groupTexts;
 
-    /// <param name="resolve">Makes names known that come from around the query.</param>
+    /// <param name="resolve">Resolves subqueries and references to the outer query.</param>
     public Results(Query query, Relation input, Func<Expression, Expression> resolve, FunctionCatalog functions)
     {
         (_scope, _isDistinct, _resolve, _functions) = (input.Scope, query.IsDistinct, resolve, functions);
@@ -37,7 +37,7 @@ internal sealed class Results
     /// <summary>The columns of the result.</summary>
     public List<ResultItem> Items { get; set; }
 
-    /// <summary>What rows are sorted by besides their columns.</summary>
+    /// <summary>The sort expressions that are not result columns.</summary>
     public List<Expression> Extra { get; } = [];
 
     public IReadOnlyList<Expression> Groups { get; }
@@ -46,15 +46,19 @@ internal sealed class Results
 
     public bool IsGrouped { get; private set; }
 
-    /// <summary>All that is asked about rows, or groups of them.</summary>
+    /// <summary>All expressions that are evaluated for a row or group.</summary>
     public IEnumerable<Expression> All => [.. Items.Select(item => item.Value), .. Extra, .. Having is null ? [] : new[] { Having }];
 
-    /// <summary>Finds what rows are sorted by: a column by its position, name or expression, or something else that is computed for it.</summary>
+    /// <summary>
+    /// Resolves an ORDER BY item to a result column by position, name or expression. Any other expression is added as an extra column.
+    /// </summary>
     public SortColumn Sort(Ordering ordering)
     {
         var column = ordering.Value switch
         {
-            Literal { Value: int position } => position >= 1 && position <= Items.Count ? position - 1 : throw new SqlException($"ORDER BY {position} names none of the {Items.Count} columns."),
+            Literal { Value: int position } => position >= 1 && position <= Items.Count
+                ? position - 1
+                : throw new SqlException($"ORDER BY {position} names none of the {Items.Count} columns."),
             ColumnReference { Source: null } reference => Items.FindIndex(item => item.Name == reference.Name),
             _ => -1,
         };
@@ -65,7 +69,10 @@ internal sealed class Results
             column = Items.FindIndex(item => _scope.TextOf(item.Value) == text);
             if (column < 0)
             {
-                column = _isDistinct ? throw new SqlException($"With SELECT DISTINCT, ORDER BY can only name columns of the result, and not {ExpressionText.Of(ordering.Value)}.") : Items.Count + Extra.Count;
+                column = _isDistinct
+                    ? throw new SqlException(
+                        $"With SELECT DISTINCT, ORDER BY can only name columns of the result, and not {ExpressionText.Of(ordering.Value)}.")
+                    : Items.Count + Extra.Count;
                 Extra.Add(value);
                 IsGrouped |= HasAggregate(value);
             }
@@ -75,7 +82,8 @@ internal sealed class Results
     }
 
     /// <summary>The names of the results that are keys of the table.</summary>
-    public IReadOnlyCollection<string> KeysOf(IReadOnlyCollection<string> keys) => [.. Items.Where(item => item.Value is ColumnReference column && keys.Contains(column.Name)).Select(item => item.Name)];
+    public IReadOnlyCollection<string> KeysOf(IReadOnlyCollection<string> keys) =>
+        [.. Items.Where(item => item.Value is ColumnReference column && keys.Contains(column.Name)).Select(item => item.Name)];
 
     private bool HasAggregate(Expression expression) => expression.All.Any(_functions.IsAggregate);
 
@@ -83,22 +91,28 @@ internal sealed class Results
     {
         var value = item.Value is null ? null : _resolve(item.Value);
 
-        // A column from around the query keeps its name.
+        // A column of the outer query keeps its name.
         return item with { Value = value, Alias = item.Alias ?? (item.Value is ColumnReference column && value is Computed ? column.Name : null) };
     }
 
     private Expression GroupOf(Expression group) => group switch
     {
-        Literal { Value: int position } => position >= 1 && position <= Items.Count ? Items[position - 1].Value : throw new SqlException($"GROUP BY {position} names none of the {Items.Count} columns."),
+        Literal { Value: int position } => position >= 1 && position <= Items.Count
+            ? Items[position - 1].Value
+            : throw new SqlException($"GROUP BY {position} names none of the {Items.Count} columns."),
         ColumnReference { Source: null } column when !_scope.Has(column) && _named.TryGetValue(column.Name, out var value) => value,
         _ => _resolve(group),
     };
 
-    /// <summary>Puts the expressions of the result in the place of their names. Columns of the rows, or those that groups are made by, go before them.</summary>
+    /// <summary>
+    /// Replaces aliases with the expressions that they stand for. Input columns, or grouping columns in a grouped query, take
+    /// precedence over aliases.
+    /// </summary>
     private Expression WithNames(Expression expression, bool isGrouped) => expression.ReplaceColumns(part => part switch
     {
         _ when _functions.IsAggregate(part) => part,
-        ColumnReference { Source: null } column when !(isGrouped ? _groupTexts.Contains(_scope.TextOf(column)) : _scope.Has(column)) => _named.GetValueOrDefault(column.Name),
+        ColumnReference { Source: null } column when !(isGrouped ? _groupTexts.Contains(_scope.TextOf(column)) : _scope.Has(column)) =>
+            _named.GetValueOrDefault(column.Name),
         _ => null,
     });
 }

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>What the parts of one running query share: the topics, what has to be there before the first row, and how many rows they may keep.</summary>
+/// <summary>
+/// The state that the parts of one running pull query share: the topics, the work to do before the first row, and the limit on rows in memory.
+/// </summary>
 internal sealed class Run(ITopicReader topics, int maxHeld)
 {
     /// <summary>The setting for the number of rows that a query may keep at a time.</summary>
@@ -17,7 +19,7 @@ internal sealed class Run(ITopicReader topics, int maxHeld)
 
     public CancellationToken Cancellation { get; private set; }
 
-    /// <exception cref="SqlException">The number of rows to keep is none.</exception>
+    /// <exception cref="SqlException">The setting for the number of rows is invalid.</exception>
     public static Run Create(ITopicReader topics, IReadOnlyDictionary<string, string> settings)
     {
         if (!settings.TryGetValue(MaxHeldSetting, out var text))
@@ -31,9 +33,10 @@ internal sealed class Run(ITopicReader topics, int maxHeld)
     }
 
     /// <summary>Whether a setting that is on by default was switched off.</summary>
-    public static bool IsOff(IReadOnlyDictionary<string, string> settings, string name) => "false".Equals(settings.GetValueOrDefault(name), StringComparison.OrdinalIgnoreCase);
+    public static bool IsOff(IReadOnlyDictionary<string, string> settings, string name) =>
+        "false".Equals(settings.GetValueOrDefault(name), StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Has something done before the first row is computed, behind what was asked for earlier.</summary>
+    /// <summary>Schedules work to run before the first row is computed, after the work that was scheduled earlier.</summary>
     public void First(Func<Task> load) => _first.Add(load);
 
     public async Task BeginAsync(CancellationToken cancellation)
@@ -55,7 +58,9 @@ internal sealed class Run(ITopicReader topics, int maxHeld)
         _held += count;
         if (_held > maxHeld)
         {
-            throw new SqlException($"To sort, group or join its rows, the query needs more than {maxHeld} of them in memory. Let WHERE choose fewer, or set '{MaxHeldSetting}' to a larger number.");
+            throw new SqlException(
+                $"To sort, group or join its rows, the query needs more than {maxHeld} of them in memory. "
+                    + $"Let WHERE choose fewer, or set '{MaxHeldSetting}' to a larger number.");
         }
     }
 
@@ -63,7 +68,7 @@ internal sealed class Run(ITopicReader topics, int maxHeld)
     {
         private int _count;
 
-        /// <exception cref="SqlException">The query keeps too many.</exception>
+        /// <exception cref="SqlException">The query holds too many rows in memory.</exception>
         public void Add()
         {
             _count++;

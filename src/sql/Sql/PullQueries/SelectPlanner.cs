@@ -19,7 +19,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, Surroundings around, F
         return Plan(Input(query), query, orderBy, limit, offset);
     }
 
-    /// <param name="input">What FROM and WHERE have left.</param>
+    /// <param name="input">The rows after FROM and WHERE.</param>
     public Relation Plan(Relation input, Query query, IReadOnlyList<Ordering> orderBy, int? limit, int? offset)
     {
         var results = new Results(query, input, expression => Resolve(expression, input.Scope, "SELECT"), functions);
@@ -59,9 +59,10 @@ internal sealed class SelectPlanner(QueryPlanner queries, Surroundings around, F
         }
     }
 
-    /// <summary>Whether rows of an item can be left out before it is joined, because no join would make rows of nulls in their place.</summary>
+    /// <summary>Whether an item may be filtered before it is joined. It may not if an outer join would replace the removed rows with nulls.</summary>
     private static bool MayFilter(int item, IReadOnlyList<JoinClause> joins) =>
-        (item == 0 || joins[item - 1].Kind is "INNER" or "CROSS" or "RIGHT") && joins.Skip(item).All(join => join.Kind is "INNER" or "CROSS" or "LEFT");
+        (item == 0 || joins[item - 1].Kind is "INNER" or "CROSS" or "RIGHT")
+            && joins.Skip(item).All(join => join.Kind is "INNER" or "CROSS" or "LEFT");
 
     /// <summary>The rows of FROM, its joins and WHERE.</summary>
     private Relation Input(Query query)
@@ -121,7 +122,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, Surroundings around, F
         return new FromItem(reference.Known, shared.Use(around.Outer), source, shared);
     }
 
-    /// <summary>Plans the queries within an expression, and finds the columns that come from around this one.</summary>
+    /// <summary>Plans the subqueries in an expression, and resolves references to the outer query.</summary>
     private Expression Resolve(Expression expression, Scope scope, string clause) => expression.ReplaceColumns(part =>
     {
         switch (part)
@@ -132,7 +133,9 @@ internal sealed class SelectPlanner(QueryPlanner queries, Surroundings around, F
                 return SubQueries.Plan(query, query.Value is null ? null : Resolve(query.Value, scope, clause), rows, outer, run);
             case ColumnReference column when !scope.Has(column):
                 return around.Outer?.Find(column)
-                    ?? (column.Name is "ROWPARTITION" or "ROWOFFSET" ? throw new SqlException($"Pull queries don't support the following columns in {clause} clauses: `{column.Name}`") : part);
+                    ?? (column.Name is "ROWPARTITION" or "ROWOFFSET"
+                        ? throw new SqlException($"Pull queries don't support the following columns in {clause} clauses: `{column.Name}`")
+                        : part);
             default:
                 return null;
         }

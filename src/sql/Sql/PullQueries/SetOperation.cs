@@ -5,7 +5,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>Puts the rows of two queries together. The columns have the names of the first.</summary>
+/// <summary>UNION, INTERSECT and EXCEPT of two queries. The result has the column names of the first.</summary>
 internal static class SetOperation
 {
     /// <exception cref="SqlException">Their columns do not fit.</exception>
@@ -13,12 +13,14 @@ internal static class SetOperation
     {
         if (first.Selectable.Count != next.Selectable.Count)
         {
-            throw new SqlException($"{NameOf(operation)} needs as many columns on both sides, and there are {first.Selectable.Count} and {next.Selectable.Count}.");
+            throw new SqlException(
+                $"{NameOf(operation)} needs as many columns on both sides, and there are {first.Selectable.Count} and {next.Selectable.Count}.");
         }
 
         var columns = first.Selectable.Zip(next.Selectable, (one, other) => one with
         {
-            Type = Casts.Common(one.Type, other.Type) ?? throw new SqlException($"{NameOf(operation)} needs one type for each column, and {one.Name} is {one.Type} and {other.Type}."),
+            Type = Casts.Common(one.Type, other.Type)
+                ?? throw new SqlException($"{NameOf(operation)} needs one type for each column, and {one.Name} is {one.Type} and {other.Type}."),
         }).ToList();
         return Relation.Of(columns, () =>
         {
@@ -34,8 +36,9 @@ internal static class SetOperation
 
     private static string NameOf(SetOperator operation) => operation == SetOperator.UnionAll ? "UNION" : operation.ToString().ToUpperInvariant();
 
-    /// <summary>Those rows that are among others, or those that are not.</summary>
-    private static async IAsyncEnumerable<object?[]> ChooseAsync(IAsyncEnumerable<object?[]> rows, IAsyncEnumerable<object?[]> others, bool areIn, Run run)
+    /// <summary>The distinct rows that are in the other set (INTERSECT), or that are not (EXCEPT).</summary>
+    private static async IAsyncEnumerable<object?[]> ChooseAsync(
+        IAsyncEnumerable<object?[]> rows, IAsyncEnumerable<object?[]> others, bool areIn, Run run)
     {
         using var held = run.Hold();
         var known = new HashSet<SqlKey>();
@@ -57,6 +60,8 @@ internal static class SetOperation
     private static IAsyncEnumerable<object?[]> Cast(Relation rows, List<ScopeColumn> columns)
     {
         var casts = rows.Selectable.Zip(columns, (from, to) => from.Type == to.Type ? null : Casts.Find(from.Type, to.Type)).ToArray();
-        return Array.TrueForAll(casts, cast => cast is null) ? rows.Read() : rows.Read().Select(row => row.Select((value, index) => value is null || casts[index] is null ? value : casts[index]!(value)).ToArray());
+        return Array.TrueForAll(casts, cast => cast is null)
+            ? rows.Read()
+            : rows.Read().Select(row => row.Select((value, index) => value is null || casts[index] is null ? value : casts[index]!(value)).ToArray());
     }
 }

@@ -3,7 +3,7 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>Rows that are read several times, and therefore kept: those of a query with a name, and those that a sub-query reads for each row around it.</summary>
+/// <summary>Caches rows that are read several times: those of a named query, and those that a correlated subquery reads for each outer row.</summary>
 internal sealed class SharedRows
 {
     private readonly Relation _rows;
@@ -13,17 +13,17 @@ internal sealed class SharedRows
     private int _uses;
     private List<object?[]>? _kept;
 
-    /// <param name="isFixed">False where they differ each time, and cannot be kept.</param>
+    /// <param name="isFixed">False if the rows differ on each read, and so cannot be cached.</param>
     public SharedRows(Relation rows, Run run, bool isFixed)
     {
         (_rows, _run, _isFixed) = (rows, run, isFixed);
         run.First(() => IsKept ? LoadAsync() : Task.CompletedTask);
     }
 
-    /// <summary>Known when the whole query is planned.</summary>
+    /// <summary>Whether the rows are cached. Valid only after the whole query is planned.</summary>
     private bool IsKept => _isFixed && (_uses > 1 || _around.Exists(outer => outer.IsUsed));
 
-    /// <param name="outer">What is around the query that reads them; null where that is read once.</param>
+    /// <param name="outer">The outer columns of the subquery that reads the rows; null if the reader runs only once.</param>
     public Relation Use(OuterColumns? outer)
     {
         _uses++;
@@ -35,8 +35,8 @@ internal sealed class SharedRows
         return _rows with { Read = () => IsKept ? KeptAsync() : _rows.Read() };
     }
 
-    /// <summary>Those rows alone that have a value in an expression, found without a look at the others.</summary>
-    /// <param name="wanted">Differs each time that they are read, and not with their columns.</param>
+    /// <summary>Only the rows in which an expression has the wanted value. Cached rows are found through a hash index.</summary>
+    /// <param name="wanted">May change with each read, but does not depend on the rows' columns.</param>
     public Relation Use(Relation use, Compiled value, Compiled wanted)
     {
         Dictionary<SqlKey, List<object?[]>>? byValue = null;
@@ -84,7 +84,7 @@ internal sealed class SharedRows
 
     private async Task LoadAsync()
     {
-        // They stay until the query has ended.
+        // The holding is never released, because the rows are kept until the query ends.
         var held = _run.Hold();
         var rows = new List<object?[]>();
         await foreach (var row in _rows.Read())

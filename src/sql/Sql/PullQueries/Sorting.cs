@@ -5,10 +5,10 @@ namespace Milena.Sql.PullQueries;
 /// <param name="Column">The index of the value in a row.</param>
 internal sealed record SortColumn(int Column, bool IsDescending, bool NullsFirst);
 
-/// <summary>Brings rows into an order, and leaves rows out that are there already.</summary>
+/// <summary>Sorts rows, and removes duplicates.</summary>
 internal static class Sorting
 {
-    /// <summary>More rows than are wanted are kept before the last ones are dropped, so that dropping costs little.</summary>
+    /// <summary>With a limit, extra rows may accumulate before the surplus is dropped, so that the rows are sorted less often.</summary>
     private const int Spare = 1000;
 
     /// <exception cref="SqlException">Values of the type have no order.</exception>
@@ -20,14 +20,15 @@ internal static class Sorting
         }
     }
 
-    /// <summary>Rows that are equal stay in their order.</summary>
+    /// <summary>Sorts rows. The sort is stable.</summary>
     /// <param name="most">How many of the first rows are wanted; null for all.</param>
     public static async IAsyncEnumerable<object?[]> SortAsync(IAsyncEnumerable<object?[]> rows, IReadOnlyList<SortColumn> by, long? most, Run run)
     {
         using var held = run.Hold();
         var kept = new List<(object?[] Row, long Number)>();
         var number = 0L;
-        var comparison = new Comparison<(object?[] Row, long Number)>((one, other) => Compare(one.Row, other.Row, by) is var order and not 0 ? order : one.Number.CompareTo(other.Number));
+        var comparison = new Comparison<(object?[] Row, long Number)>((one, other) =>
+            Compare(one.Row, other.Row, by) is var order and not 0 ? order : one.Number.CompareTo(other.Number));
         await foreach (var row in rows)
         {
             held.Add();
@@ -47,7 +48,7 @@ internal static class Sorting
         }
     }
 
-    /// <summary>The first of rows that are the same.</summary>
+    /// <summary>Removes duplicates, keeping the first of each.</summary>
     public static async IAsyncEnumerable<object?[]> DistinctAsync(IAsyncEnumerable<object?[]> rows, Run run)
     {
         using var held = run.Hold();

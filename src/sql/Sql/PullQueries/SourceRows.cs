@@ -7,7 +7,7 @@ using Milena.Streams;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>The rows of a stream or table. Records that cannot be read are left out, as queries that go on do it.</summary>
+/// <summary>The rows of a stream or table. Unreadable records are skipped, as in persistent queries.</summary>
 internal sealed class SourceRows
 {
     private const string TableScans = "ksql.query.pull.table.scan.enabled";
@@ -21,13 +21,14 @@ internal sealed class SourceRows
     private readonly bool _isFilledHere;
     private IReadOnlyList<byte[]>? _keys;
 
-    /// <param name="name">By which the query knows it.</param>
-    /// <param name="isFilledHere">Whether a query writes it, and no other program.</param>
+    /// <param name="name">The name by which the query refers to the source.</param>
+    /// <param name="isFilledHere">Whether a query writes the source, and not another program.</param>
     public SourceRows(Source source, string name, bool isFilledHere, Run run)
     {
         _isFilledHere = isFilledHere;
         (_source, _run, _name, _time) = (source, run, name, RowTime.Of(source));
-        List<ScopeColumn> keys = [.. source.Keys.Select(ColumnOf), .. source.Window is null ? [] : Bounds.Select(bound => new ScopeColumn(name, bound, SqlType.Bigint))];
+        List<ScopeColumn> keys =
+            [.. source.Keys.Select(ColumnOf), .. source.Window is null ? [] : Bounds.Select(bound => new ScopeColumn(name, bound, SqlType.Bigint))];
         List<ScopeColumn> selectable = [.. keys, .. source.Values.Select(ColumnOf), .. source.Headers.Select(header => ColumnOf(header.Column))];
         Rows = new Relation(new Scope([.. selectable, new ScopeColumn(name, "ROWTIME", SqlType.Bigint)]), selectable, ReadAsync)
         {
@@ -37,18 +38,22 @@ internal sealed class SourceRows
 
     public Relation Rows { get; }
 
-    /// <summary>Reads only some keys of a table where conditions that all hold say which.</summary>
+    /// <summary>Restricts the read to certain keys of a table, if the conditions name them. Rows must satisfy all the conditions.</summary>
     /// <exception cref="SqlException">The settings forbid to read whole tables, and the conditions name no key.</exception>
     public void Narrow(IReadOnlyList<Expression> conditions, Functions.FunctionCatalog functions)
     {
         _keys = KeyFinder.Find(_source, _name, _isFilledHere, conditions, functions);
-        if (_keys is null && _source.IsTable && Run.IsOff(functions.Settings, TableScans) && !KeyFinder.NamesKeys(_source, _name, conditions, functions))
+        if (_keys is null && _source.IsTable && Run.IsOff(functions.Settings, TableScans)
+            && !KeyFinder.NamesKeys(_source, _name, conditions, functions))
         {
-            throw new SqlException($"Query requires table scan to be enabled. Table scans can be enabled by setting {TableScans}=true. Without them, WHERE has to name the keys that are wanted.");
+            throw new SqlException(
+                $"Query requires table scan to be enabled. Table scans can be enabled by setting {TableScans}=true. "
+                    + "Without them, WHERE has to name the keys that are wanted.");
         }
     }
 
-    private static List<object?> AllHeaders(StoredRecord record) => [.. (record.Headers ?? []).Select(header => (object?)new object?[] { header.Key, header.Value })];
+    private static List<object?> AllHeaders(StoredRecord record) =>
+        [.. (record.Headers ?? []).Select(header => (object?)new object?[] { header.Key, header.Value })];
 
     private ScopeColumn ColumnOf(Column column) => new(_name, column.Name, column.Type);
 
@@ -67,7 +72,8 @@ internal sealed class SourceRows
         }
     }
 
-    private bool IsOf(byte[]? key, byte[] wanted) => key is not null && key.AsSpan().StartsWith(wanted) && key.Length - wanted.Length == (_source.Window is { } window ? KeyWindow.LengthOf(window) : 0);
+    private bool IsOf(byte[]? key, byte[] wanted) => key is not null && key.AsSpan().StartsWith(wanted)
+        && key.Length - wanted.Length == (_source.Window is { } window ? KeyWindow.LengthOf(window) : 0);
 
     /// <returns>Null where the record cannot be read, or has no time.</returns>
     private object?[]? RowOf(in StoredRecord record, KeyFormat keys, RowFormat values)
@@ -97,7 +103,8 @@ internal sealed class SourceRows
         var time = record.TimestampMs;
         if (_time is not null)
         {
-            time = _time.Read(new Record<SqlKey, object?[]>(new SqlKey(keyValues), value, DateTimeOffset.FromUnixTimeMilliseconds(time)), default).ToUnixTimeMilliseconds();
+            time = _time.Read(new Record<SqlKey, object?[]>(new SqlKey(keyValues), value, DateTimeOffset.FromUnixTimeMilliseconds(time)), default)
+                .ToUnixTimeMilliseconds();
             if (time < 0)
             {
                 return null;
@@ -111,6 +118,13 @@ internal sealed class SourceRows
 
         var headers = record.Headers ?? [];
         var all = AllHeaders(record);
-        return [.. keyValues, .. bounds, .. value, .. _source.Headers.Select(one => one.Header is null ? (object?)all : headers.LastOrDefault(header => header.Key == one.Header).Value), time];
+        return
+        [
+            .. keyValues,
+            .. bounds,
+            .. value,
+            .. _source.Headers.Select(one => one.Header is null ? (object?)all : headers.LastOrDefault(header => header.Key == one.Header).Value),
+            time
+        ];
     }
 }

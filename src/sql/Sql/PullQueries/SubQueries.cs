@@ -5,10 +5,10 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>A query within an expression. It is asked once, or once for each combination of the values that it takes from the rows around it.</summary>
+/// <summary>A subquery in an expression. It runs once, or once for each combination of the values that it takes from the outer rows.</summary>
 internal sealed class SubQueries
 {
-    /// <summary>So many answers are remembered.</summary>
+    /// <summary>The maximum number of cached results.</summary>
     private const int MaxKnown = 10_000;
 
     private readonly SubQueryKind _kind;
@@ -26,9 +26,9 @@ internal sealed class SubQueries
         }
     }
 
-    /// <param name="value">What is looked for, with IN.</param>
+    /// <param name="value">The left operand of IN.</param>
     /// <param name="rows">The planned query.</param>
-    /// <exception cref="SqlException">It has several columns.</exception>
+    /// <exception cref="SqlException">The subquery has several columns.</exception>
     public static Computed Plan(SubQuery query, Expression? value, Relation rows, OuterColumns outer, Run run)
     {
         if (query.Kind != SubQueryKind.Exists && rows.Selectable.Count != 1)
@@ -38,7 +38,10 @@ internal sealed class SubQueries
 
         var answers = new SubQueries(query.Kind, rows, outer, run);
         var count = outer.Arguments.Count;
-        return new Computed($"{query.Kind} ({query.Text})", [.. outer.Arguments, .. value is null ? [] : new[] { value }], arguments => answers.Compile([.. arguments.Take(count)], arguments.Skip(count).FirstOrDefault()));
+        return new Computed(
+            $"{query.Kind} ({query.Text})",
+            [.. outer.Arguments, .. value is null ? [] : new[] { value }],
+            arguments => answers.Compile([.. arguments.Take(count)], arguments.Skip(count).FirstOrDefault()));
     }
 
     private Compiled Compile(Compiled[] arguments, Compiled? value)
@@ -52,7 +55,8 @@ internal sealed class SubQueries
             case SubQueryKind.Value:
                 return new Compiled(type, row => Answer(row).Value);
             default:
-                var common = Casts.Common(value!.Type, type) ?? throw new SqlException($"IN cannot compare {value.Type} with the {type} that the query gives.");
+                var common = Casts.Common(value!.Type, type)
+                    ?? throw new SqlException($"IN cannot compare {value.Type} with the {type} that the query gives.");
                 var (one, cast) = (value.As(common), type == common ? null : Casts.Find(type, common));
                 return new Compiled(SqlType.Boolean, row => one.Evaluate(row) is { } wanted && Answer(row).Has(wanted, cast));
         }
@@ -66,7 +70,7 @@ internal sealed class SubQueries
             return known;
         }
 
-        // All that it reads is in memory, so that nothing waits here.
+        // Everything that the subquery reads is in memory, so this does not block.
         _outer.Values = arguments;
         var found = new Found(_kind);
         using var held = _run.Hold();
@@ -101,7 +105,7 @@ internal sealed class SubQueries
         _known[new SqlKey([])] = found;
     }
 
-    /// <summary>What the query has answered.</summary>
+    /// <summary>The result of one run of the subquery.</summary>
     private sealed class Found(SubQueryKind kind)
     {
         private readonly List<object> _values = [];
@@ -130,7 +134,7 @@ internal sealed class SubQueries
             return kind != SubQueryKind.Exists;
         }
 
-        /// <param name="cast">Makes the values ones of the type that is compared; null where they are.</param>
+        /// <param name="cast">Casts the values to the type of the comparison; null if they already have it.</param>
         public bool Has(object wanted, Func<object, object?>? cast) =>
             (_set ??= [.. _values.Select(value => new SqlKey([cast is null ? value : cast(value)]))]).Contains(new SqlKey([wanted]));
     }

@@ -7,9 +7,9 @@ namespace Milena.Sql.Types;
 /// <summary>Turns values of one type into another.</summary>
 internal static class Casts
 {
-    /// <summary>Null where there is none.</summary>
+    /// <summary>Finds the conversion between two types; null if there is none.</summary>
     /// <param name="from">Null for NULL.</param>
-    /// <param name="isExact">Whether a value that would become another number or truth is refused, with an exception.</param>
+    /// <param name="isExact">Whether the conversion throws instead of changing a number or a truth value.</param>
     public static Func<object, object?>? Find(SqlType? from, SqlType to, bool isExact = false)
     {
         if (from is null || from == to)
@@ -19,7 +19,9 @@ internal static class Casts
 
         var cast = FindAny(from, to, isExact);
         return isExact && cast is not null && (to == SqlType.Integer || to == SqlType.Bigint || to == SqlType.Boolean || to is DecimalType)
-            ? value => cast(value) is var result && IsSame(value, result) ? result : throw new ArithmeticException($"{Values.TextOf(value, from)} does not fit into {to}.")
+            ? value => cast(value) is var result && IsSame(value, result)
+                ? result
+                : throw new ArithmeticException($"{Values.TextOf(value, from)} does not fit into {to}.")
             : cast;
     }
 
@@ -46,18 +48,21 @@ internal static class Casts
             _ when from == SqlType.Timestamp && to == SqlType.Time => value => Values.TimeOfDay((long)value),
             _ when from == SqlType.Timestamp && to == SqlType.Date => value => Values.DaysOf((long)value),
             _ when from == SqlType.Date && to == SqlType.Timestamp => value => Values.MsOf((int)value),
-            (ArrayType source, ArrayType target) when Find(source.Item, target.Item, isExact) is { } item => value => ((IList)value).Cast<object?>().Select(one => one is null ? null : item(one)).ToList(),
-            (MapType source, MapType target) when Find(source.Key, target.Key, isExact) is { } key && Find(source.Value, target.Value, isExact) is { } item =>
+            (ArrayType source, ArrayType target) when Find(source.Item, target.Item, isExact) is { } item =>
+                value => ((IList)value).Cast<object?>().Select(one => one is null ? null : item(one)).ToList(),
+            (MapType source, MapType target)
+                when Find(source.Key, target.Key, isExact) is { } key && Find(source.Value, target.Value, isExact) is { } item =>
                 value => ((IDictionary<object, object?>)value).ToDictionary(one => key(one.Key)!, one => one.Value is null ? null : item(one.Value)),
             (StructType source, StructType target) => OfStructs(source, target, isExact),
             _ => null,
         };
     }
 
-    /// <summary>Whether a text is TRUE, YES, FALSE or NO, or their beginning.</summary>
-    public static bool IsBoolean(string text) => text.Length > 0 && new[] { "TRUE", "YES", "FALSE", "NO" }.Any(word => word.StartsWith(text, StringComparison.OrdinalIgnoreCase));
+    /// <summary>Whether a string is TRUE, YES, FALSE or NO, or a prefix of one of them.</summary>
+    public static bool IsBoolean(string text) =>
+        text.Length > 0 && new[] { "TRUE", "YES", "FALSE", "NO" }.Any(word => word.StartsWith(text, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>Whether a value of one type may stand where another is needed, without a word.</summary>
+    /// <summary>Whether a value of one type can be used as another type without a CAST.</summary>
     public static bool IsImplicit(SqlType? from, SqlType to) => from is null || from == to || (from, to) switch
     {
         (DecimalType one, DecimalType other) => one.Scale <= other.Scale && one.Precision - one.Scale <= other.Precision - other.Scale,
@@ -95,29 +100,46 @@ internal static class Casts
         return (one, other) switch
         {
             (ArrayType left, ArrayType right) => Common(left.Item, right.Item) is { } item ? new ArrayType(item) : null,
-            (MapType left, MapType right) => Common(left.Key, right.Key) is { } key && Common(left.Value, right.Value) is { } value ? new MapType(key, value) : null,
+            (MapType left, MapType right) =>
+                Common(left.Key, right.Key) is { } key && Common(left.Value, right.Value) is { } value ? new MapType(key, value) : null,
             (StructType left, StructType right) => Common(left, right),
             _ => null,
         };
     }
 
-    /// <summary>With the fields of both.</summary>
+    /// <summary>A struct type with the fields of both.</summary>
     private static StructType? Common(StructType one, StructType other)
     {
-        var fields = one.Fields.Select(field => (field.Name, Type: other.Fields.Where(same => same.Name == field.Name).Select(same => Common(field.Type, same.Type)).DefaultIfEmpty(field.Type).First())).ToList();
-        return fields.Exists(field => field.Type is null) ? null : new StructType([.. fields.Select(field => (field.Name, field.Type!)), .. other.Fields.Where(field => !fields.Exists(same => same.Name == field.Name))]);
+        var fields = one.Fields.Select(field =>
+            (
+                field.Name,
+                Type: other.Fields.Where(same => same.Name == field.Name)
+                    .Select(same => Common(field.Type, same.Type))
+                    .DefaultIfEmpty(field.Type)
+                    .First())).ToList();
+        return fields.Exists(field => field.Type is null)
+            ? null
+            : new StructType(
+                [
+                    .. fields.Select(field => (field.Name, field.Type!)),
+                    .. other.Fields.Where(field => !fields.Exists(same => same.Name == field.Name))
+                ]);
     }
 
-    public static DecimalType AsDecimal(SqlType type) => type as DecimalType ?? (type == SqlType.Integer ? new DecimalType(10, 0) : new DecimalType(19, 0));
+    public static DecimalType AsDecimal(SqlType type) =>
+        type as DecimalType ?? (type == SqlType.Integer ? new DecimalType(10, 0) : new DecimalType(19, 0));
 
-    /// <summary>A DOUBLE as a DECIMAL. A conversion of .NET would keep 15 digits.</summary>
-    /// <param name="count">Of the digits that its exact value begins with; null for those that it shows.</param>
-    /// <exception cref="ArithmeticException">It is too large, or no number.</exception>
+    /// <summary>Converts a DOUBLE to a DECIMAL. .NET's own conversion would keep only 15 digits.</summary>
+    /// <param name="count">How many significant digits of the exact value to keep; null for the shortest form that round-trips.</param>
+    /// <exception cref="ArithmeticException">The value is too large, or is not a number.</exception>
     public static decimal DigitsOf(double value, int? count = null) =>
-        decimal.Parse(value.ToString(count is { } digits ? $"E{Math.Clamp(digits, 1, 29) - 1}" : "R", CultureInfo.InvariantCulture), NumberStyles.Float, CultureInfo.InvariantCulture);
+        decimal.Parse(
+            value.ToString(count is { } digits ? $"E{Math.Clamp(digits, 1, 29) - 1}" : "R", CultureInfo.InvariantCulture),
+            NumberStyles.Float,
+            CultureInfo.InvariantCulture);
 
-    /// <summary>The number in a text. .NET rounds what is behind the 28th digit away, and says nothing.</summary>
-    /// <exception cref="ArithmeticException">It has more digits than the type, or than are held here.</exception>
+    /// <summary>Parses a decimal. It checks for lost digits, because .NET silently rounds after the 28th digit.</summary>
+    /// <exception cref="ArithmeticException">The number has more digits than the type allows, or than .NET's decimal can hold.</exception>
     public static decimal Read(string text, DecimalType type)
     {
         var number = decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
@@ -142,7 +164,7 @@ internal static class Casts
             throw new ArithmeticException($"{value} does not fit into {type}.");
         }
 
-        // Adding zero with that many places shows them all.
+        // Adding a zero with this scale pads the number with trailing zeros.
         return rounded + new decimal(0, 0, 0, false, (byte)Math.Min(type.Scale, 28));
     }
 
@@ -152,7 +174,7 @@ internal static class Casts
         _ => Convert.ToDecimal(value, CultureInfo.InvariantCulture),
     };
 
-    /// <summary>Cuts digits off as Java does.</summary>
+    /// <summary>Narrows a number as Java does.</summary>
     private static object ToInteger(object value) => value switch
     {
         long number => unchecked((int)number),
@@ -167,15 +189,19 @@ internal static class Casts
         _ => LowBits((decimal)value),
     };
 
-    /// <summary>What Java keeps of a number that is too large.</summary>
+    /// <summary>The low 64 bits, which is what Java keeps of a number that is too large.</summary>
     private static long LowBits(decimal value) => unchecked((long)(ulong)((BigInteger)decimal.Truncate(value) & ulong.MaxValue));
 
     private static Func<object, object?>? FromText(SqlType to) => to switch
     {
-        _ when to == SqlType.Boolean => value => ((string)value).Trim().ToUpperInvariant() is { Length: > 0 } text && ("TRUE".StartsWith(text, StringComparison.Ordinal) || "YES".StartsWith(text, StringComparison.Ordinal)),
+        _ when to == SqlType.Boolean => value => ((string)value).Trim().ToUpperInvariant() is { Length: > 0 } text
+            && ("TRUE".StartsWith(text, StringComparison.Ordinal) || "YES".StartsWith(text, StringComparison.Ordinal)),
         _ when to == SqlType.Integer => value => int.Parse(((string)value).Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
         _ when to == SqlType.Bigint => value => long.Parse(((string)value).Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
-        _ when to == SqlType.Double => value => double.Parse(((string)value).Trim(), NumberStyles.Float, CultureInfo.InvariantCulture) is var number && double.IsFinite(number) ? number : throw new FormatException($"'{value}' is no number."),
+        _ when to == SqlType.Double =>
+            value => double.Parse(((string)value).Trim(), NumberStyles.Float, CultureInfo.InvariantCulture) is var number && double.IsFinite(number)
+                ? number
+                : throw new FormatException($"'{value}' is no number."),
         _ when to == SqlType.Bytes => value => Values.OfBase64(((string)value).Trim()),
         _ when to == SqlType.Date => value => TimeTexts.ParseDate(((string)value).Trim()),
         _ when to == SqlType.Time => value => TimeTexts.ParseTime(((string)value).Trim()),
@@ -187,6 +213,9 @@ internal static class Casts
     {
         var fields = target.Fields.Select(field => (From: source.Fields.ToList().FindIndex(one => one.Name == field.Name), field.Type)).ToList();
         var casts = fields.Select(field => field.From < 0 ? _ => null : Find(source.Fields[field.From].Type, field.Type, isExact)).ToList();
-        return casts.Contains(null) ? null : value => fields.Select((field, index) => field.From >= 0 && ((object?[])value)[field.From] is { } one ? casts[index]!(one) : null).ToArray();
+        return casts.Contains(null)
+            ? null
+            : value =>
+                fields.Select((field, index) => field.From >= 0 && ((object?[])value)[field.From] is { } one ? casts[index]!(one) : null).ToArray();
     }
 }

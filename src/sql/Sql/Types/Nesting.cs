@@ -1,6 +1,8 @@
 namespace Milena.Sql.Types;
 
-/// <summary>How deep types may be. Answers describe them in JSON, which clients read 64 levels deep; an answer needs 7 of these itself.</summary>
+/// <summary>
+/// Limits the nesting of types. Answers describe types in JSON, which clients read up to 64 levels deep. The answer itself needs 7 of these levels.
+/// </summary>
 internal static class Nesting
 {
     public const int Most = 57;

@@ -1,7 +1,10 @@
 namespace Milena.Sql.Types;
 
-/// <summary>The type of a column or value. Its text is how statements write it.</summary>
-/// <remarks>Values are: bool, int, long, double, decimal, string, byte[]; an int for the days of a DATE and the milliseconds of a TIME, a long for those of a TIMESTAMP; lists, dictionaries, and arrays for the fields of a STRUCT.</remarks>
+/// <summary>The type of a column or value. Its text is its SQL notation.</summary>
+/// <remarks>
+/// Values are bool, int, long, double, decimal, string or byte[]. A DATE is an int of days, a TIME an int of milliseconds, and a TIMESTAMP a long of
+/// milliseconds. An ARRAY is a list, a MAP a dictionary, and a STRUCT an array of its fields.
+/// </remarks>
 internal abstract record SqlType
 {
     public static SqlType Boolean { get; } = new Simple("BOOLEAN");
@@ -28,7 +31,7 @@ internal abstract record SqlType
 
     protected abstract string Text { get; }
 
-    /// <summary>Null for a name of another kind.</summary>
+    /// <summary>The primitive type with this name; null if there is none.</summary>
     public static SqlType? Find(string name) => name switch
     {
         "BOOLEAN" => Boolean,

@@ -13,10 +13,12 @@ internal enum TimeFields
 }
 
 /// <summary>A part of a pattern.</summary>
-/// <param name="Letter">That of a field; 0 for a text, and [ for a part that may be missing.</param>
+/// <param name="Letter">The letter of a field; 0 for literal text, and [ for an optional section.</param>
 internal sealed record PatternPart(char Letter, int Count, string Text, IReadOnlyList<PatternPart> Parts)
 {
-    /// <summary>Fields with a fixed number of digits. A number before them leaves them their digits.</summary>
+    /// <summary>
+    /// The number of digits of a fixed-width field, or 0. A number that directly precedes such fields must leave these digits for them.
+    /// </summary>
     public int FixedDigits => Letter switch
     {
         'S' => Count,
@@ -26,10 +28,10 @@ internal sealed record PatternPart(char Letter, int Count, string Text, IReadOnl
     };
 }
 
-/// <summary>A pattern for dates and times as Java's DateTimeFormatter has them, such as <c>yyyy-MM-dd'T'HH:mm:ss[.SSS]X</c>.</summary>
+/// <summary>A date and time pattern in the syntax of Java's DateTimeFormatter, such as <c>yyyy-MM-dd'T'HH:mm:ss[.SSS]X</c>.</summary>
 internal sealed class TimePattern
 {
-    // Patterns may come from records, and each [ within another takes room on the stack.
+    // The length is limited because patterns may come from records, and each nested [ uses stack space.
     private const int MaxLength = 1000;
     private const string DateLetters = "GuyDMLdQqYwWEec";
     private const string TimeLetters = "ahKkHmsSAnN";
@@ -47,11 +49,13 @@ internal sealed class TimePattern
         _parts = PartsOf(ref at, isOptional: false);
     }
 
-    /// <exception cref="FormatException">It is no pattern.</exception>
-    public static TimePattern Parse(string pattern) => pattern.Length <= MaxLength ? new(pattern) : throw new FormatException($"A pattern for times has at most {MaxLength} characters, and this one {pattern.Length}.");
+    /// <exception cref="FormatException">The pattern is invalid.</exception>
+    public static TimePattern Parse(string pattern) => pattern.Length <= MaxLength
+        ? new(pattern)
+        : throw new FormatException($"A pattern for times has at most {MaxLength} characters, and this one {pattern.Length}.");
 
     /// <param name="ms">Milliseconds since 1970 in UTC.</param>
-    /// <exception cref="FormatException">The pattern asks for more than there is.</exception>
+    /// <exception cref="FormatException">The pattern has a field that the value does not have, or the time is out of range.</exception>
     public string Format(long ms, TimeZoneInfo zone, TimeFields fields = TimeFields.All)
     {
         Check(_parts, fields);
@@ -71,19 +75,21 @@ internal sealed class TimePattern
         return text.ToString();
     }
 
-    /// <summary>What the text leaves out is that of 1970-01-01T00:00.</summary>
-    /// <param name="zone">Where the text names none.</param>
-    /// <param name="isLenient">Whether there may be more in the text than the pattern says, and the 30th of February is the second of March. Java's older patterns read so.</param>
+    /// <summary>Parses a timestamp. Fields that the text omits are taken from 1970-01-01T00:00.</summary>
+    /// <param name="zone">The zone to use if the text names none.</param>
+    /// <param name="isLenient">
+    /// Whether trailing text is allowed and dates roll over, so that February 30 is March 2. Java's older patterns parse in this way.
+    /// </param>
     /// <returns>Milliseconds since 1970 in UTC.</returns>
-    /// <exception cref="FormatException">The text does not look like that.</exception>
+    /// <exception cref="FormatException">The text does not match the pattern.</exception>
     public long Read(string text, TimeZoneInfo zone, bool isLenient = false) => Parts(text, isLenient).Resolve(zone, isLenient);
 
     /// <returns>Days since 1970, whatever the zone of the text.</returns>
-    /// <exception cref="FormatException">The text does not look like that, or has no whole date.</exception>
+    /// <exception cref="FormatException">The text does not match the pattern, or has no complete date.</exception>
     public int ReadDate(string text) => Parts(text, isLenient: false).ResolveDate();
 
     /// <returns>Milliseconds since midnight.</returns>
-    /// <exception cref="FormatException">The text does not look like that, or has no whole time.</exception>
+    /// <exception cref="FormatException">The text does not match the pattern, or has no complete time.</exception>
     public int ReadTime(string text)
     {
         Check(_parts, TimeFields.Time);
@@ -101,7 +107,10 @@ internal sealed class TimePattern
         foreach (var part in parts)
         {
             Check(part.Parts, allowed);
-            var needed = part.Letter is '\0' or '[' ? allowed : DateLetters.Contains(part.Letter, StringComparison.Ordinal) ? TimeFields.Date : TimeLetters.Contains(part.Letter, StringComparison.Ordinal) ? TimeFields.Time : TimeFields.All;
+            var needed = part.Letter is '\0' or '[' ? allowed
+                : DateLetters.Contains(part.Letter, StringComparison.Ordinal) ? TimeFields.Date
+                : TimeLetters.Contains(part.Letter, StringComparison.Ordinal) ? TimeFields.Time
+                : TimeFields.All;
             if ((needed & allowed) != needed)
             {
                 throw new FormatException($"The pattern {_text} has the field {part.Letter}, and a {allowed} has none.");
@@ -139,7 +148,10 @@ internal sealed class TimePattern
             }
             else
             {
-                parts.Add(letter is not ('{' or '}' or '#') ? new PatternPart('\0', 0, letter.ToString(), []) : throw new FormatException($"The pattern {_text} has the reserved character {letter}."));
+                parts.Add(
+                    letter is not ('{' or '}' or '#')
+                        ? new PatternPart('\0', 0, letter.ToString(), [])
+                        : throw new FormatException($"The pattern {_text} has the reserved character {letter}."));
             }
         }
 
@@ -162,7 +174,10 @@ internal sealed class TimePattern
             _ => 0,
         };
         return count <= most && (letter != 'V' || count == 2) ? count
-            : throw new FormatException(most == 0 ? $"The pattern {_text} has the unknown letter {letter}. Letters of a text stand between apostrophes." : $"The pattern {_text} has the field {letter} with {count} letters.");
+            : throw new FormatException(
+                most == 0
+                    ? $"The pattern {_text} has the unknown letter {letter}. Letters of a text stand between apostrophes."
+                    : $"The pattern {_text} has the field {letter} with {count} letters.");
     }
 
     private string Quoted(ref int at)
@@ -198,7 +213,10 @@ internal sealed class TimePattern
             }
             else
             {
-                text.Append(part.Letter == '\0' ? part.Text : ZoneLetters.Contains(part.Letter, StringComparison.Ordinal) ? ZoneText(part, time, offset, zone) : TextOf(part, time));
+                text.Append(
+                    part.Letter == '\0' ? part.Text
+                        : ZoneLetters.Contains(part.Letter, StringComparison.Ordinal) ? ZoneText(part, time, offset, zone)
+                        : TextOf(part, time));
             }
         }
     }
@@ -212,10 +230,21 @@ internal sealed class TimePattern
         {
             'G' => count == 4 ? "Anno Domini" : count == 5 ? "A" : "AD",
             'y' or 'u' or 'Y' when (letter == 'Y' ? weekEnd.Year : time.Year) is var year => Number(count == 2 ? year % 100 : year, count),
-            'M' or 'L' => count switch { 3 => Names.GetAbbreviatedMonthName(time.Month), 4 => Names.GetMonthName(time.Month), 5 => Names.GetMonthName(time.Month)[..1], _ => Number(time.Month, count) },
+            'M' or 'L' => count switch
+            {
+                3 => Names.GetAbbreviatedMonthName(time.Month),
+                4 => Names.GetMonthName(time.Month),
+                5 => Names.GetMonthName(time.Month)[..1],
+                _ => Number(time.Month, count)
+            },
             'E' => DayName(time.DayOfWeek, count),
             'e' or 'c' => count <= 2 ? Number((int)time.DayOfWeek + 1, count) : DayName(time.DayOfWeek, count),
-            'Q' or 'q' when ((time.Month + 2) / 3) is var quarter => count switch { 3 => $"Q{quarter}", 4 => $"{quarter}{(quarter == 1 ? "st" : quarter == 2 ? "nd" : quarter == 3 ? "rd" : "th")} quarter", _ => Number(quarter, Math.Min(count, 2)) },
+            'Q' or 'q' when ((time.Month + 2) / 3) is var quarter => count switch
+            {
+                3 => $"Q{quarter}",
+                4 => $"{quarter}{(quarter == 1 ? "st" : quarter == 2 ? "nd" : quarter == 3 ? "rd" : "th")} quarter",
+                _ => Number(quarter, Math.Min(count, 2))
+            },
             'a' => time.Hour < 12 ? "AM" : "PM",
             'S' => ((time.Ticks % TimeSpan.TicksPerSecond * 100) + 1_000_000_000).ToString(CultureInfo.InvariantCulture)[1..(count + 1)],
             _ => Number(
@@ -241,7 +270,8 @@ internal sealed class TimePattern
 
     private static string Number(long value, int digits) => value.ToString(CultureInfo.InvariantCulture).PadLeft(digits, '0');
 
-    private static string DayName(DayOfWeek day, int count) => count == 5 ? Names.GetDayName(day)[..1] : count == 4 ? Names.GetDayName(day) : Names.GetAbbreviatedDayName(day);
+    private static string DayName(DayOfWeek day, int count) =>
+        count == 5 ? Names.GetDayName(day)[..1] : count == 4 ? Names.GetDayName(day) : Names.GetAbbreviatedDayName(day);
 
     private static string ZoneText(PatternPart part, DateTime local, TimeSpan offset, TimeZoneInfo zone)
     {
@@ -252,7 +282,9 @@ internal sealed class TimePattern
         {
             'V' => zone.Id,
             'z' => zone.IsDaylightSavingTime(local - offset) ? zone.DaylightName : zone.StandardName,
-            'O' or 'Z' when letter == 'O' || count == 4 => offset == TimeSpan.Zero ? "GMT" : $"GMT{sign}{(count == 4 ? $"{offset:hh\\:mm}" : $"{Math.Abs(offset.Hours)}{(hasMinutes ? $"{offset:\\:mm}" : "")}")}",
+            'O' or 'Z' when letter == 'O' || count == 4 => offset == TimeSpan.Zero
+                ? "GMT"
+                : $"GMT{sign}{(count == 4 ? $"{offset:hh\\:mm}" : $"{Math.Abs(offset.Hours)}{(hasMinutes ? $"{offset:\\:mm}" : "")}")}",
             'X' or 'Z' when offset == TimeSpan.Zero && (letter == 'X' || count == 5) => "Z",
             'Z' when count < 4 => $"{sign}{offset:hhmm}",
             _ when count is 3 or 5 => $"{sign}{offset:hh\\:mm}",

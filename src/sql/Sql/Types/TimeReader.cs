@@ -15,7 +15,7 @@ internal sealed class TimeReader(string text)
 
     public bool IsAtEnd => _at == text.Length;
 
-    /// <returns>Whether the text goes on as the parts say.</returns>
+    /// <returns>Whether the text continues with these parts.</returns>
     public bool Read(IReadOnlyList<PatternPart> parts)
     {
         for (var i = 0; i < parts.Count; i++)
@@ -37,7 +37,7 @@ internal sealed class TimeReader(string text)
         return true;
     }
 
-    /// <param name="isLenient">Whether months and days go on where a year or month ends.</param>
+    /// <param name="isLenient">Whether months and days that are too large roll over into the next year or month.</param>
     /// <exception cref="FormatException">There is no such date or time.</exception>
     public long Resolve(TimeZoneInfo zone, bool isLenient) =>
         (long)(TimeZones.ToUtc(Date(isLenient).AddMilliseconds(TimeOfDay()), _zone ?? zone) - DateTime.UnixEpoch).TotalMilliseconds;
@@ -49,8 +49,9 @@ internal sealed class TimeReader(string text)
 
     /// <returns>Milliseconds since midnight, where the text has an hour.</returns>
     /// <exception cref="FormatException">There is no such time.</exception>
-    public int ResolveTime() => Has('A') || Has('N') || ((Has('H') || Has('k') || (Has('a') && (Has('h') || Has('K')))) && (Has('m') || !(Has('s') || Has('n'))))
-        ? (int)TimeOfDay() : throw new FormatException($"'{text}' has no whole time of day.");
+    public int ResolveTime() =>
+        Has('A') || Has('N') || ((Has('H') || Has('k') || (Has('a') && (Has('h') || Has('K')))) && (Has('m') || !(Has('s') || Has('n'))))
+            ? (int)TimeOfDay() : throw new FormatException($"'{text}' has no whole time of day.");
 
     private bool Has(char letter) => _fields.ContainsKey(letter);
 
@@ -62,7 +63,9 @@ internal sealed class TimeReader(string text)
         var date = Has('D') ? new DateTime(year, 1, 1).AddDays(Field('D', 1, DateTime.IsLeapYear(year) ? 366 : 365, 1) - 1)
             : isLenient ? new DateTime(year, 1, 1).AddMonths(month - 1).AddDays(Field('d', 1, 99, 1) - 1)
             : new DateTime(year, month, (int)Math.Min(Field('d', 1, 31, 1), DateTime.DaysInMonth(year, month)));
-        return _fields.TryGetValue('E', out var day) && (int)date.DayOfWeek != day && Has('d') ? throw new FormatException($"'{text}' names another day of the week than the date has.") : date;
+        return _fields.TryGetValue('E', out var day) && (int)date.DayOfWeek != day && Has('d')
+            ? throw new FormatException($"'{text}' names another day of the week than the date has.")
+            : date;
     }
 
     private long TimeOfDay()
@@ -77,7 +80,7 @@ internal sealed class TimeReader(string text)
         : value >= least && value <= most ? value
         : throw new FormatException($"'{text}' has {value} where {least} to {most} can stand.");
 
-    /// <param name="reserved">How many digits belong to the fields behind this one.</param>
+    /// <param name="reserved">The number of digits to leave for the following fields.</param>
     private bool Read(PatternPart part, int reserved)
     {
         var (letter, count) = (part.Letter, part.Count);
@@ -100,11 +103,14 @@ internal sealed class TimeReader(string text)
             case 'S':
                 return Number('n', count, count, 0, digits => digits * (long)Math.Pow(10, 9 - count));
             case 'y' or 'u':
-                return count == 2 ? Number('y', 2, 2, 0, year => 2000 + year) : Number('y', count, count > 3 ? count : MaxDigits, reserved, year => year);
+                return count == 2
+                    ? Number('y', 2, 2, 0, year => 2000 + year)
+                    : Number('y', count, count > 3 ? count : MaxDigits, reserved, year => year);
             case 'Q' or 'q' when count > 2:
                 return Take("Q") && Number('Q', 1, 1, 0, quarter => quarter);
             default:
-                return Number(letter == 'L' ? 'M' : letter == 'q' ? 'Q' : letter, count, part.FixedDigits > 0 ? count : MaxDigits, reserved, value => value);
+                return Number(
+                    letter == 'L' ? 'M' : letter == 'q' ? 'Q' : letter, count, part.FixedDigits > 0 ? count : MaxDigits, reserved, value => value);
         }
     }
 
@@ -169,6 +175,6 @@ internal sealed class TimeReader(string text)
         return true;
     }
 
-    /// <summary>A field that comes twice has to be the same.</summary>
+    /// <summary>Sets a field. If a field occurs twice, both values must be equal.</summary>
     private bool Set(char field, long value) => _fields.TryAdd(field, value) || _fields[field] == value;
 }

@@ -29,10 +29,10 @@ internal static class TimeZones
         ["GMT"] = "UTC",
     };
 
-    /// <summary>Where a statement names no other.</summary>
+    /// <summary>The default zone, for statements that name none.</summary>
     public static TimeZoneInfo Gmt { get; } = Of(TimeSpan.Zero, "GMT");
 
-    /// <summary>As it stands behind a time, where PST and PDT both mean the time of Los Angeles.</summary>
+    /// <summary>Finds a zone as it is written after a time. There, PST and PDT both mean the time zone of Los Angeles.</summary>
     /// <exception cref="FormatException">There is no such time zone.</exception>
     public static TimeZoneInfo OfText(string text) => Find(Abbreviations.GetValueOrDefault(text, text));
 
@@ -52,8 +52,9 @@ internal static class TimeZones
                 ? Of(offset[0] == '-' ? -size : size, prefix) : throw new FormatException($"'{name}' is no offset such as +02:00.");
         }
 
-        // The system looks for a file of that name, and names may come from records.
-        if (!char.IsAsciiLetter(name.FirstOrDefault()) || !name.All(character => char.IsAsciiLetterOrDigit(character) || character is '/' or '_' or '-' or '+'))
+        // Validate the name, because the system opens a file with this name, and names may come from records.
+        if (!char.IsAsciiLetter(name.FirstOrDefault())
+            || !name.All(character => char.IsAsciiLetterOrDigit(character) || character is '/' or '_' or '-' or '+'))
         {
             throw new FormatException($"'{name}' is no name of a time zone such as Europe/Berlin or +02:00.");
         }
@@ -62,23 +63,26 @@ internal static class TimeZones
         {
             return TimeZoneInfo.FindSystemTimeZoneById(name);
         }
-        catch (Exception e) when (e is TimeZoneNotFoundException or InvalidTimeZoneException or System.Security.SecurityException or ArgumentException)
+        catch (Exception e)
+            when (e is TimeZoneNotFoundException or InvalidTimeZoneException or System.Security.SecurityException or ArgumentException)
         {
             throw new FormatException($"There is no time zone '{name}'. Names look like Europe/Berlin or +02:00.", e);
         }
     }
 
-    /// <summary>One that is always as far from UTC.</summary>
-    /// <param name="prefix">Stands in its name before the distance.</param>
+    /// <summary>A zone with a fixed offset from UTC.</summary>
+    /// <param name="prefix">Precedes the offset in the zone's name.</param>
     private static TimeZoneInfo Of(TimeSpan offset, string prefix)
     {
-        // The class takes whole minutes alone.
+        // TimeZoneInfo accepts only whole minutes.
         var minutes = TimeSpan.FromMinutes(Math.Truncate(offset.TotalMinutes));
         var name = minutes == TimeSpan.Zero ? prefix.Length > 0 ? prefix : "Z" : $"{prefix}{(minutes < TimeSpan.Zero ? '-' : '+')}{minutes:hh\\:mm}";
         return TimeZoneInfo.CreateCustomTimeZone(name, minutes, name, name);
     }
 
-    /// <summary>The moment of a local time. A time that the clocks skip is moved by what they skip; one that comes twice is the first.</summary>
+    /// <summary>
+    /// Converts a local time to UTC. A time in a daylight saving gap is moved forward by the gap. An ambiguous time means its first occurrence.
+    /// </summary>
     public static DateTime ToUtc(DateTime local, TimeZoneInfo zone)
     {
         var offset = zone.IsInvalidTime(local) ? zone.GetUtcOffset(local.AddHours(-3))

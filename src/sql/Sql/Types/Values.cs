@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Milena.Sql.Types;
 
-/// <summary>Texts, order and equality of values, as ksqlDB has them.</summary>
+/// <summary>Formats, orders and compares values as ksqlDB does.</summary>
 internal static class Values
 {
     private const long MsPerDay = 86_400_000;
@@ -18,8 +18,14 @@ internal static class Values
         _ when type == SqlType.Timestamp => TimeOf((long)value).ToString("yyyy-MM-dd'T'HH:mm:ss.fff", CultureInfo.InvariantCulture),
         _ when type == SqlType.Bytes => Convert.ToBase64String((byte[])value),
         ArrayType array => $"[{string.Join(", ", ((IList)value).Cast<object?>().Select(item => TextWithNull(item, array.Item)))}]",
-        MapType map => $"{{{string.Join(", ", ((IDictionary<object, object?>)value).Select(entry => $"{TextOf(entry.Key, map.Key)}={TextWithNull(entry.Value, map.Value)}"))}}}",
-        StructType fields => $"Struct{{{string.Join(",", fields.Fields.Select((field, index) => (field, Value: ((object?[])value)[index])).Where(one => one.Value is not null).Select(one => $"{one.field.Name}={TextOf(one.Value!, one.field.Type)}"))}}}",
+        MapType map => $"{{{string.Join(
+            ", ",
+            ((IDictionary<object, object?>)value).Select(entry => $"{TextOf(entry.Key, map.Key)}={TextWithNull(entry.Value, map.Value)}"))}}}",
+        StructType fields => $"Struct{{{string.Join(
+            ",",
+            fields.Fields.Select((field, index) => (field, Value: ((object?[])value)[index]))
+                .Where(one => one.Value is not null)
+                .Select(one => $"{one.field.Name}={TextOf(one.Value!, one.field.Type)}"))}}}",
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };
 
@@ -38,19 +44,23 @@ internal static class Values
             return exact.Contains('.', StringComparison.Ordinal) ? exact : exact + ".0";
         }
 
-        var (number, power) = exact.TrimStart('-').Split('E') is [var before, var after] ? (before, int.Parse(after, CultureInfo.InvariantCulture)) : (exact.TrimStart('-'), 0);
+        var (number, power) = exact.TrimStart('-').Split('E') is [var before, var after]
+            ? (before, int.Parse(after, CultureInfo.InvariantCulture))
+            : (exact.TrimStart('-'), 0);
         var whole = number.IndexOf('.', StringComparison.Ordinal) is >= 0 and var point ? point : number.Length;
         var digits = number.Replace(".", "", StringComparison.Ordinal);
         var exponent = power + whole - 1 - (digits.Length - digits.TrimStart('0').Length);
         digits = digits.Trim('0');
-        // Of the numbers with two digits, Java takes the nearest, which matters for the smallest ones.
+        // Java prints at least two digits and picks the closest pair, which matters for the smallest numbers.
         var two = size.ToString("E1", CultureInfo.InvariantCulture);
-        digits = digits.Length > 1 ? digits : double.Parse(two, CultureInfo.InvariantCulture).Equals(size) && two[2] != '0' ? $"{two[0]}{two[2]}" : digits + "0";
+        digits = digits.Length > 1 ? digits
+            : double.Parse(two, CultureInfo.InvariantCulture).Equals(size) && two[2] != '0' ? $"{two[0]}{two[2]}"
+            : digits + "0";
         return $"{(value < 0 ? "-" : "")}{digits[0]}.{digits[1..]}E{exponent}";
     }
 
-    /// <summary>The bytes of a text in base64, which may lack the signs that fill its end.</summary>
-    /// <exception cref="FormatException">It is none.</exception>
+    /// <summary>Decodes base64, with or without padding.</summary>
+    /// <exception cref="FormatException">The string is not valid base64.</exception>
     public static byte[] OfBase64(string text) => Convert.FromBase64String(text.PadRight((text.Length + 3) / 4 * 4, '='));
 
     public static DateTime DateOf(int days) => DateTime.UnixEpoch.AddDays(days);
@@ -70,8 +80,10 @@ internal static class Values
         (null, _) or (_, null) => false,
         (byte[] one, byte[] other) => one.AsSpan().SequenceEqual(other),
         (decimal one, decimal other) => one == other,
-        (IDictionary<object, object?> one, IDictionary<object, object?> other) => one.Count == other.Count && one.All(entry => other.TryGetValue(entry.Key, out var value) && AreEqual(entry.Value, value)),
-        (IList one, IList other) => one.Count == other.Count && one.Cast<object?>().Zip(other.Cast<object?>()).All(pair => AreEqual(pair.First, pair.Second)),
+        (IDictionary<object, object?> one, IDictionary<object, object?> other) =>
+            one.Count == other.Count && one.All(entry => other.TryGetValue(entry.Key, out var value) && AreEqual(entry.Value, value)),
+        (IList one, IList other) =>
+            one.Count == other.Count && one.Cast<object?>().Zip(other.Cast<object?>()).All(pair => AreEqual(pair.First, pair.Second)),
         _ => left.Equals(right),
     };
 
@@ -84,7 +96,7 @@ internal static class Values
         _ => value.GetHashCode(),
     };
 
-    /// <summary>Of two values of one type that has an order.</summary>
+    /// <summary>Compares two values of the same ordered type.</summary>
     public static int Compare(object left, object right) => (left, right) switch
     {
         (string one, string other) => string.CompareOrdinal(one, other),
@@ -95,5 +107,6 @@ internal static class Values
     private static string TextWithNull(object? value, SqlType type) => value is null ? "null" : TextOf(value, type);
 
     /// <summary>Seconds are left out where they are 0, and milliseconds always.</summary>
-    private static string TimeText(int ms) => TimeSpan.FromMilliseconds(ms).ToString(ms / 1000 % 60 == 0 ? "hh':'mm" : "hh':'mm':'ss", CultureInfo.InvariantCulture);
+    private static string TimeText(int ms) =>
+        TimeSpan.FromMilliseconds(ms).ToString(ms / 1000 % 60 == 0 ? "hh':'mm" : "hh':'mm':'ss", CultureInfo.InvariantCulture);
 }

@@ -80,7 +80,10 @@ internal sealed class AvroCodec(AvroType schema) : SchemaCodec(new AvroTypes().O
                 WriteRecord(ref to, schema, (StructType)type, fields);
                 break;
             default:
-                throw new FormatException(value is null ? $"The type '{schema.BranchName}' needs a value." : $"{Values.TextOf(value, type)} is no value of the type '{schema.BranchName}'.");
+                throw new FormatException(
+                    value is null
+                        ? $"The type '{schema.BranchName}' needs a value."
+                        : $"{Values.TextOf(value, type)} is no value of the type '{schema.BranchName}'.");
         }
     }
 
@@ -214,7 +217,8 @@ internal sealed class AvroCodec(AvroType schema) : SchemaCodec(new AvroTypes().O
         }
     }
 
-    private static object OfBytes(ReadOnlySpan<byte> bytes, SqlType type) => type is DecimalType digits ? UnscaledNumbers.Read(bytes, digits.Scale) : bytes.ToArray();
+    private static object OfBytes(ReadOnlySpan<byte> bytes, SqlType type) =>
+        type is DecimalType digits ? UnscaledNumbers.Read(bytes, digits.Scale) : bytes.ToArray();
 
     private static object? ReadBranch(ref AvroDecoder from, AvroType union, SqlType type)
     {
@@ -279,7 +283,9 @@ internal sealed class AvroCodec(AvroType schema) : SchemaCodec(new AvroTypes().O
                 {
                     foreach (var field in schema.Parts[0].Fields)
                     {
-                        (key, value) = field.Name == AvroTypes.Key ? (Read(ref from, field.Type, type.Key), value) : (key, Read(ref from, field.Type, type.Value));
+                        (key, value) = field.Name == AvroTypes.Key
+                            ? (Read(ref from, field.Type, type.Key), value)
+                            : (key, Read(ref from, field.Type, type.Value));
                     }
                 }
 

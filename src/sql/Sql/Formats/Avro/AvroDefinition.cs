@@ -6,19 +6,23 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Writes a type as the Avro schema that ksqlDB registers for it: everything below the root may be null, and records are named by the way to them.</summary>
+/// <summary>
+/// Writes a type as the Avro schema that ksqlDB registers for it. Everything below the root is nullable, and records are named after their path.
+/// </summary>
 internal static class AvroDefinition
 {
     private const string Space = "io.confluent.ksql.avro_schemas";
 
-    /// <summary>How records are called that hold a source's value.</summary>
+    /// <summary>The name of the record that holds a source's value.</summary>
     public const string ValueName = $"{Space}.KsqlDataSourceSchema";
 
-    /// <summary>How records are called that are a source's key: RED_WIDGETS has keys RedWidgetsKey.</summary>
+    /// <summary>The name of the record that holds a source's key. For RED_WIDGETS it is RedWidgetsKey.</summary>
     public static string KeyNameOf(string source) =>
-        $"{Space}.{string.Concat(source.Split('_', StringSplitOptions.RemoveEmptyEntries).Select(word => char.ToUpperInvariant(word[0]) + word[1..].ToLowerInvariant()))}Key";
+        $"{Space}.{string.Concat(
+            source.Split('_', StringSplitOptions.RemoveEmptyEntries)
+                .Select(word => char.ToUpperInvariant(word[0]) + word[1..].ToLowerInvariant()))}Key";
 
-    /// <param name="name">Of the root, if it is a record.</param>
+    /// <param name="name">The name of the root, if it is a record.</param>
     public static string Write(SqlType type, string name)
     {
         var text = new ArrayBufferWriter<byte>();
@@ -110,7 +114,10 @@ internal static class AvroDefinition
         json.WriteEndObject();
     }
 
-    /// <summary>The order is Confluent's, and so is the version, which a root does not have: registries take schemas for different ones that differ in them.</summary>
+    /// <summary>
+    /// Writes the properties in Confluent's order, and like Confluent omits the version at the root. Registries treat schemas that differ in these
+    /// points as different schemas.
+    /// </summary>
     private static void WriteLogicalType(Utf8JsonWriter json, string name, string logicalType, bool isRoot, DecimalType? digits = null)
     {
         if (!isRoot)

@@ -6,7 +6,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>JSON in the form that a schema says.</summary>
+/// <summary>Reads and writes JSON in the shape that a schema describes.</summary>
 internal sealed class JsonDocumentCodec(JsonShape shape) : SchemaCodec(shape.Type)
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -133,7 +133,8 @@ internal sealed class JsonDocumentCodec(JsonShape shape) : SchemaCodec(shape.Typ
                     chosen++;
                 }
 
-                choice[chosen < choice.Length ? chosen : throw new FormatException("The JSON is none of the schema's alternatives.")] = Read(shape.Parts[chosen], ref json);
+                choice[chosen < choice.Length ? chosen : throw new FormatException("The JSON is none of the schema's alternatives.")] =
+                    Read(shape.Parts[chosen], ref json);
                 return choice;
             default:
                 return JsonValues.Read(ref json, shape.Type);
@@ -200,7 +201,7 @@ internal sealed class JsonDocumentCodec(JsonShape shape) : SchemaCodec(shape.Typ
         return json.TokenType == JsonTokenType.EndArray ? map : throw new FormatException("An entry of the map is no object with a key and a value.");
     }
 
-    /// <param name="json">A copy, which may read on.</param>
+    /// <param name="json">A copy of the reader, so it may be advanced.</param>
     private static bool Fits(JsonShape shape, Utf8JsonReader json)
     {
         switch (shape.Form, json.TokenType)
@@ -212,7 +213,8 @@ internal sealed class JsonDocumentCodec(JsonShape shape) : SchemaCodec(shape.Typ
             case (JsonForm.Value, JsonTokenType.True or JsonTokenType.False):
                 return shape.Type == SqlType.Boolean;
             case (JsonForm.Value, JsonTokenType.Number):
-                return shape.Type is DecimalType or FloatType || shape.Type == SqlType.Double || (shape.Type != SqlType.String && shape.Type != SqlType.Boolean && shape.Type != SqlType.Bytes && json.TryGetInt64(out _));
+                return shape.Type is DecimalType or FloatType || shape.Type == SqlType.Double
+                    || (shape.Type != SqlType.String && shape.Type != SqlType.Boolean && shape.Type != SqlType.Bytes && json.TryGetInt64(out _));
             case (JsonForm.Fields, JsonTokenType.StartObject):
                 while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
                 {

@@ -9,7 +9,7 @@ namespace Milena.Sql.Formats;
 /// <summary>Writes a type as the JSON Schema that ksqlDB registers for it: everything below a row may be null.</summary>
 internal static class JsonSchemaDefinition
 {
-    /// <param name="isRow">Whether the type is that of all columns together, which are never null.</param>
+    /// <param name="isRow">Whether the type is a whole row, which is never null.</param>
     public static string Write(SqlType type, bool isRow)
     {
         var text = new ArrayBufferWriter<byte>();
@@ -30,7 +30,7 @@ internal static class JsonSchemaDefinition
         return Encoding.UTF8.GetString(text.WrittenSpan);
     }
 
-    /// <param name="index">Of a field.</param>
+    /// <param name="index">The position of a field; null if the value is not a field.</param>
     private static void WriteOptional(Utf8JsonWriter json, SqlType type, int? index)
     {
         json.WriteStartObject();

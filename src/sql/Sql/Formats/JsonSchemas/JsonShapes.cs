@@ -5,7 +5,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>How a value stands in JSON.</summary>
+/// <summary>How a value is represented in JSON.</summary>
 internal enum JsonForm
 {
     Value,
@@ -14,22 +14,22 @@ internal enum JsonForm
     /// <summary>A map as an object.</summary>
     Members,
 
-    /// <summary>A map as a list of objects with a key and a value: its keys may be null.</summary>
+    /// <summary>A map as a list of objects with a key and a value. In this form, keys may be null.</summary>
     Pairs,
     Fields,
 
-    /// <summary>One of several types, without a mark: a STRUCT with a field for each.</summary>
+    /// <summary>One of several types, without a tag. In SQL it is a STRUCT with one field per type.</summary>
     Choice,
 }
 
-/// <param name="Parts">Of a list its items, of a map keys and values, of a struct the fields.</param>
+/// <param name="Parts">The item shape of a list, the key and value shapes of a map, or the field shapes of a struct.</param>
 internal sealed record JsonShape(SqlType Type, JsonForm Form = JsonForm.Value, params IReadOnlyList<JsonShape> Parts)
 {
-    /// <summary>Whether a field without a value is null. Else the schema does not allow that, and the field is left out.</summary>
+    /// <summary>Whether the schema allows null for the field. If not, a field without a value is omitted.</summary>
     public bool TakesNull { get; init; } = true;
 }
 
-/// <summary>Finds the types of a JSON Schema, with the marks that Confluent's converters leave in schemas.</summary>
+/// <summary>Maps a JSON Schema to SQL types, using the annotations that Confluent's converters put in schemas.</summary>
 internal sealed class JsonShapes
 {
     public const string Index = "connect.index";
@@ -48,7 +48,8 @@ internal sealed class JsonShapes
     private readonly SchemaParts<JsonSchemaNode, JsonShape?> _parts = new();
 
     /// <exception cref="FormatException">SQL has no such type.</exception>
-    public JsonShape Of(JsonSchemaNode node) => Find(node) ?? throw new FormatException($"SQL has no type for the JSON Schema {Short(JsonSchema.TextOf(node.Json))}.");
+    public JsonShape Of(JsonSchemaNode node) =>
+        Find(node) ?? throw new FormatException($"SQL has no type for the JSON Schema {Short(JsonSchema.TextOf(node.Json))}.");
 
     private static string Short(string text) => text.Length > 200 ? $"{text[..200]}…" : text;
 
@@ -83,7 +84,8 @@ internal sealed class JsonShapes
 
     private static SqlType OfNumber(JsonSchemaNode node, string? mark) => (node.Json.TextOf("title"), mark) switch
     {
-        (ConnectNames.Decimal, _) => new DecimalType(NumberOf(node, ConnectNames.Precision) ?? DefaultPrecision, NumberOf(node, ConnectNames.Scale) ?? 0),
+        (ConnectNames.Decimal, _) =>
+            new DecimalType(NumberOf(node, ConnectNames.Precision) ?? DefaultPrecision, NumberOf(node, ConnectNames.Scale) ?? 0),
         (ConnectNames.Date, _) => SqlType.Date,
         (ConnectNames.Time, _) => SqlType.Time,
         (ConnectNames.Timestamp, _) => SqlType.Timestamp,
@@ -104,7 +106,10 @@ internal sealed class JsonShapes
         {
             [JsonKind.Text] => new JsonShape(SqlType.String),
             [JsonKind.Boolean] => new JsonShape(SqlType.Boolean),
-            [JsonKind.Number] => new JsonShape(allowed.All(value => value.Kind == JsonKind.Null || long.TryParse(value.Text, CultureInfo.InvariantCulture, out _)) ? SqlType.Bigint : SqlType.Double),
+            [JsonKind.Number] => new JsonShape(
+                allowed.All(value => value.Kind == JsonKind.Null || long.TryParse(value.Text, CultureInfo.InvariantCulture, out _))
+                    ? SqlType.Bigint
+                    : SqlType.Double),
             _ => null,
         };
     }
@@ -114,32 +119,40 @@ internal sealed class JsonShapes
         var items = node.At(node.Json["items"]);
         if (mark == Map && items.Json["properties"] is { } pair)
         {
-            return Find(node.At(pair[Key])) is { } key && Find(node.At(pair[Value])) is { } value ? new JsonShape(new MapType(key.Type, value.Type), JsonForm.Pairs, key, value) : null;
+            return Find(node.At(pair[Key])) is { } key && Find(node.At(pair[Value])) is { } value
+                ? new JsonShape(new MapType(key.Type, value.Type), JsonForm.Pairs, key, value)
+                : null;
         }
 
         return Find(items) is { } item ? new JsonShape(new ArrayType(item.Type), JsonForm.List, item) : null;
     }
 
-    /// <summary>An object whose members have no names of their own is a map: so do other serializers write dictionaries.</summary>
+    /// <summary>An object with only additional properties is a map, because other serializers write dictionaries in this way.</summary>
     private JsonShape? OfObject(JsonSchemaNode node, string? mark)
     {
         var properties = node.Json["properties"]?.Members;
         if (mark == Map || (properties is null or { Count: 0 } && node.Json["additionalProperties"]?.Kind == JsonKind.Object))
         {
-            return Find(node.At(node.Json["additionalProperties"])) is { } value ? new JsonShape(new MapType(SqlType.String, value.Type), JsonForm.Members, new JsonShape(SqlType.String), value) : null;
+            return Find(node.At(node.Json["additionalProperties"])) is { } value
+                ? new JsonShape(new MapType(SqlType.String, value.Type), JsonForm.Members, new JsonShape(SqlType.String), value)
+                : null;
         }
 
-        // Members of JSON objects have no order, and fields do.
+        // The members of a JSON object are unordered, but STRUCT fields are ordered. Use `connect.index` if it is present.
         var fields = (properties ?? []).Select((one, place) => (Place: PlaceOf(one.Value) ?? place, Name: one.Key, Shape: Find(node.At(one.Value))))
             .Where(field => field.Shape is not null).OrderBy(field => field.Place).ToList();
-        return new JsonShape(new StructType([.. fields.Select(field => (field.Name, field.Shape!.Type))]), JsonForm.Fields, [.. fields.Select(field => field.Shape! with { TakesNull = TakesNull(properties![field.Name]) })]);
+        return new JsonShape(
+            new StructType([.. fields.Select(field => (field.Name, field.Shape!.Type))]),
+            JsonForm.Fields,
+            [.. fields.Select(field => field.Shape! with { TakesNull = TakesNull(properties![field.Name]) })]);
 
         bool TakesNull(JsonData property) => new JsonValidation(length: 4).IsValid(node.At(property).Rule, Null);
     }
 
-    private static int? PlaceOf(JsonData schema) => schema[Index] is { Kind: JsonKind.Number } index && int.TryParse(index.Text, CultureInfo.InvariantCulture, out var place) ? place : null;
+    private static int? PlaceOf(JsonData schema) =>
+        schema[Index] is { Kind: JsonKind.Number } index && int.TryParse(index.Text, CultureInfo.InvariantCulture, out var place) ? place : null;
 
-    /// <summary>Several statements on one value: mostly a type and its bounds, or an object and the one that it extends.</summary>
+    /// <summary>Maps <c>allOf</c>, which is usually a type with its bounds, or an object with the object that it extends.</summary>
     private JsonShape? OfAll(JsonSchemaNode node)
     {
         var parts = node.Parts.Where(part => part.Kind is not (JsonSchemaKind.Any or JsonSchemaKind.Not or JsonSchemaKind.Conditional)).ToList();

@@ -5,7 +5,7 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Formats;
 
 /// <summary>Writes columns as the Protobuf file that ksqlDB registers for them.</summary>
-/// <param name="nulls">How null is told from 0 and the empty text: OPTIONAL, WRAPPER, or null for not at all.</param>
+/// <param name="nulls">How null is distinguished from 0 and the empty string: OPTIONAL, WRAPPER, or null for not at all.</param>
 internal sealed class ProtoDefinition(string? nulls)
 {
     private const string DefaultName = "ConnectDefault";
@@ -13,7 +13,7 @@ internal sealed class ProtoDefinition(string? nulls)
     private readonly SortedSet<string> _imports = new(StringComparer.Ordinal);
     private int _unnamed;
 
-    /// <param name="name">Of the message, with its package; null for the usual one.</param>
+    /// <param name="name">The name of the message, with its package; null for the default name.</param>
     /// <exception cref="SqlException">Protobuf cannot hold a column.</exception>
     public string Write(StructType row, string? name)
     {
@@ -25,12 +25,13 @@ internal sealed class ProtoDefinition(string? nulls)
         }
 
         var message = MessageOf(full[(dot + 1)..], row.Fields);
-        return $"syntax = \"proto3\";\n{(dot < 0 ? "" : $"package {full[..dot]};\n")}{string.Concat(_imports.Select(import => $"import \"{import}\";\n"))}{message}";
+        return "syntax = \"proto3\";\n"
+            + $"{(dot < 0 ? "" : $"package {full[..dot]};\n")}{string.Concat(_imports.Select(import => $"import \"{import}\";\n"))}{message}";
     }
 
     private string NextName() => DefaultName + (++_unnamed).ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>Messages that fields need stand behind them.</summary>
+    /// <summary>Writes a message. The nested messages that its fields need follow the fields.</summary>
     private string MessageOf(string name, IReadOnlyList<(string Name, SqlType Type)> fields)
     {
         var (declarations, inner) = (new StringBuilder(), new StringBuilder());
@@ -40,23 +41,26 @@ internal sealed class ProtoDefinition(string? nulls)
             CheckName(field);
             var (label, item) = type switch
             {
-                ArrayType { Item: ArrayType or MapType } => throw new SqlException($"Protobuf has no lists of lists or maps, and `{field}` is {type}."),
+                ArrayType { Item: ArrayType or MapType } =>
+                    throw new SqlException($"Protobuf has no lists of lists or maps, and `{field}` is {type}."),
                 ArrayType array => ("repeated ", array.Item),
                 MapType => ("repeated ", type),
                 _ => (nulls == "OPTIONAL" ? "optional " : "", type),
             };
-            declarations.Append(CultureInfo.InvariantCulture, $"{label}{TypeOf(item, isItem: type is ArrayType, inner)} {field} = {i + 1}{OptionsOf(item)};\n");
+            declarations.Append(
+                CultureInfo.InvariantCulture, $"{label}{TypeOf(item, isItem: type is ArrayType, inner)} {field} = {i + 1}{OptionsOf(item)};\n");
         }
 
         return $"message {name} {{\n{declarations}{inner}}}\n";
     }
 
-    /// <summary>Any text can be a name between back-ticks, and here it becomes part of a file.</summary>
+    /// <summary>Checks a name before it becomes part of a Protobuf file, because a name in backticks can contain any characters.</summary>
     private static void CheckName(string name)
     {
         if (name.Length == 0 || char.IsAsciiDigit(name[0]) || !name.All(one => char.IsAsciiLetterOrDigit(one) || one == '_'))
         {
-            throw new SqlException($"Schema is not compatible with PROTOBUF: the name `{name}` does not consist of letters, digits and '_', or starts with a digit.");
+            throw new SqlException(
+                $"Schema is not compatible with PROTOBUF: the name `{name}` does not consist of letters, digits and '_', or starts with a digit.");
         }
     }
 
@@ -90,7 +94,8 @@ internal sealed class ProtoDefinition(string? nulls)
             : type == SqlType.String ? Scalar("string", "StringValue")
             : Scalar("bytes", "BytesValue");
 
-        string Scalar(string plain, string wrapper) => nulls == "WRAPPER" && !isItem ? Import("google/protobuf/wrappers.proto", $"google.protobuf.{wrapper}") : plain;
+        string Scalar(string plain, string wrapper) =>
+            nulls == "WRAPPER" && !isItem ? Import("google/protobuf/wrappers.proto", $"google.protobuf.{wrapper}") : plain;
 
         string Import(string file, string imported)
         {

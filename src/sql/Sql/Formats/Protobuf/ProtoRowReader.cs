@@ -14,7 +14,7 @@ internal static class ProtoRowReader
 
     private static readonly int Epoch = DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
 
-    /// <param name="depth">Of the message within others.</param>
+    /// <param name="depth">The nesting depth of the message.</param>
     /// <exception cref="FormatException">The data is damaged, or a value lies outside of what its type holds.</exception>
     public static object?[] Read(ProtoRow row, ReadOnlySpan<byte> data, int depth)
     {
@@ -43,7 +43,8 @@ internal static class ProtoRowReader
             if (column.IsMap)
             {
                 var entry = Read(column.Row!, ContentOf(ref decoder, number, wire, depth), depth + 1);
-                ((Dictionary<object, object?>)(values[position] ??= new Dictionary<object, object?>()))[entry[0] ?? throw new FormatException("A map has an entry without a key.")] = entry[1];
+                ((Dictionary<object, object?>)(values[position] ??= new Dictionary<object, object?>()))[
+                    entry[0] ?? throw new FormatException("A map has an entry without a key.")] = entry[1];
             }
             else if (column.IsList)
             {
@@ -87,7 +88,7 @@ internal static class ProtoRowReader
         return filled;
     }
 
-    /// <summary>Empty and 0 are not written, unless the field tells them from null.</summary>
+    /// <summary>The value of a field that is absent from the data. Protobuf omits empty and zero values, unless the field tracks presence.</summary>
     private static object? Missing(ProtoColumn column) => column switch
     {
         { IsMap: true } => new Dictionary<object, object?>(),
@@ -150,8 +151,10 @@ internal static class ProtoRowReader
         {
             return column.Content switch
             {
-                ProtoContent.Date => (object)(new DateOnly(checked((int)numbers[1]), checked((int)numbers[2]), checked((int)numbers[3])).DayNumber - Epoch),
-                ProtoContent.TimeOfDay => checked((int)((((((numbers[1] * 60) + numbers[2]) * 60) + numbers[3]) * MsPerSecond) + (numbers[4] / NanosecondsPerMs))),
+                ProtoContent.Date =>
+                    (object)(new DateOnly(checked((int)numbers[1]), checked((int)numbers[2]), checked((int)numbers[3])).DayNumber - Epoch),
+                ProtoContent.TimeOfDay =>
+                    checked((int)((((((numbers[1] * 60) + numbers[2]) * 60) + numbers[3]) * MsPerSecond) + (numbers[4] / NanosecondsPerMs))),
                 _ => checked((numbers[1] * MsPerSecond) + (numbers[2] / NanosecondsPerMs)),
             };
         }

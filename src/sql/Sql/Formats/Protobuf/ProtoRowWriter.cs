@@ -6,7 +6,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Writes rows as messages. Where a field cannot tell null from 0 or an empty text, null becomes that.</summary>
+/// <summary>Writes rows as messages. If a field does not track presence, null becomes 0 or the empty string.</summary>
 internal sealed class ProtoRowWriter(ProtoEncoder to)
 {
     private const int MsPerSecond = 1000;
@@ -53,7 +53,8 @@ internal sealed class ProtoRowWriter(ProtoEncoder to)
         _ => false,
     };
 
-    private static FormatException Wrong(ProtoColumn column, object value) => new($"{value} is no value of the Protobuf field '{column.Shape.Name}' ({column.Shape.Kind.ToString().ToLowerInvariant()}).");
+    private static FormatException Wrong(ProtoColumn column, object value) =>
+        new($"{value} is no value of the Protobuf field '{column.Shape.Name}' ({column.Shape.Kind.ToString().ToLowerInvariant()}).");
 
     private static ulong BitsOf(ProtoColumn column, object? value)
     {
@@ -67,7 +68,8 @@ internal sealed class ProtoRowWriter(ProtoEncoder to)
                 return BitConverter.DoubleToUInt64Bits(number);
             case (ProtoKind.Float, float number):
                 return BitConverter.SingleToUInt32Bits(number);
-            case (ProtoKind.Enum, string name) when column.Shape.Enum!.TryFind(name, out var constant) || int.TryParse(name, CultureInfo.InvariantCulture, out constant):
+            case (ProtoKind.Enum, string name)
+                when column.Shape.Enum!.TryFind(name, out var constant) || int.TryParse(name, CultureInfo.InvariantCulture, out constant):
                 return (ulong)(long)constant;
             case ( < ProtoKind.Bool and not (ProtoKind.Double or ProtoKind.Float), int or long):
                 var whole = Convert.ToInt64(value, CultureInfo.InvariantCulture);
@@ -104,7 +106,7 @@ internal sealed class ProtoRowWriter(ProtoEncoder to)
         }
     }
 
-    /// <param name="value">Null only in a list, where it is empty: Protobuf has no lists with gaps.</param>
+    /// <param name="value">Null only for a list item. It is written as an empty value, because Protobuf lists cannot contain null.</param>
     private void WriteValue(ProtoColumn column, object? value)
     {
         to.WriteTag(column.Shape.Number, column.Shape.Wire);
@@ -153,7 +155,9 @@ internal sealed class ProtoRowWriter(ProtoEncoder to)
                 WriteNumber(3, digits.Scale);
                 break;
             case (ProtoContent.Date, int days):
-                var date = days >= -Epoch && days <= DateOnly.MaxValue.DayNumber - Epoch ? DateOnly.FromDayNumber(days + Epoch) : throw Wrong(column, value);
+                var date = days >= -Epoch && days <= DateOnly.MaxValue.DayNumber - Epoch
+                    ? DateOnly.FromDayNumber(days + Epoch)
+                    : throw Wrong(column, value);
                 WriteNumber(1, date.Year);
                 WriteNumber(2, date.Month);
                 WriteNumber(3, date.Day);

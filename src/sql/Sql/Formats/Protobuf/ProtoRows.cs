@@ -21,21 +21,21 @@ internal enum ProtoContent
     Timestamp,
 }
 
-/// <summary>A field of a message as one of a STRUCT.</summary>
-/// <param name="Type">Of one value, also where there is a list of them.</param>
+/// <summary>A field of a message, mapped to a field of a STRUCT.</summary>
+/// <param name="Type">The type of a single value, even if the field is repeated.</param>
 internal sealed record ProtoColumn(ProtoFieldShape Shape, ProtoContent Content, SqlType Type)
 {
-    /// <summary>Its message; of a map an entry, with a key and a value; of a wrapper what is around the value.</summary>
+    /// <summary>The field's message type. For a map it is the entry with key and value; for a wrapper it is the wrapper message.</summary>
     public ProtoRow? Row { get; init; }
 
     public bool IsMap { get; init; }
 
     public bool IsList => Shape.IsRepeated && !IsMap;
 
-    /// <summary>Where the value stands in the STRUCT.</summary>
+    /// <summary>The position of the value in the STRUCT.</summary>
     public int Place { get; init; }
 
-    /// <summary>Of a member of a oneof: where it stands in the STRUCT that stands for the oneof. -1 for others.</summary>
+    /// <summary>For a member of a oneof, its position in the STRUCT that represents the oneof; otherwise -1.</summary>
     public int Member { get; init; } = -1;
 
     public SqlType FieldType => IsMap ? new MapType(Row!.Type.Fields[0].Type, Row.Type.Fields[1].Type) : IsList ? new ArrayType(Type) : Type;
@@ -49,7 +49,7 @@ internal sealed record ProtoRow(StructType Type, IReadOnlyList<ProtoColumn> Colu
     public int Find(int number) => _positions.GetValueOrDefault(number, -1);
 }
 
-/// <summary>Finds the types of messages, with the marks that Confluent's converters leave in schemas.</summary>
+/// <summary>Maps Protobuf messages to SQL types, using the annotations that Confluent's converters put in schemas.</summary>
 internal sealed class ProtoRows(ProtobufSchema schema)
 {
     public const string Decimal = "confluent.type.Decimal";
@@ -58,7 +58,9 @@ internal sealed class ProtoRows(ProtobufSchema schema)
     public const string Timestamp = "google.protobuf.Timestamp";
     public const string FieldOption = "(confluent.field_meta)";
 
-    /// <summary>How messages are called that are entries of a map: Protobuf's own maps have no lists and no missing values.</summary>
+    /// <summary>
+    /// The name suffix of messages that are map entries. They are used because Protobuf's own maps cannot hold lists or missing values.
+    /// </summary>
     public const string Entry = "Entry";
 
     private const int DefaultPrecision = 64;
@@ -71,13 +73,18 @@ internal sealed class ProtoRows(ProtobufSchema schema)
 
     private static string? ParameterOf(ProtoField field, string parameter)
     {
-        var given = field.Options.Where(option => option.Name == FieldOption).SelectMany(option => option.Value.Members ?? []).Where(member => member.Name == "params").Select(member => member.Value)
+        var given = field.Options.Where(option => option.Name == FieldOption)
+            .SelectMany(option => option.Value.Members ?? [])
+            .Where(member => member.Name == "params")
+            .Select(member => member.Value)
             .Concat(field.Options.Where(option => option.Name == $"{FieldOption}.params").Select(option => option.Value));
         return given.SelectMany(value => value.Items ?? [value])
-            .FirstOrDefault(one => one.Members?.FirstOrDefault(member => member.Name == "key").Value?.Text == parameter)?.Members?.FirstOrDefault(member => member.Name == "value").Value?.Text;
+            .FirstOrDefault(one => one.Members?.FirstOrDefault(member => member.Name == "key").Value?.Text == parameter)
+            ?.Members?.FirstOrDefault(member => member.Name == "value").Value?.Text;
     }
 
-    private static int NumberOf(ProtoField field, string parameter, int otherwise) => int.TryParse(ParameterOf(field, parameter), CultureInfo.InvariantCulture, out var number) ? number : otherwise;
+    private static int NumberOf(ProtoField field, string parameter, int otherwise) =>
+        int.TryParse(ParameterOf(field, parameter), CultureInfo.InvariantCulture, out var number) ? number : otherwise;
 
     private ProtoRow Make(string name)
     {
@@ -88,14 +95,17 @@ internal sealed class ProtoRows(ProtobufSchema schema)
             throw new FormatException($"Of the message {name} only the name is known.");
         }
 
-        // A oneof is a STRUCT with one field for each member, and stands before the other fields.
+        // A oneof becomes a STRUCT with one field per member, and comes before the other fields.
         var columns = new List<ProtoColumn>();
         var fields = new List<(string, SqlType)>();
         foreach (var (union, place) in message.OneOfs.Select((union, i) => (union, i)))
         {
             var members = union.Fields.Select((field, i) => OfField(type, field, shape) with { Place = place, Member = i }).ToList();
             columns.AddRange(members);
-            fields.Add(($"{union.Name}_{place.ToString(CultureInfo.InvariantCulture)}", new StructType([.. members.Select(member => (member.Shape.Name, member.FieldType))])));
+            fields.Add(
+                (
+                    $"{union.Name}_{place.ToString(CultureInfo.InvariantCulture)}",
+                    new StructType([.. members.Select(member => (member.Shape.Name, member.FieldType))])));
         }
 
         foreach (var column in message.Fields.Select(field => OfField(type, field, shape)).OrderBy(column => column.Shape.Number))
@@ -116,13 +126,17 @@ internal sealed class ProtoRows(ProtobufSchema schema)
         if (!shape.IsMap)
         {
             var column = OfValue(owner, field, shape);
-            var isMap = shape.IsRepeated && shape.Message?.Name.EndsWith(Entry, StringComparison.Ordinal) == true && column.Row?.Type.Fields is [{ Name: "key" }, { Name: "value" }];
+            var isMap = shape.IsRepeated && shape.Message?.Name.EndsWith(Entry, StringComparison.Ordinal) == true
+                && column.Row?.Type.Fields is [{ Name: "key" }, { Name: "value" }];
             return column with { IsMap = isMap };
         }
 
-        // What is missing in an entry is empty, and not null.
+        // A key or value that is absent from an entry is empty, not null.
         var key = OfValue(owner, new ProtoField(null, field.KeyType!, "key", 1, []), shape.Message!.Find(1)! with { HasPresence = false });
-        var value = OfValue(owner, new ProtoField(null, field.Type, "value", 2, []), shape.Message.Find(2)! with { HasPresence = false }) with { Place = 1 };
+        var value = OfValue(owner, new ProtoField(null, field.Type, "value", 2, []), shape.Message.Find(2)! with { HasPresence = false }) with
+        {
+            Place = 1
+        };
         var entry = new ProtoRow(new StructType([("key", key.Type), ("value", value.Type)]), [key, value]);
         return new ProtoColumn(shape, ProtoContent.Row, entry.Type) { Row = entry, IsMap = true };
     }
@@ -151,7 +165,8 @@ internal sealed class ProtoRows(ProtobufSchema schema)
         switch (name)
         {
             case Decimal:
-                return new ProtoColumn(shape, ProtoContent.Decimal, new DecimalType(NumberOf(field, "precision", DefaultPrecision), NumberOf(field, "scale", 0)));
+                return new ProtoColumn(
+                    shape, ProtoContent.Decimal, new DecimalType(NumberOf(field, "precision", DefaultPrecision), NumberOf(field, "scale", 0)));
             case Date:
                 return new ProtoColumn(shape, ProtoContent.Date, SqlType.Date);
             case TimeOfDay:
@@ -161,7 +176,8 @@ internal sealed class ProtoRows(ProtobufSchema schema)
         }
 
         var row = Of(name);
-        return row.Columns is [{ Shape.Name: "value", Content: <= ProtoContent.Bytes } value] && name.StartsWith("google.protobuf.", StringComparison.Ordinal)
+        return row.Columns is [{ Shape.Name: "value", Content: <= ProtoContent.Bytes } value]
+            && name.StartsWith("google.protobuf.", StringComparison.Ordinal)
             ? new ProtoColumn(shape, ProtoContent.Wrapper, value.Type) { Row = row }
             : new ProtoColumn(shape, ProtoContent.Row, row.Type) { Row = row };
     }

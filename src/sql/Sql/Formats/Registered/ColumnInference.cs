@@ -8,13 +8,25 @@ namespace Milena.Sql.Formats;
 /// <summary>Takes the columns that a statement leaves out from the registered schemas of its topic.</summary>
 internal sealed class ColumnInference(ISchemaRegistry? registry)
 {
-    /// <summary>The statement with all columns: those of the key, or of the value, or both come from schemas where the statement has none.</summary>
+    /// <summary>
+    /// Returns the statement with all its columns. If it declares no key columns or no value columns, they are inferred from the schemas.
+    /// </summary>
     /// <exception cref="SqlException">A schema is missing or has no columns, or the statement names a schema and columns too.</exception>
     public CreateSource Complete(CreateSource create, SourceProperties properties, string topic, string keyFormat, string valueFormat)
     {
         var added = new Dictionary<string, object?>(create.Properties, StringComparer.OrdinalIgnoreCase);
-        var keys = Infer(new SchemaPlace(registry, topic, IsKey: true, properties.KeySchema), keyFormat, keyFormat != "PROTOBUF", create.Columns.Any(column => column.Kind == ColumnKind.Key), added);
-        var values = Infer(new SchemaPlace(registry, topic, IsKey: false, properties.ValueSchema), valueFormat, properties.WrapsSingleValue == false, create.Columns.Any(column => column.Kind == ColumnKind.Value), added);
+        var keys = Infer(
+            new SchemaPlace(registry, topic, IsKey: true, properties.KeySchema),
+            keyFormat,
+            keyFormat != "PROTOBUF",
+            create.Columns.Any(column => column.Kind == ColumnKind.Key),
+            added);
+        var values = Infer(
+            new SchemaPlace(registry, topic, IsKey: false, properties.ValueSchema),
+            valueFormat,
+            properties.WrapsSingleValue == false,
+            create.Columns.Any(column => column.Kind == ColumnKind.Value),
+            added);
         return create with
         {
             Columns =
@@ -27,7 +39,7 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         };
     }
 
-    /// <summary>Holds the columns of a query's results against those of the schemas with which they are to be written.</summary>
+    /// <summary>Checks the columns of a query's results against the schemas that they will be written with.</summary>
     /// <exception cref="SqlException">They differ.</exception>
     public void Check(Source sink)
     {
@@ -47,7 +59,9 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         var changed = columns.Where((column, index) => index >= registered.Count || registered[index] != column).ToList();
         if (changed.Count > 0)
         {
-            throw new SqlException($"The following {place.Part} columns are changed, missing or reordered: [{Names(changed)}]. Schema from schema registry is [{Names(registered)}]");
+            throw new SqlException(
+                $"The following {place.Part} columns are changed, missing or reordered: [{Names(changed)}]. "
+                    + $"Schema from schema registry is [{Names(registered)}]");
         }
     }
 
@@ -83,7 +97,9 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         var registered = Find(place, format);
         if (place.Settings.Name is null && registered is ProtobufSchema { MessageNames: { Count: > 1 } names })
         {
-            throw new SqlException($"{(place.IsKey ? "Key" : "Value")} schema has multiple schema definitions: {string.Join(", ", names)}. Please specify a schema full name in the WITH clause using {part}_SCHEMA_FULL_NAME.");
+            throw new SqlException(
+                $"{(place.IsKey ? "Key" : "Value")} schema has multiple schema definitions: {string.Join(", ", names)}. "
+                    + $"Please specify a schema full name in the WITH clause using {part}_SCHEMA_FULL_NAME.");
         }
 
         if (place.Settings.Id is not null)
@@ -92,7 +108,10 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         }
 
         var columns = ColumnsOf(place, registered, isBare);
-        return !place.IsKey || columns.Count == 1 ? columns : throw new SqlException($"The key schema for topic: {place.Topic} contains multiple columns, which is not supported by ksqlDB at this time.");
+        return !place.IsKey || columns.Count == 1
+            ? columns
+            : throw new SqlException(
+                $"The key schema for topic: {place.Topic} contains multiple columns, which is not supported by ksqlDB at this time.");
     }
 
     private static ParsedSchema Find(SchemaPlace place, string format)
@@ -107,7 +126,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         {
             throw new SqlException(place.Settings.Id is { } id
                 ? $"Schema for message {place.Part}s on schema id '{id}' does not exist in the Schema Registry."
-                : $"Schema for message {place.Part}s on topic '{place.Topic}' does not exist in the Schema Registry. Subject: {place.Subject}. Register one, or name the columns in the statement.");
+                : $"Schema for message {place.Part}s on topic '{place.Topic}' does not exist in the Schema Registry. Subject: {place.Subject}. "
+                    + "Register one, or name the columns in the statement.");
         }
         catch (RegistryException e)
         {
@@ -116,7 +136,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
 
         var (expected, actual) = (SchemaBasedFormat.FormatOf(format), registered.Schema.Format);
         return actual == expected ? registered.Schema : throw new SqlException(
-            $"{(place.IsKey ? "Key" : "Value")} schema is not in the expected format. You may want to set {place.Part.ToUpperInvariant()}_FORMAT to '{(actual == SchemaFormat.Json ? "JSON_SR" : actual.ToString().ToUpperInvariant())}'.");
+            $"{(place.IsKey ? "Key" : "Value")} schema is not in the expected format. You may want to set {place.Part.ToUpperInvariant()}_FORMAT to "
+                + $"'{(actual == SchemaFormat.Json ? "JSON_SR" : actual.ToString().ToUpperInvariant())}'.");
     }
 
     /// <param name="isBare">Whether the data is the value of a single column.</param>
@@ -125,23 +146,29 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         SqlType? type;
         try
         {
-            type = ColumnTypeOf(SchemaCodec.Create(schema, SchemaBasedFormat.MessageOf(schema, place.Settings.Name)).Type, keepsNames: place.Settings.Id is not null);
+            type = ColumnTypeOf(
+                SchemaCodec.Create(schema, SchemaBasedFormat.MessageOf(schema, place.Settings.Name)).Type, keepsNames: place.Settings.Id is not null);
         }
         catch (FormatException e)
         {
-            throw new SqlException($"Unable to verify if the {place.Part} schema for topic: {place.Topic} is compatible with ksqlDB. Reason: {e.Message}");
+            throw new SqlException(
+                $"Unable to verify if the {place.Part} schema for topic: {place.Topic} is compatible with ksqlDB. Reason: {e.Message}");
         }
 
         return (isBare, type) switch
         {
             (true, not null) => [new Column(place.IsKey ? "ROWKEY" : "ROWVAL", type)],
             (false, StructType { Fields.Count: > 0 } row) => [.. row.Fields.Select(field => new Column(field.Name, field.Type))],
-            (false, not (null or StructType)) => throw new SqlException("Schema returned from schema registry is anonymous type. To use this schema with ksqlDB, set 'WRAP_SINGLE_VALUE=false' in the WITH clause properties."),
+            (false, not (null or StructType)) => throw new SqlException(
+                "Schema returned from schema registry is anonymous type. To use this schema with ksqlDB, set 'WRAP_SINGLE_VALUE=false' in the WITH "
+                    + "clause properties."),
             _ => throw new SqlException("Schema does not include any columns with types that ksqlDB supports."),
         };
     }
 
-    /// <summary>Names become those that statements have without quotes, unless the schema was asked for by its id.</summary>
+    /// <summary>
+    /// Maps a schema's type to a column type. Field names are converted to upper case like unquoted names, unless the schema was selected by its id.
+    /// </summary>
     /// <returns>Null for a type that columns do not have. Fields of such types are left out.</returns>
     private static SqlType? ColumnTypeOf(SqlType type, bool keepsNames) => type switch
     {
@@ -151,7 +178,10 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
             ? ColumnTypeOf(map.Value, keepsNames) is { } value ? new MapType(SqlType.String, value) : null
             : null,
         StructType fields => new StructType(
-            [.. fields.Fields.Select(field => (Name: keepsNames ? field.Name : field.Name.ToUpperInvariant(), Type: ColumnTypeOf(field.Type, keepsNames))).Where(field => field.Type is not null).Select(field => (field.Name, field.Type!))]),
+            [.. fields.Fields.Select(field =>
+                    (Name: keepsNames ? field.Name : field.Name.ToUpperInvariant(), Type: ColumnTypeOf(field.Type, keepsNames)))
+                .Where(field => field.Type is not null)
+                .Select(field => (field.Name, field.Type!))]),
         _ => type,
     };
 }

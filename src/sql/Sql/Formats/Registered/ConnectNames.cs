@@ -1,6 +1,6 @@
 namespace Milena.Sql.Formats;
 
-/// <summary>By which names schemas call types that their formats do not have.</summary>
+/// <summary>Kafka Connect's names for logical types that the schema formats lack.</summary>
 internal static class ConnectNames
 {
     public const string Decimal = "org.apache.kafka.connect.data.Decimal";

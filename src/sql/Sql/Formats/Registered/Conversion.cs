@@ -3,10 +3,10 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Fits values of a registered schema to columns, and back.</summary>
+/// <summary>Converts values between the types of a registered schema and the types of columns.</summary>
 internal static class Conversion
 {
-    /// <exception cref="FormatException">Values of one type are none of the other.</exception>
+    /// <exception cref="FormatException">There is no conversion between the types.</exception>
     public static Func<object, object?> Find(SqlType from, SqlType to) => (from, to) switch
     {
         (StructType source, StructType target) => OfStructs(source, target),
@@ -17,7 +17,8 @@ internal static class Conversion
         (_, FloatType) when from == SqlType.Double => value => (float)(double)value,
         _ when from == to || (IsInt(from) && IsInt(to)) || (IsLong(from) && IsLong(to)) => value => value,
         _ when IsInt(from) && IsLong(to) => value => (long)(int)value,
-        _ when to == SqlType.String && (IsInt(from) || IsLong(from)) => value => Convert.ToString(value, System.Globalization.CultureInfo.InvariantCulture),
+        _ when to == SqlType.String && (IsInt(from) || IsLong(from)) =>
+            value => Convert.ToString(value, System.Globalization.CultureInfo.InvariantCulture),
         _ when to == SqlType.String && (from == SqlType.Double || from == SqlType.Boolean) => value => Values.TextOf(value, from),
         (FloatType, _) when to == SqlType.String => value => JsonValues.TextOf((float)value),
         _ => throw new FormatException($"Cannot deserialize type {from} as type {to}."),
@@ -49,15 +50,19 @@ internal static class Conversion
         return entries;
     };
 
-    /// <summary>By names. Columns in capitals take fields that differ from them in upper and lower case; what the source lacks is null.</summary>
+    /// <summary>
+    /// Matches fields by name. An upper-case column also matches a field that differs only in case. A field that the source lacks is null.
+    /// </summary>
     private static Func<object, object?> OfStructs(StructType source, StructType target)
     {
         var names = target.Fields.Select(field => field.Name).ToHashSet();
         var fields = target.Fields.Select(field =>
         {
-            var index = source.Fields.ToList().FindLastIndex(one => one.Name == field.Name || (!names.Contains(one.Name) && one.Name.ToUpperInvariant() == field.Name));
+            var index = source.Fields.ToList()
+                .FindLastIndex(one => one.Name == field.Name || (!names.Contains(one.Name) && one.Name.ToUpperInvariant() == field.Name));
             return (Index: index, Convert: index < 0 ? null : Find(source.Fields[index].Type, field.Type));
         }).ToArray();
-        return value => Array.ConvertAll(fields, field => field.Index >= 0 && ((object?[])value)[field.Index] is { } one ? field.Convert!(one) : null);
+        return value =>
+            Array.ConvertAll(fields, field => field.Index >= 0 && ((object?[])value)[field.Index] is { } one ? field.Convert!(one) : null);
     }
 }

@@ -6,7 +6,10 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Columns in Avro, Protobuf, or JSON with a schema. A registry keeps the schemas, and each record names its own; PROTOBUF_NOSR does without, and its schema follows from the columns.</summary>
+/// <summary>
+/// Columns in Avro, Protobuf, or JSON with a schema. A registry stores the schemas, and each record has its schema's id. PROTOBUF_NOSR uses no
+/// registry: its schema is derived from the columns.
+/// </summary>
 internal sealed class SchemaBasedFormat : RowFormat
 {
     private readonly string _name;
@@ -45,7 +48,7 @@ internal sealed class SchemaBasedFormat : RowFormat
             throw new SqlException($"Schema is not compatible with {name}: {e.Message}");
         }
 
-        // A registry that fails once may answer the next time.
+        // PublicationOnly does not cache exceptions: a registry that fails once may answer the next time.
         _target = new Lazy<Target>(CreateTarget, LazyThreadSafetyMode.PublicationOnly);
     }
 
@@ -53,11 +56,12 @@ internal sealed class SchemaBasedFormat : RowFormat
 
     private bool IsRegistered => _name != "PROTOBUF_NOSR";
 
-    /// <summary>The format of schemas behind one of the formats of statements.</summary>
-    public static SchemaFormat FormatOf(string name) => name == "AVRO" ? SchemaFormat.Avro : name == "JSON_SR" ? SchemaFormat.Json : SchemaFormat.Protobuf;
+    /// <summary>The schema format for a format name in a statement.</summary>
+    public static SchemaFormat FormatOf(string name) =>
+        name == "AVRO" ? SchemaFormat.Avro : name == "JSON_SR" ? SchemaFormat.Json : SchemaFormat.Protobuf;
 
-    /// <summary>Makes the schema that this writes with the newest one of the topic.</summary>
-    /// <param name="onlyFirst">Leaves the topic alone where it has a schema already.</param>
+    /// <summary>Registers the schema that this format writes with as the newest version of the subject.</summary>
+    /// <param name="onlyFirst">Whether to do nothing if the subject already has a schema.</param>
     /// <exception cref="SqlException">The registry refuses it.</exception>
     public void Register(bool onlyFirst)
     {
@@ -157,14 +161,18 @@ internal sealed class SchemaBasedFormat : RowFormat
         var message = MessageOf(registered.Schema, _place.Settings.Name);
         var frame = new ArrayBufferWriter<byte>();
         SchemaFrame.OfId(registered.Id, message).Write(frame);
-        return new Target(frame.WrittenSpan.ToArray(), SchemaCodec.Create(registered.Schema, message), value => value) { Rules = DataRules.Of(registered, RuleMode.Write), Message = message };
+        return new Target(frame.WrittenSpan.ToArray(), SchemaCodec.Create(registered.Schema, message), value => value)
+        {
+            Rules = DataRules.Of(registered, RuleMode.Write),
+            Message = message
+        };
     }
 
-    /// <summary>The way to a message by its name, else to the first.</summary>
+    /// <summary>The indexes of the Protobuf message with this name, or else of the first message.</summary>
     public static IReadOnlyList<int> MessageOf(ParsedSchema schema, string? name) =>
         schema is ProtobufSchema file ? [Math.Max(0, file.MessageNames.ToList().IndexOf(name ?? ""))] : [];
 
-    /// <param name="length">Of what stands before the data.</param>
+    /// <param name="length">The length of the frame that precedes the data.</param>
     private Origin FindOrigin(ReadOnlySpan<byte> bytes, out int length)
     {
         length = 0;
@@ -182,8 +190,12 @@ internal sealed class SchemaBasedFormat : RowFormat
         if (!_origins.TryGetValue(key, out var origin))
         {
             var registered = SchemaPlace.Wait(frame.Id is { } id ? _place.Registry!.GetAsync(id) : _place.Registry!.GetAsync(frame.Guid!.Value));
-            var codec = SchemaCodec.Create(registered.Schema.Format == _format ? registered.Schema : throw new FormatException($"The schema {registered.Id} is one of {registered.Schema.Format}, and the format is {_name}."), frame.MessageIndexes);
-            // A lack of memory must not be remembered.
+            var codec = SchemaCodec.Create(
+                registered.Schema.Format == _format
+                    ? registered.Schema
+                    : throw new FormatException($"The schema {registered.Id} is one of {registered.Schema.Format}, and the format is {_name}."),
+                frame.MessageIndexes);
+            // PublicationOnly does not cache exceptions: running out of memory once must not be permanent.
             var fit = new Lazy<Func<object, object?>>(() => Conversion.Find(codec.Type, _type), LazyThreadSafetyMode.PublicationOnly);
             origin = _origins[key] = new Origin(codec, fit) { Rules = DataRules.Of(registered, RuleMode.Read), Message = frame.MessageIndexes };
         }
@@ -191,11 +203,11 @@ internal sealed class SchemaBasedFormat : RowFormat
         return origin;
     }
 
-    /// <param name="Frame">Names the schema before the data.</param>
-    /// <param name="Fit">Makes the schema's values of those of the columns.</param>
+    /// <param name="Frame">The bytes that identify the schema, written before the data.</param>
+    /// <param name="Fit">Converts column values to the schema's types.</param>
     private sealed record Target(byte[] Frame, SchemaCodec Codec, Func<object, object?> Fit)
     {
-        /// <summary>What the schema has done to the data; null where that is nothing.</summary>
+        /// <summary>The data rules of the schema; null if it has none to run.</summary>
         public DataRules? Rules { get; init; }
 
         public IReadOnlyList<int>? Message { get; init; }
@@ -215,7 +227,7 @@ internal sealed class SchemaBasedFormat : RowFormat
         }
     }
 
-    /// <param name="Fit">Makes values of the columns of those of the schema.</param>
+    /// <param name="Fit">Converts the schema's values to the column types.</param>
     private sealed record Origin(SchemaCodec Codec, Lazy<Func<object, object?>> Fit)
     {
         /// <inheritdoc cref="Target.Rules"/>

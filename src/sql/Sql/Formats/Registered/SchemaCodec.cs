@@ -5,7 +5,7 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Formats;
 
 /// <summary>Turns data of one schema into values, and back. Safe for several threads.</summary>
-/// <param name="type">Of the data as every reader of the format sees it: fields have the schema's names.</param>
+/// <param name="type">The type of the data as any reader of the format sees it, with the schema's field names.</param>
 internal abstract class SchemaCodec(SqlType type)
 {
     public SqlType Type => type;
@@ -27,7 +27,7 @@ internal abstract class SchemaCodec(SqlType type)
     };
 }
 
-/// <summary>A number of 32 bits, which only schemas know: columns have it as DOUBLE.</summary>
+/// <summary>A 32-bit floating-point number. It occurs only in schemas; columns use DOUBLE.</summary>
 internal sealed record FloatType : SqlType
 {
     public static FloatType Instance { get; } = new();
@@ -35,17 +35,19 @@ internal sealed record FloatType : SqlType
     protected override string Text => "DOUBLE";
 }
 
-/// <summary>Finds the type of each part of a schema once: parts that hold several of the same would otherwise double the work with each level.</summary>
+/// <summary>
+/// Caches the type of each part of a schema. Without the cache, parts that contain the same part twice would double the work at each level.
+/// </summary>
 internal sealed class SchemaParts<TPart, TType>
     where TPart : class
 {
-    /// <summary>Types are compared and written by code that recurses.</summary>
+    /// <summary>The depth is limited because types are compared and written recursively.</summary>
     private const int MaxDepth = 100;
 
     private readonly Dictionary<TPart, TType> _known = [];
     private readonly HashSet<TPart> _around = [];
 
-    /// <exception cref="FormatException">The part holds itself, or is nested too deeply.</exception>
+    /// <exception cref="FormatException">The part contains itself, or is nested too deeply.</exception>
     public TType Find(TPart part, string name, Func<TType> make)
     {
         if (_known.TryGetValue(part, out var known))
@@ -55,7 +57,10 @@ internal sealed class SchemaParts<TPart, TType>
 
         if (_around.Count == MaxDepth || !_around.Add(part))
         {
-            throw new FormatException(_around.Contains(part) ? $"The type {name} holds itself, and SQL has no such types." : $"The schema's types are nested more than {MaxDepth} levels deep.");
+            throw new FormatException(
+                _around.Contains(part)
+                    ? $"The type {name} holds itself, and SQL has no such types."
+                    : $"The schema's types are nested more than {MaxDepth} levels deep.");
         }
 
         known = make();

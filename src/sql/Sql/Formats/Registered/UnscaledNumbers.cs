@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Decimals as Avro and Protobuf have them: a whole number, big-endian, of which the schema says how many digits are decimals.</summary>
+/// <summary>Decimals as Avro and Protobuf encode them: a big-endian unscaled integer, whose scale is given by the schema.</summary>
 internal static class UnscaledNumbers
 {
     private const int MaxBytes = 64;
@@ -41,7 +41,12 @@ internal static class UnscaledNumbers
         }
 
         return scale <= MaxOwnScale && unscaled <= Max
-            ? new decimal((int)(uint)(unscaled & uint.MaxValue), (int)(uint)((unscaled >> 32) & uint.MaxValue), (int)(uint)(unscaled >> 64), isNegative, (byte)scale)
+            ? new decimal(
+                (int)(uint)(unscaled & uint.MaxValue),
+                (int)(uint)((unscaled >> 32) & uint.MaxValue),
+                (int)(uint)(unscaled >> 64),
+                isNegative,
+                (byte)scale)
             : throw new FormatException($"The decimal {number}E-{scale} has more than 28 digits.");
     }
 }

@@ -5,10 +5,10 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions.Extensions;
 
-/// <summary>Makes a form of an aggregate function of a class that a user has written.</summary>
+/// <summary>Turns a user-defined class into an overload of an aggregate function.</summary>
 internal static class AggregateReader
 {
-    /// <exception cref="NotSupportedException">The class is no such function, or has types that SQL does not know.</exception>
+    /// <exception cref="NotSupportedException">The class is not an aggregate function, or uses types that SQL does not have.</exception>
     public static (Signature Signature, Func<AggregateCall, Aggregate> Make) Read(Type type)
     {
         var kinds = KindOf(type, typeof(AggregateFunction<,,>)) ?? throw new NotSupportedException("it has to derive from AggregateFunction");
@@ -25,7 +25,8 @@ internal static class AggregateReader
         List<SqlType> types = [.. columns.Select(column => NetTypes.Of(column))];
         if (FunctionReader.HasAnyDecimal(state) || (FunctionReader.HasAnyDecimal(result) && !types.Exists(FunctionReader.HasAnyDecimal)))
         {
-            throw new NotSupportedException("its state or result is a decimal without digits. Put it into a record: record Sum([SqlDecimal(20, 2)] decimal Value)");
+            throw new NotSupportedException(
+                "its state or result is a decimal without digits. Put it into a record: record Sum([SqlDecimal(20, 2)] decimal Value)");
         }
 
         var signature = new Signature(
@@ -33,25 +34,31 @@ internal static class AggregateReader
             [.. types, .. literals.Select(literal => NetTypes.Of(literal.ParameterType))],
             result,
             IsVariadic: false);
-        var make = typeof(AggregateReader).GetMethod(nameof(Make), BindingFlags.NonPublic | BindingFlags.Static)!.MakeGenericMethod(kinds).CreateDelegate<Func<object, string, Columns, SqlType, SqlType, Aggregate>>();
+        var make = typeof(AggregateReader)
+            .GetMethod(nameof(Make), BindingFlags.NonPublic | BindingFlags.Static)!
+            .MakeGenericMethod(kinds)
+            .CreateDelegate<Func<object, string, Columns, SqlType, SqlType, Aggregate>>();
         return (signature, Call);
 
         Aggregate Call(AggregateCall call)
         {
             var values = literals.Select((literal, index) => LiteralOf(call, columns.Length + index, literal)).ToArray();
             var function = Try(call.Name, () => constructor.Invoke(BindingFlags.DoNotWrapExceptions, null, values, null))!;
-            // The result of a decimal has the digits of the column.
+            // A decimal result gets the precision and scale of the column.
             signature.Match(call.Types, out var bound);
             return make(function, call.Name, new Columns(columns, isTuple, call.Types), state, Signature.Bind(result, bound));
         }
     }
 
-    private static Type[]? KindOf(Type? type, Type kind) => type is null ? null : type.IsGenericType && type.GetGenericTypeDefinition() == kind ? type.GenericTypeArguments : KindOf(type.BaseType, kind);
+    private static Type[]? KindOf(Type? type, Type kind) =>
+        type is null ? null : type.IsGenericType && type.GetGenericTypeDefinition() == kind ? type.GenericTypeArguments : KindOf(type.BaseType, kind);
 
     /// <exception cref="SqlException">The argument is an expression.</exception>
     private static object? LiteralOf(AggregateCall call, int index, ParameterInfo parameter)
     {
-        var value = call.Literals[index] ?? throw new SqlException($"Argument {index + 1} of {call.Name}, `{parameter.Name}`, has to stand in the statement as a value, and be no expression.");
+        var value = call.Literals[index]
+            ?? throw new SqlException(
+                $"Argument {index + 1} of {call.Name}, `{parameter.Name}`, has to stand in the statement as a value, and be no expression.");
         return NetTypes.Reader(parameter.ParameterType)(Casts.Find(call.Types[index], NetTypes.Of(parameter.ParameterType))!(value));
     }
 
@@ -61,7 +68,8 @@ internal static class AggregateReader
         var readState = NetTypes.Reader(typeof(TState));
         TState StateOf(object? state) => (TState)readState(state)!;
         Func<object?, object?[], object?> Change(Func<TState, TValue, TState> change) =>
-            (state, row) => columns.HasAll(row) ? Try(name, () => NetTypes.ToSql(change(StateOf(state), (TValue)columns.Read(row)!), stateType)) : state;
+            (state, row) =>
+                columns.HasAll(row) ? Try(name, () => NetTypes.ToSql(change(StateOf(state), (TValue)columns.Read(row)!), stateType)) : state;
         return new Aggregate(
             stateType,
             resultType,
@@ -72,7 +80,9 @@ internal static class AggregateReader
             (one, other) => Try(name, () => NetTypes.ToSql(function.Merge(StateOf(one), StateOf(other)), stateType)));
     }
 
-    /// <summary>Where a function of a single row would give null, a group would lose what it has.</summary>
+    /// <summary>
+    /// Calls user code, and fails the query if it throws. A scalar function would return null, but here null would erase the group's state.
+    /// </summary>
     /// <exception cref="SqlException">The function has failed.</exception>
     private static object? Try(string name, Func<object?> call)
     {
@@ -86,7 +96,7 @@ internal static class AggregateReader
         }
     }
 
-    /// <summary>The columns that become the value of a function: several become a tuple.</summary>
+    /// <summary>Converts the argument columns to the function's input value. Several columns become a tuple.</summary>
     /// <param name="given">Their types in the query.</param>
     private sealed class Columns(Type[] types, bool isTuple, IReadOnlyList<SqlType> given)
     {

@@ -4,21 +4,24 @@ using Milena.Sql.Api;
 
 namespace Milena.Sql.Functions.Extensions;
 
-/// <summary>Loads what one assembly with functions needs from its own folder, so that several may need different versions of the same package.</summary>
+/// <summary>
+/// Loads the dependencies of one extension assembly from its own folder, so that extensions can use different versions of the same package.
+/// </summary>
 internal sealed class ExtensionContext(string main) : AssemblyLoadContext(Path.GetFileNameWithoutExtension(main))
 {
-    /// <summary>Of which functions and this program must have the same classes.</summary>
+    /// <summary>The API assembly. It is shared, because extensions and this program must use the same classes.</summary>
     public static readonly Assembly Api = typeof(SqlFunctionAttribute).Assembly;
 
     private readonly AssemblyDependencyResolver _resolver = new(main);
 
-    /// <remarks>Null has this program's context look, which knows the framework.</remarks>
+    /// <remarks>Null defers to this program's load context, which has the framework.</remarks>
     protected override Assembly? Load(AssemblyName assemblyName) =>
         assemblyName.Name == Api.GetName().Name ? Api
         : (_resolver.ResolveAssemblyToPath(assemblyName) ?? Beside($"{assemblyName.Name}.dll")) is { } path ? LoadFromAssemblyPath(path)
         : null;
 
-    protected override nint LoadUnmanagedDll(string unmanagedDllName) => _resolver.ResolveUnmanagedDllToPath(unmanagedDllName) is { } path ? LoadUnmanagedDllFromPath(path) : 0;
+    protected override nint LoadUnmanagedDll(string unmanagedDllName) =>
+        _resolver.ResolveUnmanagedDllToPath(unmanagedDllName) is { } path ? LoadUnmanagedDllFromPath(path) : 0;
 
     private string? Beside(string file) => Path.Combine(Path.GetDirectoryName(main)!, file) is var path && File.Exists(path) ? path : null;
 }

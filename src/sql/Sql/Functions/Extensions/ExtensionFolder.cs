@@ -5,14 +5,14 @@ using Milena.Sql.Api;
 
 namespace Milena.Sql.Functions.Extensions;
 
-/// <summary>The functions that users have written, from the assemblies of a folder and of those right below it.</summary>
+/// <summary>Loads user-defined functions from the assemblies in a folder and its direct subfolders.</summary>
 internal static class ExtensionFolder
 {
-    /// <summary>Where functions lie when no setting names a folder: beside the program, as with ksqlDB.</summary>
+    /// <summary>The default folder for extensions: beside the program, as in ksqlDB.</summary>
     public static string Default => Path.Combine(AppContext.BaseDirectory, "ext");
 
-    /// <summary>Adds the functions of a folder to others. What cannot be used is left out, and never ends the program.</summary>
-    /// <param name="tell">Gets a sentence for each assembly and each problem, and whether it is one.</param>
+    /// <summary>Adds the functions in a folder to a catalog. Unusable functions are skipped, and never end the program.</summary>
+    /// <param name="tell">Receives a message for each assembly and each problem. The flag is true for a problem.</param>
     public static FunctionCatalog Add(FunctionCatalog catalog, string folder, Action<string, bool> tell)
     {
         if (folder == Default && !Directory.Exists(folder))
@@ -22,7 +22,8 @@ internal static class ExtensionFolder
 
         try
         {
-            List<string> files = [.. new[] { folder }.Concat(Directory.EnumerateDirectories(folder).Order(StringComparer.Ordinal)).SelectMany(FilesOf)];
+            List<string> files = [.. new[] { folder }.Concat(Directory.EnumerateDirectories(folder).Order(StringComparer.Ordinal))
+                .SelectMany(FilesOf)];
             return files.Aggregate(catalog, (known, file) => AddAssembly(known, file, tell));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -32,7 +33,8 @@ internal static class ExtensionFolder
         }
     }
 
-    private static IEnumerable<string> FilesOf(string folder) => Directory.EnumerateFiles(folder, "*.dll").Order(StringComparer.Ordinal).Where(HasFunctions);
+    private static IEnumerable<string> FilesOf(string folder) =>
+        Directory.EnumerateFiles(folder, "*.dll").Order(StringComparer.Ordinal).Where(HasFunctions);
 
     private static FunctionCatalog AddAssembly(FunctionCatalog catalog, string file, Action<string, bool> tell)
     {
@@ -41,7 +43,8 @@ internal static class ExtensionFolder
             var assembly = new ExtensionContext(Path.GetFullPath(file)).LoadFromAssemblyPath(Path.GetFullPath(file));
             var origin = new FunctionOrigin(
                 assembly.GetCustomAttribute<AssemblyCompanyAttribute>()?.Company ?? "",
-                assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? assembly.GetName().Version?.ToString(3) ?? "",
+                assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0]
+                    ?? assembly.GetName().Version?.ToString(3) ?? "",
                 file);
             var functions = new Dictionary<string, FunctionCatalog.Definition>();
             var aggregates = new Dictionary<string, AggregateDefinition>();
@@ -68,28 +71,40 @@ internal static class ExtensionFolder
                 }
                 catch (Exception e) when (e is NotSupportedException or TypeLoadException or IOException)
                 {
-                    tell($"{member.DeclaringType?.FullName}{(member is Type ? "" : ".")}{member.Name} of {file} cannot be the function {name}: {e.Message}", true);
+                    tell(
+                        $"{member.DeclaringType?.FullName}{(member is Type ? "" : ".")}{member.Name} of {file} cannot be the function "
+                            + $"{name}: {e.Message}",
+                        true);
                 }
             }
 
             if (functions.Count + aggregates.Count > 0)
             {
-                tell($"Functions for SQL from {file}: {string.Join(", ", functions.Keys.Concat(aggregates.Keys).Order(StringComparer.Ordinal))}", false);
+                tell(
+                    $"Functions for SQL from {file}: {string.Join(", ", functions.Keys.Concat(aggregates.Keys).Order(StringComparer.Ordinal))}",
+                    false);
             }
 
             return catalog.With(functions.Values, aggregates.Values);
         }
-        catch (Exception e) when (e is IOException or BadImageFormatException or TypeLoadException or ReflectionTypeLoadException or CustomAttributeFormatException)
+        catch (Exception e)
+            when (e is IOException or BadImageFormatException or TypeLoadException or ReflectionTypeLoadException or CustomAttributeFormatException)
         {
             tell($"The functions of {file} cannot be loaded: {e.Message}", true);
             return catalog;
         }
     }
 
-    private static void AddForm(Dictionary<string, FunctionCatalog.Definition> functions, string name, MethodInfo method, SqlFunctionAttribute attribute, FunctionOrigin origin)
+    private static void AddForm(
+        Dictionary<string, FunctionCatalog.Definition> functions,
+        string name,
+        MethodInfo method,
+        SqlFunctionAttribute attribute,
+        FunctionOrigin origin)
     {
         var kind = attribute.MakesRows ? FunctionKind.Table : FunctionKind.Scalar;
-        var there = functions.GetValueOrDefault(name) ?? new FunctionCatalog.Definition(name, attribute.Description, kind, attribute.Category) { Origin = origin };
+        var there = functions.GetValueOrDefault(name)
+            ?? new FunctionCatalog.Definition(name, attribute.Description, kind, attribute.Category) { Origin = origin };
         if (there.Kind != kind)
         {
             throw new NotSupportedException("its other forms differ in MakesRows");
@@ -101,12 +116,16 @@ internal static class ExtensionFolder
 
     private static IEnumerable<(MemberInfo Member, SqlFunctionAttribute Function)> MembersOf(Assembly assembly) =>
         from type in assembly.GetExportedTypes()
-        from member in type.GetMethods(BindingFlags.Public | BindingFlags.Static | BindingFlags.Instance | BindingFlags.DeclaredOnly).Prepend<MemberInfo>(type)
+        from member in type.GetMethods(BindingFlags.Public | BindingFlags.Static | BindingFlags.Instance | BindingFlags.DeclaredOnly)
+            .Prepend<MemberInfo>(type)
         let function = member.GetCustomAttribute<SqlFunctionAttribute>(inherit: false)
         where function is not null
         select (member, function);
 
-    /// <summary>Whether an assembly is written against <c>Milena.Sql.Api</c>. It is read without being loaded: others are what these need.</summary>
+    /// <summary>
+    /// Whether an assembly references <c>Milena.Sql.Api</c>. It is inspected without being loaded, because the other assemblies
+    /// are only dependencies.
+    /// </summary>
     private static bool HasFunctions(string file)
     {
         try
@@ -119,7 +138,8 @@ internal static class ExtensionFolder
             }
 
             var metadata = assembly.GetMetadataReader();
-            return metadata.AssemblyReferences.Any(reference => metadata.StringComparer.Equals(metadata.GetAssemblyReference(reference).Name, ExtensionContext.Api.GetName().Name!));
+            return metadata.AssemblyReferences.Any(reference =>
+                metadata.StringComparer.Equals(metadata.GetAssemblyReference(reference).Name, ExtensionContext.Api.GetName().Name!));
         }
         catch (BadImageFormatException)
         {

@@ -6,7 +6,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions.Extensions;
 
-/// <summary>Makes a form of a function of a method that a user has written.</summary>
+/// <summary>Turns a user-defined method into an overload of a function.</summary>
 internal static class FunctionReader
 {
     /// <exception cref="NotSupportedException">The method cannot be called by SQL.</exception>
@@ -24,7 +24,11 @@ internal static class FunctionReader
         {
             var (type, info) = (parameter.ParameterType, nulls.Create(parameter));
             (type, info) = isVariadic && index == parameters.Length - 1 ? (type.GetElementType()!, info.ElementType!) : (type, info);
-            return new Argument(NetTypes.Of(type, parameter.GetCustomAttribute<SqlDecimalAttribute>()), info.WriteState == NullabilityState.Nullable, NetTypes.Reader(type), type);
+            return new Argument(
+                NetTypes.Of(type, parameter.GetCustomAttribute<SqlDecimalAttribute>()),
+                info.WriteState == NullabilityState.Nullable,
+                NetTypes.Reader(type),
+                type);
         })];
         var result = NetTypes.Of(method.ReturnType, method.ReturnParameter.GetCustomAttribute<SqlDecimalAttribute>());
         if (HasAnyDecimal(result) && !arguments.Exists(argument => HasAnyDecimal(argument.Type)))
@@ -37,11 +41,12 @@ internal static class FunctionReader
             throw new NotSupportedException("it makes rows, and so has to give a list of them");
         }
 
-        var signature = new Signature([.. parameters.Select(parameter => parameter.Name!)], [.. arguments.Select(argument => argument.Type)], result, isVariadic);
+        var signature = new Signature(
+            [.. parameters.Select(parameter => parameter.Name!)], [.. arguments.Select(argument => argument.Type)], result, isVariadic);
         return (signature, CallOf(Compile(method), arguments, isVariadic));
     }
 
-    /// <summary>Whether a decimal in a type has the digits that the arguments of a call have.</summary>
+    /// <summary>Whether the type contains a decimal that takes its precision and scale from the call's arguments.</summary>
     public static bool HasAnyDecimal(SqlType type) => type switch
     {
         AnyType => true,
@@ -51,32 +56,33 @@ internal static class FunctionReader
         _ => false,
     };
 
-    private static Func<object?[], SqlType, object?> CallOf(Func<object?[], object?> method, List<Argument> arguments, bool isVariadic) => (values, result) =>
-    {
-        Argument ArgumentAt(int index) => arguments[Math.Min(index, arguments.Count - 1)];
-        if (values.Where((value, index) => value is null && !ArgumentAt(index).TakesNull).Any())
+    private static Func<object?[], SqlType, object?> CallOf(Func<object?[], object?> method, List<Argument> arguments, bool isVariadic) =>
+        (values, result) =>
         {
-            return null;
-        }
-
-        try
-        {
-            var read = new object?[values.Length];
-            for (var i = 0; i < values.Length; i++)
+            Argument ArgumentAt(int index) => arguments[Math.Min(index, arguments.Count - 1)];
+            if (values.Where((value, index) => value is null && !ArgumentAt(index).TakesNull).Any())
             {
-                read[i] = ArgumentAt(i).Read(values[i]);
+                return null;
             }
 
-            return NetTypes.ToSql(method(isVariadic ? WithArray(read, arguments) : read), result);
-        }
-        catch (Exception e) when (!Trouble.IsPassing(e))
-        {
-            // Code of strangers may fail in any way. As with the functions of SQL, that makes null of one value.
-            throw new ArgumentException(e.Message, e);
-        }
-    };
+            try
+            {
+                var read = new object?[values.Length];
+                for (var i = 0; i < values.Length; i++)
+                {
+                    read[i] = ArgumentAt(i).Read(values[i]);
+                }
 
-    /// <summary>Puts those of the last parameter together.</summary>
+                return NetTypes.ToSql(method(isVariadic ? WithArray(read, arguments) : read), result);
+            }
+            catch (Exception e) when (!Trouble.IsPassing(e))
+            {
+                // User code may throw anything. Convert it to an exception that makes only this value null, as with built-in functions.
+                throw new ArgumentException(e.Message, e);
+            }
+        };
+
+    /// <summary>Collects the arguments for a <c>params</c> parameter into an array.</summary>
     private static object?[] WithArray(object?[] values, List<Argument> arguments)
     {
         var before = arguments.Count - 1;
@@ -85,12 +91,17 @@ internal static class FunctionReader
         return [.. values[..before], last];
     }
 
-    /// <summary>Without the cost that a call by reflection has for each row.</summary>
+    /// <summary>Compiles a delegate, to avoid the cost of reflection for each row.</summary>
     private static Func<object?[], object?> Compile(MethodInfo method)
     {
         var arguments = Expression.Parameter(typeof(object?[]));
-        var call = Expression.Call(method, method.GetParameters().Select((parameter, index) => Expression.Convert(Expression.ArrayIndex(arguments, Expression.Constant(index)), parameter.ParameterType)));
-        return Expression.Lambda<Func<object?[], object?>>(Expression.Convert(call, typeof(object)), arguments).Compile(preferInterpretation: !RuntimeFeature.IsDynamicCodeCompiled);
+        var call = Expression.Call(
+            method,
+            method.GetParameters()
+                .Select((parameter, index) =>
+                    Expression.Convert(Expression.ArrayIndex(arguments, Expression.Constant(index)), parameter.ParameterType)));
+        return Expression.Lambda<Func<object?[], object?>>(Expression.Convert(call, typeof(object)), arguments)
+            .Compile(preferInterpretation: !RuntimeFeature.IsDynamicCodeCompiled);
     }
 
     private sealed record Argument(SqlType Type, bool TakesNull, Func<object?, object?> Read, Type NetType);

@@ -6,7 +6,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions.Extensions;
 
-/// <summary>Which types of SQL those of .NET stand for, and how values of one become the other.</summary>
+/// <summary>Maps .NET types to SQL types, and converts values in both directions.</summary>
 internal static class NetTypes
 {
     private const int MostDepth = 20;
@@ -24,12 +24,13 @@ internal static class NetTypes
         [typeof(DateTimeOffset)] = SqlType.Timestamp,
     };
 
-    private static readonly Type[] Lists = [typeof(List<>), typeof(IList<>), typeof(IReadOnlyList<>), typeof(ICollection<>), typeof(IReadOnlyCollection<>), typeof(IEnumerable<>)];
+    private static readonly Type[] Lists =
+        [typeof(List<>), typeof(IList<>), typeof(IReadOnlyList<>), typeof(ICollection<>), typeof(IReadOnlyCollection<>), typeof(IEnumerable<>)];
     private static readonly Type[] Maps = [typeof(Dictionary<,>), typeof(IDictionary<,>), typeof(IReadOnlyDictionary<,>)];
     private static readonly ConcurrentDictionary<Type, Fields> Structs = [];
 
-    /// <param name="digits">Those of every decimal in it; null for any DECIMAL.</param>
-    /// <param name="depth">How many types it is within: one that holds itself has no end.</param>
+    /// <param name="digits">The precision and scale of every decimal in the type; null for any DECIMAL.</param>
+    /// <param name="depth">The nesting depth so far. It is limited because a type that contains itself would recurse forever.</param>
     /// <exception cref="NotSupportedException">SQL has no such type.</exception>
     public static SqlType Of(Type type, SqlDecimalAttribute? digits = null, int depth = 0)
     {
@@ -42,11 +43,16 @@ internal static class NetTypes
         return Simple.GetValueOrDefault(type)
             ?? (type == typeof(decimal) ? digits is null ? new AnyType("DECIMAL") : new DecimalType(digits.Precision, digits.Scale)
             : ItemOf(type) is { } item ? new ArrayType(Of(item, digits, depth + 1))
-            : IsOneOf(type, Maps) ? new MapType(Of(type.GenericTypeArguments[0], digits, depth + 1), Of(type.GenericTypeArguments[1], digits, depth + 1))
-            : new StructType([.. FieldsOf(type).Parameters.Select(field => (field.Name!.ToUpperInvariant(), Of(field.ParameterType, field.GetCustomAttribute<SqlDecimalAttribute>() ?? digits, depth + 1)))]));
+            : IsOneOf(type, Maps)
+                ? new MapType(Of(type.GenericTypeArguments[0], digits, depth + 1), Of(type.GenericTypeArguments[1], digits, depth + 1))
+            : new StructType(
+                [.. FieldsOf(type).Parameters.Select(field =>
+                    (
+                        field.Name!.ToUpperInvariant(),
+                        Of(field.ParameterType, field.GetCustomAttribute<SqlDecimalAttribute>() ?? digits, depth + 1)))]));
     }
 
-    /// <summary>How a value of SQL becomes one of .NET.</summary>
+    /// <summary>Returns a function that converts an SQL value to the given .NET type.</summary>
     public static Func<object?, object?> Reader(Type type)
     {
         type = Nullable.GetUnderlyingType(type) ?? type;
@@ -57,7 +63,9 @@ internal static class NetTypes
 
         if (type == typeof(TimeOnly) || type == typeof(DateTimeOffset))
         {
-            return type == typeof(TimeOnly) ? OrNull(value => new TimeOnly((int)value * TimeSpan.TicksPerMillisecond)) : OrNull(value => DateTimeOffset.FromUnixTimeMilliseconds((long)value));
+            return type == typeof(TimeOnly)
+                ? OrNull(value => new TimeOnly((int)value * TimeSpan.TicksPerMillisecond))
+                : OrNull(value => DateTimeOffset.FromUnixTimeMilliseconds((long)value));
         }
 
         if (Simple.ContainsKey(type) || type == typeof(decimal))
@@ -99,10 +107,12 @@ internal static class NetTypes
 
         var fields = FieldsOf(type);
         var readers = Array.ConvertAll(fields.Parameters, field => Reader(field.ParameterType));
-        return OrNull(value => fields.Constructor.Invoke([.. ((object?[])value).Select((one, index) => readers[index](one) ?? NoNull(fields.Parameters[index].ParameterType))]));
+        return OrNull(value =>
+            fields.Constructor.Invoke(
+                [.. ((object?[])value).Select((one, index) => readers[index](one) ?? NoNull(fields.Parameters[index].ParameterType))]));
     }
 
-    /// <summary>A value of .NET as one of a type of SQL.</summary>
+    /// <summary>Converts a .NET value to the given SQL type.</summary>
     /// <exception cref="ArithmeticException">A number has more digits than its type.</exception>
     public static object? ToSql(object? value, SqlType type) => value switch
     {
@@ -112,23 +122,27 @@ internal static class NetTypes
         DateTimeOffset time => time.ToUnixTimeMilliseconds(),
         decimal number when type is DecimalType digits => Casts.Fit(number, digits),
         _ when type is ArrayType array => ((IEnumerable)value).Cast<object?>().Select(item => ToSql(item, array.Item)).ToList(),
-        _ when type is MapType map => ((IDictionary)value).Keys.Cast<object>().ToDictionary(key => ToSql(key, map.Key)!, key => ToSql(((IDictionary)value)[key], map.Value)),
-        _ when type is StructType fields => FieldsOf(value.GetType()).Read(value).Select((field, index) => ToSql(field, fields.Fields[index].Type)).ToArray(),
+        _ when type is MapType map =>
+            ((IDictionary)value).Keys.Cast<object>().ToDictionary(key => ToSql(key, map.Key)!, key => ToSql(((IDictionary)value)[key], map.Value)),
+        _ when type is StructType fields =>
+            FieldsOf(value.GetType()).Read(value).Select((field, index) => ToSql(field, fields.Fields[index].Type)).ToArray(),
         _ => value,
     };
 
     private static Func<object?, object?> OrNull(Func<object, object> read) => value => value is null ? null : read(value);
 
-    /// <exception cref="ArgumentException">The type has no null.</exception>
-    private static object? NoNull(Type type) => type.IsValueType && Nullable.GetUnderlyingType(type) is null ? throw new ArgumentException($"A {type.Name} cannot be null.") : null;
+    /// <exception cref="ArgumentException">The type is not nullable.</exception>
+    private static object? NoNull(Type type) =>
+        type.IsValueType && Nullable.GetUnderlyingType(type) is null ? throw new ArgumentException($"A {type.Name} cannot be null.") : null;
 
-    private static Type? ItemOf(Type type) => type is { IsArray: true } ? type.GetElementType() : IsOneOf(type, Lists) ? type.GenericTypeArguments[0] : null;
+    private static Type? ItemOf(Type type) =>
+        type is { IsArray: true } ? type.GetElementType() : IsOneOf(type, Lists) ? type.GenericTypeArguments[0] : null;
 
     private static bool IsOneOf(Type type, Type[] kinds) => type.IsGenericType && kinds.Contains(type.GetGenericTypeDefinition());
 
     private static Fields FieldsOf(Type type) => Structs.GetOrAdd(type, Fields.Of);
 
-    /// <summary>Of a record or tuple: each parameter of its constructor has a property or field of its name.</summary>
+    /// <summary>The fields of a record or tuple. Each constructor parameter must have a property or field with the same name.</summary>
     private sealed record Fields(ConstructorInfo Constructor, ParameterInfo[] Parameters, Func<object, object?>[] Getters)
     {
         public static Fields Of(Type type)
@@ -136,7 +150,9 @@ internal static class NetTypes
             var constructor = type.GetConstructors().MaxBy(one => one.GetParameters().Length);
             var parameters = type.IsPrimitive || type.IsAbstract ? [] : constructor?.GetParameters() ?? [];
             var getters = parameters.Select(parameter => Getter(type, parameter.Name!)).OfType<Func<object, object?>>().ToArray();
-            return parameters.Length > 0 && getters.Length == parameters.Length ? new Fields(constructor!, parameters, getters) : throw new NotSupportedException($"{type} stands for no type of SQL.");
+            return parameters.Length > 0 && getters.Length == parameters.Length
+                ? new Fields(constructor!, parameters, getters)
+                : throw new NotSupportedException($"{type} stands for no type of SQL.");
         }
 
         public IEnumerable<object?> Read(object value) => Getters.Select(getter => getter(value));
