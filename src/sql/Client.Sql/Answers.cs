@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Milena.Client.Sql;
 
-/// <summary>The server's answers as objects. Servers of other versions may leave things out.</summary>
+/// <summary>Converts the server's answers to objects. Servers of other versions may omit members.</summary>
 internal static class Answers
 {
     /// <exception cref="SqlClientException">The statement has failed.</exception>
@@ -41,7 +41,8 @@ internal static class Answers
     });
 
     public static IReadOnlyList<SqlRunningQuery> QueriesOf(JsonElement queries) => ListOf(queries, query => new SqlRunningQuery(
-        TextOf(query, "id"), TextOf(query, "queryString"), TextOf(query, "queryType"), TextOf(query, "state"), ListOf(PropertyOf(query, "sinks"), sink => sink.ToString())));
+        TextOf(query, "id"), TextOf(query, "queryString"), TextOf(query, "queryType"), TextOf(query, "state"),
+        ListOf(PropertyOf(query, "sinks"), sink => sink.ToString())));
 
     public static SqlSourceDescription DescriptionOf(JsonElement source) => new(
         TextOf(source, "name"),
@@ -59,8 +60,11 @@ internal static class Answers
 
     public static SqlServerInfo InfoOf(JsonElement answer)
     {
-        var info = answer.ValueKind == JsonValueKind.Object && answer.TryGetProperty("KsqlServerInfo", out var inner) ? inner : throw new SqlClientException(0, "The server does not say what it is. Is it one for SQL?");
-        return new SqlServerInfo(TextOf(info, "version"), TextOf(info, "kafkaClusterId"), TextOf(info, "ksqlServiceId"), TextOf(info, "serverStatus"));
+        var info = answer.ValueKind == JsonValueKind.Object && answer.TryGetProperty("KsqlServerInfo", out var inner)
+            ? inner
+            : throw new SqlClientException(0, "The server does not say what it is. Is it one for SQL?");
+        return new SqlServerInfo(
+            TextOf(info, "version"), TextOf(info, "kafkaClusterId"), TextOf(info, "ksqlServiceId"), TextOf(info, "serverStatus"));
     }
 
     /// <summary>A type as SQL writes it.</summary>
@@ -68,18 +72,25 @@ internal static class Answers
     {
         "ARRAY" => $"ARRAY<{TypeOf(PropertyOf(schema, "memberSchema"))}>",
         "MAP" => $"MAP<STRING, {TypeOf(PropertyOf(schema, "memberSchema"))}>",
-        "STRUCT" => $"STRUCT<{string.Join(", ", ListOf(PropertyOf(schema, "fields"), field => $"{SqlNames.Quoted(TextOf(field, "name"))} {TypeOf(PropertyOf(field, "schema"))}"))}>",
-        "DECIMAL" when schema.TryGetProperty("parameters", out var parameters) => $"DECIMAL({PropertyOf(parameters, "precision")}, {PropertyOf(parameters, "scale")})",
+        "STRUCT" => $"STRUCT<{string.Join(
+            ", ",
+            ListOf(
+                PropertyOf(schema, "fields"), field => $"{SqlNames.Quoted(TextOf(field, "name"))} {TypeOf(PropertyOf(field, "schema"))}"))}>",
+        "DECIMAL" when schema.TryGetProperty("parameters", out var parameters) =>
+            $"DECIMAL({PropertyOf(parameters, "precision")}, {PropertyOf(parameters, "scale")})",
         var type => type,
     };
 
-    /// <returns>Nothing for what is no list.</returns>
-    public static IReadOnlyList<T> ListOf<T>(JsonElement list, Func<JsonElement, T> read) => list.ValueKind == JsonValueKind.Array ? [.. list.EnumerateArray().Select(read)] : [];
+    /// <returns>Empty if the element is not a list.</returns>
+    public static IReadOnlyList<T> ListOf<T>(JsonElement list, Func<JsonElement, T> read) =>
+        list.ValueKind == JsonValueKind.Array ? [.. list.EnumerateArray().Select(read)] : [];
 
-    public static JsonElement PropertyOf(JsonElement value, string name) => value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var property) ? property : default;
+    public static JsonElement PropertyOf(JsonElement value, string name) =>
+        value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var property) ? property : default;
 
     /// <returns>Empty where there is none.</returns>
     public static string TextOf(JsonElement value, string name) => TextOrNull(value, name) ?? "";
 
-    private static string? TextOrNull(JsonElement value, string name) => PropertyOf(value, name) is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } text ? text.ToString() : null;
+    private static string? TextOrNull(JsonElement value, string name) =>
+        PropertyOf(value, name) is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } text ? text.ToString() : null;
 }

@@ -7,8 +7,8 @@ using System.Text.Json;
 
 namespace Milena.Client.Sql;
 
-/// <summary>Requests to the server, and its errors as exceptions.</summary>
-/// <param name="isOwned">Whether the HTTP client ends with this.</param>
+/// <summary>Sends requests to the server, and turns its errors into exceptions.</summary>
+/// <param name="isOwned">Whether the HTTP client is disposed with this connection.</param>
 internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
 {
     /// <summary>A line of JSON for each row.</summary>
@@ -30,21 +30,22 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     /// <summary>The columns of streams and tables that rows were written into.</summary>
     public ConcurrentDictionary<string, JsonElement> Fields { get; } = new();
 
-    /// <returns>Without the name and password of a user.</returns>
-    /// <exception cref="ArgumentException">This is no address of HTTP.</exception>
+    /// <returns>The address without user name and password.</returns>
+    /// <exception cref="ArgumentException">The string is not an HTTP address.</exception>
     public static Uri AddressOf(string server) =>
-        Uri.TryCreate(server.Contains("://", StringComparison.Ordinal) ? server : $"http://{server}", UriKind.Absolute, out var address) && address.Scheme is "http" or "https"
+        Uri.TryCreate(server.Contains("://", StringComparison.Ordinal) ? server : $"http://{server}", UriKind.Absolute, out var address)
+            && address.Scheme is "http" or "https"
             ? new Uri($"{address.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped).TrimEnd('/')}/")
             : throw new ArgumentException($"'{server}' is no address such as http://localhost:8088.", nameof(server));
 
     /// <param name="server">May hold the name and password of a user.</param>
-    /// <exception cref="ArgumentException">This is no address of HTTP.</exception>
+    /// <exception cref="ArgumentException">The string is not an HTTP address.</exception>
     public static HttpClient Open(string server)
     {
         var address = AddressOf(server);
         var user = Uri.TryCreate(server, UriKind.Absolute, out var whole) ? Uri.UnescapeDataString(whole.UserInfo) : "";
         var credentials = user.Length > 0 ? new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(user))) : null;
-        // The connection of a query that is left is closed at once, instead of reading its rows to the end.
+        // Do not drain responses: the connection of an abandoned query is closed at once, instead of reading all its rows.
         var handler = new SocketsHttpHandler { MaxResponseDrainSize = 0, PooledConnectionLifetime = TimeSpan.FromMinutes(5) };
         return new HttpClient(handler) { BaseAddress = address, DefaultRequestHeaders = { Authorization = credentials } };
     }
@@ -66,7 +67,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     }
 
     /// <param name="accept">The media type of the answer.</param>
-    /// <returns>The answer, of which only the head has come.</returns>
+    /// <returns>The response, as soon as its headers have arrived.</returns>
     /// <exception cref="SqlClientException">The server refuses the request.</exception>
     /// <exception cref="HttpRequestException">The server cannot be reached.</exception>
     public async Task<HttpResponseMessage> PostAsync(string path, ReadOnlyMemory<byte> body, string accept, CancellationToken cancellation)
@@ -77,7 +78,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
             using var request = new HttpRequestMessage(HttpMethod.Post, path)
             {
                 Content = new ReadOnlyMemoryContent(body) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } },
-                // Without TLS, HTTP/2 cannot be agreed on, only begun with.
+                // Without TLS, HTTP/2 cannot be negotiated; the client must start with it.
                 Version = HttpVersion.Version20,
                 VersionPolicy = http2 ? HttpVersionPolicy.RequestVersionExact : HttpVersionPolicy.RequestVersionOrLower,
             };
@@ -103,7 +104,8 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
 
     public async Task CloseQueryAsync(string id, CancellationToken cancellation)
     {
-        using var response = await PostAsync("close-query", Json.Write(writer => writer.WriteString("queryId", id)), "application/json", cancellation);
+        using var response = await PostAsync(
+            "close-query", Json.Write(writer => writer.WriteString("queryId", id)), "application/json", cancellation);
     }
 
     public async Task<JsonElement> GetAsync(string path, CancellationToken cancellation)
@@ -112,7 +114,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
         return response.IsSuccessStatusCode ? await JsonOfAsync(response, cancellation) : throw await ErrorOfAsync(response, cancellation);
     }
 
-    /// <exception cref="SqlClientException">The answer is no JSON.</exception>
+    /// <exception cref="SqlClientException">The answer is not JSON.</exception>
     public static async Task<JsonElement> JsonOfAsync(HttpResponseMessage response, CancellationToken cancellation)
     {
         try
@@ -144,7 +146,9 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
         try
         {
             using var document = JsonDocument.Parse(await response.Content.ReadAsByteArrayAsync(cancellation));
-            return document.RootElement.ValueKind == JsonValueKind.Object && document.RootElement.TryGetProperty("message", out _) ? ErrorOf(document.RootElement) : NotSql(response);
+            return document.RootElement.ValueKind == JsonValueKind.Object && document.RootElement.TryGetProperty("message", out _)
+                ? ErrorOf(document.RootElement)
+                : NotSql(response);
         }
         catch (JsonException)
         {

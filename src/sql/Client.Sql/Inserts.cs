@@ -3,10 +3,12 @@ using System.Text.Json;
 
 namespace Milena.Client.Sql;
 
-/// <summary>Rows on their way into one stream or table.</summary>
+/// <summary>Sends rows to one stream or table in batches.</summary>
 internal sealed class Inserts(SqlClient client, Connection connection, string source)
 {
-    /// <summary>How much travels in one request. Its acknowledgements fit the buffers of any connection, so that neither side waits for the other.</summary>
+    /// <summary>
+    /// The limits of one request. Its acknowledgements fit into the buffers of any connection, so that neither side blocks the other.
+    /// </summary>
     private const int MaxRows = 1000;
 
     private const int MaxBytes = 1 << 20;
@@ -30,7 +32,7 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
                 }
                 catch
                 {
-                    // A row that is being made cannot be left alone.
+                    // The enumerator cannot be disposed while it produces a row, so cancel it and wait.
                     await stop.CancelAsync();
                     await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                     throw;
@@ -88,7 +90,9 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
                 var answer = Connection.Parse(line);
                 if (Answers.TextOf(answer, "status") != "ok")
                 {
-                    var row = answer.TryGetProperty("seq", out var place) && place.TryGetInt64(out var number) ? $"Row {_written + number + 1}: " : "";
+                    var row = answer.TryGetProperty("seq", out var place) && place.TryGetInt64(out var number)
+                        ? $"Row {_written + number + 1}: "
+                        : "";
                     throw Connection.ErrorOf(answer, row);
                 }
 
@@ -102,7 +106,7 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
         }
         catch (SqlClientException)
         {
-            // The columns may be others by now.
+            // Forget the cached columns, because they may have changed.
             connection.Fields.TryRemove(source, out _);
             throw;
         }

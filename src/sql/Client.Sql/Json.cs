@@ -7,10 +7,10 @@ namespace Milena.Client.Sql;
 /// <summary>Bodies of requests.</summary>
 internal static class Json
 {
-    /// <summary>Nothing here stands within HTML, so only what JSON demands is escaped.</summary>
+    /// <summary>Escapes only what JSON requires, because nothing here is embedded in HTML.</summary>
     public static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <returns>An object with what is written in it.</returns>
+    /// <returns>A JSON object with the members that the callback writes.</returns>
     public static ReadOnlyMemory<byte> Write(Action<Utf8JsonWriter> write)
     {
         var buffer = new ArrayBufferWriter<byte>();

@@ -6,16 +6,16 @@ namespace Milena.Client.Sql;
 /// <summary>Reads an answer line by line, as it comes.</summary>
 internal sealed class LineReader(Stream answer) : IAsyncDisposable
 {
-    /// <summary>No row is larger. It is far beyond any record of a topic, and keeps a wrong answer from filling the memory.</summary>
+    /// <summary>The maximum size of a row. It is far above the size of any record, and keeps a faulty answer from filling the memory.</summary>
     private const int MaxBytes = 128 << 20;
 
     private readonly PipeReader _reader = PipeReader.Create(answer);
 
-    /// <summary>Behind the line that was given last.</summary>
+    /// <summary>The position after the line that was returned last.</summary>
     private SequencePosition? _next;
 
     /// <returns>The next line that is not blank, valid until the next call; null at the end.</returns>
-    /// <exception cref="InvalidDataException">The line does not end.</exception>
+    /// <exception cref="InvalidDataException">The line is longer than the limit.</exception>
     public async ValueTask<ReadOnlySequence<byte>?> ReadAsync(CancellationToken cancellation)
     {
         var searched = 0L;
@@ -39,13 +39,15 @@ internal sealed class LineReader(Stream answer) : IAsyncDisposable
             }
             else if (result.IsCompleted)
             {
-                // The last line may lack its end.
+                // The last line may have no line break.
                 _next = buffer.End;
                 return IsBlank(buffer) ? null : buffer;
             }
             else
             {
-                searched = buffer.Length <= MaxBytes ? buffer.Length : throw new InvalidDataException($"The server sends a line of more than {MaxBytes >> 20} MiB.");
+                searched = buffer.Length <= MaxBytes
+                    ? buffer.Length
+                    : throw new InvalidDataException($"The server sends a line of more than {MaxBytes >> 20} MiB.");
                 _reader.AdvanceTo(buffer.Start, buffer.End);
             }
         }

@@ -1,14 +1,18 @@
 namespace Milena.Client.Sql;
 
-/// <summary>Names of streams, tables and columns. Those without quotes mean their capitals.</summary>
+/// <summary>Quotes the names of streams, tables and columns. The server converts unquoted names to upper case.</summary>
 internal static class SqlNames
 {
-    /// <summary>The name as a user types it, so that any statement can hold it, also if it is a word of SQL.</summary>
+    /// <summary>Quotes a name as a user typed it, so that it can be used in any statement, even if it is a keyword.</summary>
     public static string InStatement(string typed) =>
-        typed is ['`', .., '`'] or ['"', .., '"'] ? typed : $"`{(IsPlain(typed) ? typed.ToUpperInvariant() : typed).Replace("`", "``", StringComparison.Ordinal)}`";
+        typed is ['`', .., '`'] or ['"', .., '"']
+            ? typed
+            : $"`{(IsPlain(typed) ? typed.ToUpperInvariant() : typed).Replace("`", "``", StringComparison.Ordinal)}`";
 
     /// <summary>The exact name, in quotes only if it needs them.</summary>
-    public static string Quoted(string name) => IsPlain(name) && !name.Any(char.IsAsciiLetterLower) ? name : $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
+    public static string Quoted(string name) =>
+        IsPlain(name) && !name.Any(char.IsAsciiLetterLower) ? name : $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
 
-    private static bool IsPlain(string name) => name.Length > 0 && !char.IsAsciiDigit(name[0]) && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_');
+    private static bool IsPlain(string name) =>
+        name.Length > 0 && !char.IsAsciiDigit(name[0]) && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_');
 }

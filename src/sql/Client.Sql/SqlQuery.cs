@@ -5,7 +5,7 @@ namespace Milena.Client.Sql;
 /// <summary>A query whose rows can be read. Disposing it ends it on the server.</summary>
 public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
 {
-    /// <summary>The server notices also when the connection ends, so this need not be waited for long.</summary>
+    /// <summary>The timeout for closing a query. It can be short, because the server also ends the query when the connection closes.</summary>
     private static readonly TimeSpan PatienceToClose = TimeSpan.FromSeconds(5);
 
     private readonly Connection _connection;
@@ -17,7 +17,9 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
     {
         (_connection, _response, _lines) = (connection, response, lines);
         Id = header.TryGetProperty("queryId", out var id) ? id.GetString() : null;
-        Columns = [.. header.GetProperty("columnNames").EnumerateArray().Zip(header.GetProperty("columnTypes").EnumerateArray(), (name, type) => new SqlColumn(name.GetString()!, type.GetString()!))];
+        Columns = [.. header.GetProperty("columnNames")
+            .EnumerateArray()
+            .Zip(header.GetProperty("columnTypes").EnumerateArray(), (name, type) => new SqlColumn(name.GetString()!, type.GetString()!))];
     }
 
     /// <summary>The id by which the server knows the query while it runs.</summary>
@@ -43,7 +45,7 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
                 throw Connection.ErrorOf(json);
             }
 
-            // Other objects are marks for ksqlDB's own clients.
+            // Other objects are control messages for ksqlDB's own clients.
         }
 
         _hasEnded = true;
@@ -76,7 +78,9 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
         var lines = new LineReader(await response.Content.ReadAsStreamAsync(cancellation));
         try
         {
-            var header = await lines.ReadAsync(cancellation) is { } line ? Connection.Parse(line) : throw new SqlClientException(0, "The server has ended the query without an answer.");
+            var header = await lines.ReadAsync(cancellation) is { } line
+                ? Connection.Parse(line)
+                : throw new SqlClientException(0, "The server has ended the query without an answer.");
             return header.TryGetProperty("columnNames", out _) ? new SqlQuery(connection, response, lines, header) : throw Connection.ErrorOf(header);
         }
         catch

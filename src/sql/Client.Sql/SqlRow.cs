@@ -12,13 +12,13 @@ public sealed class SqlRow
     /// <summary>The columns, in the order of the values.</summary>
     public IReadOnlyList<SqlColumn> Columns { get; }
 
-    /// <summary>A value as the server's JSON has it.</summary>
+    /// <summary>A value as the server sent it in JSON.</summary>
     public JsonElement this[int index] => _values[index];
 
-    /// <summary>The value of a column. Capitals do not matter.</summary>
+    /// <summary>The value of a column. The name is case-insensitive.</summary>
     /// <typeparam name="T">
-    /// Any type that the value fits: <c>long</c>, <c>string</c>, <c>decimal</c>, <c>DateTimeOffset</c> and so on; lists for ARRAY, dictionaries for MAP, and a type of one's own for STRUCT. Whatever may be null
-    /// needs a type that can be.
+    /// Any type that the value fits: <c>long</c>, <c>string</c>, <c>decimal</c>, <c>DateTimeOffset</c> and so on; lists for ARRAY, dictionaries for
+    /// MAP, and your own type for STRUCT. A value that may be null needs a nullable type.
     /// </typeparam>
     /// <exception cref="ArgumentException">There is no such column.</exception>
     /// <exception cref="InvalidCastException">The value is of another type.</exception>
@@ -35,11 +35,14 @@ public sealed class SqlRow
         throw new ArgumentException($"There is no column {column} among {string.Join(", ", Columns.Select(one => one.Name))}.", nameof(column));
     }
 
-    /// <summary>The value at a place, from 0.</summary>
+    /// <summary>The value at a zero-based index.</summary>
     /// <exception cref="InvalidCastException">The value is of another type.</exception>
     public T Get<T>(int index) => SqlValues.Read<T>(_values[index], Columns[index]);
 
-    /// <summary>The row as an object: each column becomes the property of its name, whatever its capitals and underscores. A row of one column may become a single value.</summary>
+    /// <summary>
+    /// The row as an object: each column sets the property with its name, ignoring case and underscores. A row with one column can also be
+    /// read as a single value.
+    /// </summary>
     /// <exception cref="InvalidCastException">The columns do not fit the type.</exception>
     public T To<T>() => SqlValues.Read<T>(Columns, _values);
 

@@ -1,6 +1,6 @@
 namespace Milena.Client.Sql;
 
-/// <summary>Knows, while it is given SQL character by character, whether it stands within a text, a name or a comment.</summary>
+/// <summary>Reads SQL character by character, and tracks whether it is inside a string, a quoted name or a comment.</summary>
 internal sealed class SqlScanner
 {
     private char _previous;
@@ -30,14 +30,14 @@ internal sealed class SqlScanner
         _previous = next;
         if (IsComment(before))
         {
-            // The mark that ends a comment begins nothing else.
+            // The character that ends a comment must not also start the next one.
             _previous = Place == before ? next : '\0';
             return false;
         }
 
         if (IsComment(Place))
         {
-            // Its first mark looked like code, and its second is not yet half of its end.
+            // The comment's first character was counted as code, so restore Last. Its second character must not count as the start of "*/".
             (_previous, Last) = ('\0', _beforeLast);
             return false;
         }

@@ -11,9 +11,9 @@ namespace Milena.Client.Sql;
 /// <code>sql.QueryAsync($"SELECT * FROM widgets WHERE colour = {colour}")</code>
 /// </summary>
 /// <remarks>
-/// In braces stand texts, numbers, booleans, dates and times, bytes, null, and lists for <c>IN ({ids})</c>. A text within quotes, <c>'{topic}'</c>, becomes part of that text, and within back-ticks,
-/// <c>`{stream}`</c>, part of that name, whose letters count as they are. Another <see cref="SqlStatement"/> is put in as the SQL that it is.
-/// A string that was built before is sent unchanged.
+/// Braces can hold strings, numbers, booleans, dates and times, bytes, null, and lists for <c>IN ({ids})</c>. Inside quotes, <c>'{topic}'</c>, a
+/// value becomes part of the string. Inside backticks, <c>`{stream}`</c>, it becomes part of the name, which is case-sensitive. Another
+/// <see cref="SqlStatement"/> is inserted as SQL. A string that was built earlier is sent unchanged.
 /// </remarks>
 [InterpolatedStringHandler]
 public sealed class SqlStatement
@@ -24,7 +24,7 @@ public sealed class SqlStatement
     /// <summary>Called by the compiler.</summary>
     public SqlStatement(int literalLength, int formattedCount) => _text = new StringBuilder(literalLength + (formattedCount * 16));
 
-    /// <summary>SQL as it is.</summary>
+    /// <summary>Uses a string as SQL, unchanged.</summary>
     public static implicit operator SqlStatement(string sql)
     {
         ArgumentNullException.ThrowIfNull(sql);
@@ -50,7 +50,7 @@ public sealed class SqlStatement
         if (_scanner.Place == SqlPlace.Code)
         {
             var sql = value is SqlStatement statement ? statement._text.ToString() : Literal(value);
-            // Two minus signs are a comment, and two texts side by side are one.
+            // Insert a space if needed: two minus signs would start a comment, and two adjacent strings would merge into one.
             AppendLiteral(sql.Length > 0 && _scanner.Last == sql[0] && sql[0] is '-' or '\'' ? $" {sql}" : sql);
             return;
         }
@@ -62,7 +62,9 @@ public sealed class SqlStatement
             SqlPlace.DoubleQuotedName => "\"",
             _ => throw new ArgumentException("A value stands within a comment."),
         };
-        AppendLiteral((Plain(value) ?? throw new ArgumentException($"A value within quotes is null or a list: {_text}…")).Replace(quote, quote + quote, StringComparison.Ordinal));
+        AppendLiteral(
+            (Plain(value) ?? throw new ArgumentException($"A value within quotes is null or a list: {_text}…"))
+                .Replace(quote, quote + quote, StringComparison.Ordinal));
     }
 
     /// <summary>The text that is sent. It ends with a semicolon.</summary>
@@ -77,7 +79,9 @@ public sealed class SqlStatement
         double or float => Plain(value)!.Contains('E', StringComparison.Ordinal) ? Plain(value)! : $"{Plain(value)}E0",
         decimal or sbyte or byte or short or ushort or int or uint or long or ulong or BigInteger => Plain(value)!,
         byte[] bytes => $"TO_BYTES('{Convert.ToBase64String(bytes)}', 'base64')",
-        IEnumerable list and not string => string.Join(", ", list.Cast<object?>().Select(Literal)) is { Length: > 0 } all ? all : throw new ArgumentException("The list is empty, which SQL cannot express."),
+        IEnumerable list and not string => string.Join(", ", list.Cast<object?>().Select(Literal)) is { Length: > 0 } all
+            ? all
+            : throw new ArgumentException("The list is empty, which SQL cannot express."),
         _ => $"'{Plain(value)!.Replace("'", "''", StringComparison.Ordinal)}'",
     };
 
@@ -88,14 +92,18 @@ public sealed class SqlStatement
         null => null,
         string text => text,
         IEnumerable => null,
-        double number when !double.IsFinite(number) => throw new ArgumentException($"SQL cannot express the number {number.ToString(CultureInfo.InvariantCulture)}."),
-        float number when !float.IsFinite(number) => throw new ArgumentException($"SQL cannot express the number {number.ToString(CultureInfo.InvariantCulture)}."),
+        double number when !double.IsFinite(number) =>
+            throw new ArgumentException($"SQL cannot express the number {number.ToString(CultureInfo.InvariantCulture)}."),
+        float number when !float.IsFinite(number) =>
+            throw new ArgumentException($"SQL cannot express the number {number.ToString(CultureInfo.InvariantCulture)}."),
         DateTimeOffset time => SqlValues.TextOf(time),
         DateTime time => SqlValues.TextOf(time),
         TimeOnly time => SqlValues.TextOf(time),
         DateOnly date => date.ToString("O", CultureInfo.InvariantCulture),
         char or Guid or Enum or bool or Uri => value.ToString(),
-        IFormattable number when number is double or float or decimal or sbyte or byte or short or ushort or int or uint or long or ulong or BigInteger => number.ToString(null, CultureInfo.InvariantCulture),
+        IFormattable number
+            when number is double or float or decimal or sbyte or byte or short or ushort or int or uint or long or ulong or BigInteger =>
+            number.ToString(null, CultureInfo.InvariantCulture),
         _ => throw new ArgumentException($"A value of type {value.GetType()} cannot be put into SQL."),
     };
 }

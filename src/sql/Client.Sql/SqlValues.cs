@@ -5,7 +5,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Milena.Client.Sql;
 
-/// <summary>The values of columns, as the server's JSON has them, and those of .NET.</summary>
+/// <summary>Converts column values between the server's JSON and .NET types.</summary>
 internal static class SqlValues
 {
     private const string TimestampFormat = "yyyy-MM-ddTHH:mm:ss.fff";
@@ -14,12 +14,13 @@ internal static class SqlValues
 
     public static string TextOf(DateTimeOffset time) => time.UtcDateTime.ToString(TimestampFormat, CultureInfo.InvariantCulture);
 
-    /// <summary>A time of no known zone is UTC, as the server's are.</summary>
-    public static string TextOf(DateTime time) => (time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time).ToString(TimestampFormat, CultureInfo.InvariantCulture);
+    /// <summary>A time of unspecified kind is treated as UTC, like the server's times.</summary>
+    public static string TextOf(DateTime time) =>
+        (time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time).ToString(TimestampFormat, CultureInfo.InvariantCulture);
 
     public static string TextOf(TimeOnly time) => time.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
 
-    /// <exception cref="InvalidCastException">The value is no <typeparamref name="T"/>. The message names the column.</exception>
+    /// <exception cref="InvalidCastException">The value is not a <typeparamref name="T"/>. The message names the column.</exception>
     public static T Read<T>(JsonElement value, SqlColumn column)
     {
         if (value.ValueKind == JsonValueKind.Null && default(T) is not null)
@@ -29,7 +30,9 @@ internal static class SqlValues
 
         try
         {
-            return typeof(T) == typeof(string) && value.ValueKind is not (JsonValueKind.String or JsonValueKind.Null) ? (T)(object)value.GetRawText() : Read<T>(value);
+            return typeof(T) == typeof(string) && value.ValueKind is not (JsonValueKind.String or JsonValueKind.Null)
+                ? (T)(object)value.GetRawText()
+                : Read<T>(value);
         }
         catch (Exception e) when (e is JsonException or FormatException or NotSupportedException)
         {
@@ -44,7 +47,9 @@ internal static class SqlValues
         var type = Options.GetTypeInfo(typeof(T));
         if (type.Kind != JsonTypeInfoKind.Object)
         {
-            return columns.Count == 1 ? Read<T>(values[0], columns[0]) : throw new InvalidCastException($"A row of {columns.Count} columns cannot be read as one {typeof(T).Name}.");
+            return columns.Count == 1
+                ? Read<T>(values[0], columns[0])
+                : throw new InvalidCastException($"A row of {columns.Count} columns cannot be read as one {typeof(T).Name}.");
         }
 
         using var json = new MemoryStream();
@@ -60,7 +65,8 @@ internal static class SqlValues
             writer.WriteEndObject();
             if (!fits)
             {
-                throw new InvalidCastException($"{typeof(T).Name} has no property for any of the columns {string.Join(", ", columns.Select(column => column.Name))}.");
+                throw new InvalidCastException(
+                    $"{typeof(T).Name} has no property for any of the columns {string.Join(", ", columns.Select(column => column.Name))}.");
             }
         }
 
@@ -87,7 +93,7 @@ internal static class SqlValues
         WriteFields(writer, value, fields, SqlNames.Quoted);
     }
 
-    /// <summary>Whether a property of .NET means a column: <c>WeightG</c> is <c>WEIGHT_G</c>.</summary>
+    /// <summary>Whether a .NET property name matches a column name: <c>WeightG</c> matches <c>WEIGHT_G</c>.</summary>
     public static bool AreSame(string one, string other)
     {
         if (one.Equals(other, StringComparison.OrdinalIgnoreCase))
@@ -95,7 +101,8 @@ internal static class SqlValues
             return true;
         }
 
-        return one.Replace("_", "", StringComparison.Ordinal).Equals(other.Replace("_", "", StringComparison.Ordinal), StringComparison.OrdinalIgnoreCase);
+        return one.Replace("_", "", StringComparison.Ordinal)
+            .Equals(other.Replace("_", "", StringComparison.Ordinal), StringComparison.OrdinalIgnoreCase);
     }
 
     private static T Read<T>(JsonElement value)
@@ -167,14 +174,14 @@ internal static class SqlValues
     }
 
     /// <summary>Writes an object with the names that the fields of a row or STRUCT have.</summary>
-    /// <param name="nameOf">How the server expects a name. It makes capitals of a column's, but not of a field's.</param>
+    /// <param name="nameOf">Formats a name for the server, which converts column names to upper case, but not field names.</param>
     private static void WriteFields(Utf8JsonWriter writer, JsonElement value, JsonElement fields, Func<string, string> nameOf)
     {
         writer.WriteStartObject();
         foreach (var property in value.EnumerateObject())
         {
             var field = fields.EnumerateArray().FirstOrDefault(field => AreSame(field.GetProperty("name").GetString()!, property.Name));
-            // What fits no column goes as it is: it may be one that has no description, such as ROWTIME, and else the server says so.
+            // Send a property that matches no column unchanged. It may be a pseudocolumn such as ROWTIME; otherwise the server reports the error.
             writer.WritePropertyName(field.ValueKind == JsonValueKind.Undefined ? property.Name : nameOf(field.GetProperty("name").GetString()!));
             WriteValue(writer, property.Value, field.ValueKind == JsonValueKind.Undefined ? field : field.GetProperty("schema"));
         }
@@ -235,7 +242,8 @@ internal static class SqlValues
                 ? DateTimeOffset.FromUnixTimeMilliseconds(reader.GetInt64())
                 : DateTimeOffset.Parse(reader.GetString()!, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
 
-        public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) => writer.WriteStringValue(TextOf(value));
+        public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(TextOf(value));
     }
 
     private sealed class LocalTimestampConverter : JsonConverter<DateTime>
@@ -243,15 +251,17 @@ internal static class SqlValues
         public override DateTime Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
             reader.TokenType == JsonTokenType.Number
                 ? DateTimeOffset.FromUnixTimeMilliseconds(reader.GetInt64()).UtcDateTime
-                : DateTime.Parse(reader.GetString()!, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal);
+                : DateTime.Parse(
+                    reader.GetString()!, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal);
 
         public override void Write(Utf8JsonWriter writer, DateTime value, JsonSerializerOptions options) => writer.WriteStringValue(TextOf(value));
     }
 
-    /// <summary>Java leaves out seconds that are zero.</summary>
+    /// <summary>Accepts times without seconds, because Java omits seconds that are zero.</summary>
     private sealed class TimeConverter : JsonConverter<TimeOnly>
     {
-        public override TimeOnly Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => TimeOnly.Parse(reader.GetString()!, CultureInfo.InvariantCulture);
+        public override TimeOnly Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            TimeOnly.Parse(reader.GetString()!, CultureInfo.InvariantCulture);
 
         public override void Write(Utf8JsonWriter writer, TimeOnly value, JsonSerializerOptions options) => writer.WriteStringValue(TextOf(value));
     }
