@@ -1,32 +1,37 @@
 namespace Milena.Sql.Api;
 
-/// <summary>Adds up the rows of a group.</summary>
+/// <summary>The base class of user-defined aggregate functions, which combine the rows of a group.</summary>
 /// <remarks>
-/// What is kept between two rows is stored and read again, so that it has to be of a type that SQL knows. One object serves all groups and threads: it keeps nothing itself.
-/// The parameters of the constructor are arguments that stand in the statement as values, behind the column: <c>NTH(price, 3)</c>.
+/// The state is stored between rows, so its type must be one that SQL supports. One instance serves all groups and threads, and must keep no state
+/// itself. The constructor's parameters are literal arguments that follow the column: <c>NTH(price, 3)</c>.
 /// </remarks>
-/// <typeparam name="TValue">Of the column; a tuple for several. Rows with null are left out, unless the type is one such as <c>int?</c>.</typeparam>
-/// <typeparam name="TState">What is kept of a group.</typeparam>
-/// <typeparam name="TResult">What the function gives.</typeparam>
+/// <typeparam name="TValue">
+/// The type of the column; a tuple for several columns. Rows with null are skipped, unless the type is a nullable value type such as <c>int?</c>.
+/// </typeparam>
+/// <typeparam name="TState">The state of a group.</typeparam>
+/// <typeparam name="TResult">The result of the function.</typeparam>
 public abstract class AggregateFunction<TValue, TState, TResult>
 {
-    /// <summary>What a group has before its first row.</summary>
+    /// <summary>The state of a group before its first row.</summary>
     public abstract TState Begin();
 
-    /// <returns>What is kept from now on.</returns>
+    /// <returns>The new state.</returns>
     public abstract TState Add(TState state, TValue value);
 
-    /// <summary>Makes one of two sessions that a late record has joined.</summary>
+    /// <summary>Merges the states of two session windows that a late record has connected.</summary>
     public abstract TState Merge(TState one, TState other);
 
     public abstract TResult Finish(TState state);
 }
 
-/// <summary>Adds up the rows of a group, also those of a table: these can change and go.</summary>
+/// <summary>
+/// An aggregate function that also works on tables, whose rows can be updated and deleted.
+/// <inheritdoc cref="AggregateFunction{TValue, TState, TResult}"/>
+/// </summary>
 /// <inheritdoc cref="AggregateFunction{TValue, TState, TResult}"/>
 public abstract class TableAggregateFunction<TValue, TState, TResult> : AggregateFunction<TValue, TState, TResult>
 {
     /// <summary>Takes out a value that was added before.</summary>
-    /// <returns>What is kept from now on.</returns>
+    /// <returns>The new state.</returns>
     public abstract TState Remove(TState state, TValue value);
 }

@@ -1,8 +1,10 @@
 namespace Milena.Sql.Api;
 
-/// <summary>Makes a public static method a function of SQL, or a class that derives from <see cref="AggregateFunction{TValue, TState, TResult}"/>.</summary>
-/// <remarks>Several methods or classes of one name are its forms for other arguments. Names that SQL has already are left to it.</remarks>
-/// <param name="name">As statements call it. Small letters count as capitals.</param>
+/// <summary>
+/// Marks an SQL function: a public static method, or a class that derives from <see cref="AggregateFunction{TValue, TState, TResult}"/>.
+/// </summary>
+/// <remarks>Several methods or classes with the same name are overloads. A function whose name is already taken is not loaded.</remarks>
+/// <param name="name">The name by which statements call the function. It is converted to upper case.</param>
 /// <param name="description">What <c>DESCRIBE FUNCTION</c> says, in one or two sentences.</param>
 [AttributeUsage(AttributeTargets.Method | AttributeTargets.Class)]
 public sealed class SqlFunctionAttribute(string name, string description) : Attribute
@@ -11,9 +13,11 @@ public sealed class SqlFunctionAttribute(string name, string description) : Attr
 
     public string Description => description;
 
-    /// <summary>What <c>SHOW FUNCTIONS</c> has it among, such as STRING.</summary>
+    /// <summary>The category under which <c>SHOW FUNCTIONS</c> lists the function, such as STRING.</summary>
     public string Category { get; init; } = "OTHER";
 
-    /// <summary>Whether the method gives the items of several rows, as EXPLODE does. Others that give a list make an array of it.</summary>
+    /// <summary>
+    /// Whether the method is a table function like EXPLODE: each item of its result becomes a row. Otherwise a returned list becomes an array.
+    /// </summary>
     public bool MakesRows { get; init; }
 }
