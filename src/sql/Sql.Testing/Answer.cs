@@ -42,7 +42,7 @@ internal sealed class Answer(Utf8JsonWriter writer, Engine? engine, TestHost hos
         List<object?[]> rows;
         try
         {
-            // The records are in memory, so that nothing waits here.
+            // The records are in memory, so this does not block.
             answer = engine!.Ask(request, host);
             rows = [.. answer.Rows.ToBlockingEnumerable()];
         }

@@ -6,12 +6,14 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Testing;
 
-/// <summary>Holds what statements have done against what a test expects. Each ASSERT VALUES is about the next record of its topic, as with ksqlDB's own test runner.</summary>
+/// <summary>
+/// Checks the effects of statements against a test's assertions. Each ASSERT VALUES checks the next record of its topic, as in ksqlDB's test runner.
+/// </summary>
 internal sealed class Assertions(TestHost host)
 {
     private readonly Dictionary<string, int> _checked = [];
 
-    /// <exception cref="SqlException">The record is another, or there is none.</exception>
+    /// <exception cref="SqlException">The next record differs, or there is none.</exception>
     public void Check(AssertValues assert, Engine engine)
     {
         var source = engine.Find(assert.Expected.Name);
@@ -23,8 +25,10 @@ internal sealed class Assertions(TestHost host)
             throw new SqlException($"Expected record {index + 1} of {source.Name}, and there are only {records.Count}.");
         }
 
-        // The row is written as INSERT INTO writes it, which knows no windows.
-        var row = assert.IsGone && assert.Expected.Columns.Count == 0 ? assert.Expected with { Columns = [.. source.Keys.Select(column => column.Name)] } : assert.Expected;
+        // Serialize the expected row as INSERT INTO does. That does not support windows, so the window is ignored.
+        var row = assert.IsGone && assert.Expected.Columns.Count == 0
+            ? assert.Expected with { Columns = [.. source.Keys.Select(column => column.Name)] }
+            : assert.Expected;
         var plain = source with { Window = null, IsReadOnly = false };
         var expected = RowInsertion.RecordOf(row, plain, engine.Settings);
         var value = assert.IsGone ? null : expected.Value;
@@ -32,7 +36,9 @@ internal sealed class Assertions(TestHost host)
         var key = record.Key is { } bytes && source.Window is { } window ? bytes[..^KeyWindow.LengthOf(window)] : record.Key;
         if (!AreEqual(expected.Key, key) || !AreEqual(value, record.Value) || (expected.TimestampMs ?? record.TimestampMs) != record.TimestampMs)
         {
-            throw new SqlException($"Expected record {index + 1} of {source.Name} to be {Show(expected.Key, value, expected.TimestampMs)}, and it is {Show(key, record.Value, record.TimestampMs)}.");
+            throw new SqlException(
+                $"Expected record {index + 1} of {source.Name} to be {Show(expected.Key, value, expected.TimestampMs)}, "
+                    + $"and it is {Show(key, record.Value, record.TimestampMs)}.");
         }
 
         string Show(byte[]? shownKey, byte[]? shownValue, long? time)
@@ -57,12 +63,14 @@ internal sealed class Assertions(TestHost host)
         }
     }
 
-    /// <exception cref="SqlException">The stream or table is another, or there is none.</exception>
+    /// <exception cref="SqlException">The stream or table differs, or does not exist.</exception>
     public static void Check(AssertSource assert, Engine engine)
     {
         var source = engine.Find(assert.Name);
         var properties = new SourceProperties(assert.Properties);
-        List<Column> Columns(bool isKey) => [.. assert.Columns.Where(column => column.Kind is ColumnKind.Key == isKey && column.Kind is ColumnKind.Key or ColumnKind.Value).Select(column => new Column(column.Name, column.Type))];
+        List<Column> Columns(bool isKey) =>
+            [.. assert.Columns.Where(column => column.Kind is ColumnKind.Key == isKey && column.Kind is ColumnKind.Key or ColumnKind.Value)
+                .Select(column => new Column(column.Name, column.Type))];
         Compare("type", assert.IsTable ? "TABLE" : "STREAM", source.IsTable ? "TABLE" : "STREAM");
         if (assert.Columns.Count > 0)
         {
@@ -82,5 +90,6 @@ internal sealed class Assertions(TestHost host)
         }
     }
 
-    private static bool AreEqual(byte[]? one, byte[]? other) => one is null || other is null ? one is null && other is null : one.AsSpan().SequenceEqual(other);
+    private static bool AreEqual(byte[]? one, byte[]? other) =>
+        one is null || other is null ? one is null && other is null : one.AsSpan().SequenceEqual(other);
 }

@@ -9,12 +9,12 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Testing;
 
-/// <summary>Runs cases: one JSON object a line, each with fresh state, and an answer a line for each.</summary>
+/// <summary>Runs test cases. Each input line is one case in JSON, which runs with fresh state and produces one line of output.</summary>
 public static class SqlTests
 {
     internal static readonly JsonWriterOptions Options = new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>By the folder with those of users.</summary>
+    /// <summary>The function catalogs, by the folder of their user-defined functions.</summary>
     private static readonly ConcurrentDictionary<string, FunctionCatalog> Functions = [];
 
     public static async Task RunAsync(TextReader input, TextWriter output, CancellationToken cancellation = default)
@@ -29,7 +29,7 @@ public static class SqlTests
         }
     }
 
-    /// <summary>Whatever goes wrong is part of the answer.</summary>
+    /// <summary>Runs one case. Errors are reported in the answer.</summary>
     public static string Run(string line)
     {
         using var host = new TestHost();
@@ -42,7 +42,12 @@ public static class SqlTests
             foreach (var schema in one.Schemas ?? [])
             {
                 var format = schema.Type is null ? SchemaFormat.Avro : Enum.Parse<SchemaFormat>(schema.Type, ignoreCase: true);
-                host.Schemas.Add(schema.Subject, format, schema.Schema, schema.Id, [.. (schema.References ?? []).Select(reference => new ReferencedSchema(reference.Name, reference.Schema, []))]);
+                host.Schemas.Add(
+                    schema.Subject,
+                    format,
+                    schema.Schema,
+                    schema.Id,
+                    [.. (schema.References ?? []).Select(reference => new ReferencedSchema(reference.Name, reference.Schema, []))]);
             }
 
             foreach (var topic in one.Topics ?? [])
@@ -51,7 +56,8 @@ public static class SqlTests
             }
 
             var settings = (one.Properties ?? []).ToDictionary(property => property.Key, property => property.Value.ToString());
-            engine = new Engine(host, settings, settings.GetValueOrDefault("ksql.extension.dir") is { } folder ? Functions.GetOrAdd(folder, Load) : null);
+            engine = new Engine(
+                host, settings, settings.GetValueOrDefault("ksql.extension.dir") is { } folder ? Functions.GetOrAdd(folder, Load) : null);
             error = Execute(one, engine, new Assertions(host)) ?? Send(one, engine, host);
         }
         catch (JsonException e)
@@ -69,7 +75,7 @@ public static class SqlTests
         }
         catch (Exception e) when (IsOfTheCase(e))
         {
-            // A record that the formats of its source cannot tell.
+            // A record could not be decoded with the formats of its source.
             using var nothing = new TestHost();
             return Write(writer => new Answer(writer, null, nothing).Write(error ?? (null, e.Message), []));
         }
@@ -97,9 +103,12 @@ public static class SqlTests
         return Encoding.UTF8.GetString(stream.ToArray());
     }
 
-    /// <summary>Whether statements and records can bring it about. Anything else is a fault of this program, and ends it.</summary>
+    /// <summary>
+    /// Whether the statements or records of a case can cause this exception. Any other exception is a bug in this program, and ends it.
+    /// </summary>
     internal static bool IsOfTheCase(Exception e) =>
-        e is SqlException or Streams.StreamsException or FormatException or ArithmeticException or ArgumentException or InvalidOperationException or InvalidCastException or JsonException or NotSupportedException;
+        e is SqlException or Streams.StreamsException or FormatException or ArithmeticException or ArgumentException or InvalidOperationException
+            or InvalidCastException or JsonException or NotSupportedException;
 
     private static (int? Statement, string Message)? Execute(TestCase one, Engine engine, Assertions assertions)
     {
@@ -122,7 +131,7 @@ public static class SqlTests
         return null;
     }
 
-    /// <summary>Statements that only tell something have nothing to do here, as no user reads the answer.</summary>
+    /// <summary>Executes a statement. Read-only statements are skipped, because no user reads their answers.</summary>
     private static void Execute(Statement statement, Engine engine, Dictionary<string, string> variables, Assertions assertions)
     {
         switch (statement)

@@ -26,7 +26,8 @@ internal sealed record ReferenceOfCase(string Name, string? Type, string Schema)
 
 internal sealed record TopicOfCase(string Name, int? Partitions, int? Replicas);
 
-internal sealed record InputOfCase(string Topic, JsonElement? Key, JsonElement? Value, long? Timestamp, WindowOfCase? Window, IReadOnlyList<HeaderOfCase>? Headers);
+internal sealed record InputOfCase(
+    string Topic, JsonElement? Key, JsonElement? Value, long? Timestamp, WindowOfCase? Window, IReadOnlyList<HeaderOfCase>? Headers);
 
 internal sealed record WindowOfCase(long Start, long End);
 

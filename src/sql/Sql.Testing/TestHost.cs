@@ -6,25 +6,31 @@ using Milena.Streams.Testing;
 
 namespace Milena.Sql.Testing;
 
-internal sealed record TestRecord(string Topic, byte[]? Key, byte[]? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers, bool IsInput);
+internal sealed record TestRecord(
+    string Topic, byte[]? Key, byte[]? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers, bool IsInput);
 
-/// <summary>Topics in memory, and queries that process each record to its end before the next.</summary>
+/// <summary>Topics in memory, and queries that process each record completely before the next.</summary>
 internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
 {
     private readonly Dictionary<string, int> _topics = [];
     private readonly List<TestRecord> _records = [];
     private readonly List<(Plan Plan, TopologyTestDriver Driver)> _queries = [];
 
-    /// <summary>What waits for the queries that rest.</summary>
+    /// <summary>The records that wait for paused queries, by query id.</summary>
     private readonly Dictionary<string, List<TestRecord>> _waiting = [];
 
     public TestSchemas Schemas { get; } = new();
 
     ISchemaRegistry? IStreamHost.Schemas => Schemas;
 
-    /// <summary>Those too that queries would make for themselves on a cluster, with as many partitions as what they read.</summary>
+    /// <summary>
+    /// All topics, including the internal topics that queries would create on a cluster. These have as many partitions as the query's sources.
+    /// </summary>
     public IEnumerable<KeyValuePair<string, int>> Topics =>
-        _topics.Concat(_queries.SelectMany(query => query.Driver.InternalTopics.Select(topic => KeyValuePair.Create(topic, query.Plan.Sources.Max(source => PartitionsOf(source.Topic) ?? 1)))));
+        _topics.Concat(
+            _queries.SelectMany(query =>
+                query.Driver.InternalTopics.Select(topic =>
+                    KeyValuePair.Create(topic, query.Plan.Sources.Max(source => PartitionsOf(source.Topic) ?? 1)))));
 
     /// <summary>All that was written, in order.</summary>
     public IReadOnlyList<TestRecord> Records => _records;
@@ -33,7 +39,8 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
 
     public void CreateTopic(string topic, int partitions) => _topics[topic] = partitions;
 
-    void IStreamHost.CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings) => CreateTopic(topic, partitions);
+    void IStreamHost.CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings) =>
+        CreateTopic(topic, partitions);
 
     public void DeleteTopic(string topic)
     {
@@ -45,7 +52,11 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
 
     public void Start(Plan plan)
     {
-        var driver = new TopologyTestDriver(plan.Topology, DateTimeOffset.UnixEpoch, $"_confluent-ksql-{plan.Settings["ksql.service.id"] ?? "default_"}query_{plan.Id}") { OnUnreadable = _ => ErrorResponse.Continue };
+        var driver = new TopologyTestDriver(
+            plan.Topology, DateTimeOffset.UnixEpoch, $"_confluent-ksql-{plan.Settings["ksql.service.id"] ?? "default_"}query_{plan.Id}")
+        {
+            OnUnreadable = _ => ErrorResponse.Continue
+        };
         _queries.Add((plan, driver));
         var topics = plan.Sources.Select(source => source.Topic).ToHashSet();
         foreach (var record in _records.Where(record => topics.Contains(record.Topic)).ToList())
@@ -74,7 +85,8 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
         waiting?.ForEach(record => Process(plan, driver, record));
     }
 
-    public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) => Write(new TestRecord(topic, key, value, timestampMs, [], IsInput: false));
+    public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) =>
+        Write(new TestRecord(topic, key, value, timestampMs, [], IsInput: false));
 
     public void Write(TestRecord record)
     {
@@ -94,7 +106,8 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
 
     IAsyncEnumerable<StoredRecord> ITopicReader.ReadAsync(Source source, byte[]? key, CancellationToken cancellation)
     {
-        var records = _records.Where(record => record.Topic == source.Topic).Select(record => new StoredRecord(record.Key, record.Value, record.TimestampMs, record.Headers));
+        var records = _records.Where(record => record.Topic == source.Topic)
+            .Select(record => new StoredRecord(record.Key, record.Value, record.TimestampMs, record.Headers));
         if (!source.IsTable)
         {
             return records.ToAsyncEnumerable();
@@ -117,7 +130,8 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
         foreach (var written in driver.ReadAll<byte[], byte[]>(plan.Sink.Topic))
         {
             Write(new TestRecord(
-                plan.Sink.Topic, written.HasKey ? written.Key : null, written.HasValue ? written.Value : null, written.Timestamp.ToUnixTimeMilliseconds(), written.Headers, IsInput: false));
+                plan.Sink.Topic, written.HasKey ? written.Key : null, written.HasValue ? written.Value : null,
+                written.Timestamp.ToUnixTimeMilliseconds(), written.Headers, IsInput: false));
         }
     }
 }

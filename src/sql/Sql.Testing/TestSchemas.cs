@@ -10,8 +10,8 @@ internal sealed class TestSchemas : ISchemaRegistry
 
     private readonly List<RegisteredSchema> _versions = [];
 
-    /// <param name="id">Null for the next free one, or that of the same schema elsewhere.</param>
-    /// <exception cref="InvalidSchemaException">The text is no schema of that format.</exception>
+    /// <param name="id">Null for the id of the same schema under another subject, or else the next free id.</param>
+    /// <exception cref="InvalidSchemaException">The text is not a valid schema of that format.</exception>
     public RegisteredSchema Add(string subject, SchemaFormat format, string text, int? id = null, IReadOnlyList<ReferencedSchema>? references = null)
     {
         var schema = ParsedSchema.Parse(format, text, references, isRegistered: true);
@@ -22,12 +22,13 @@ internal sealed class TestSchemas : ISchemaRegistry
         }
 
         var added = new RegisteredSchema(
-            id ?? (same.Count > 0 ? same[0].Id : _versions.Select(one => one.Id).DefaultIfEmpty().Max() + 1), null, subject, _versions.Count(one => one.Subject == subject) + 1, schema);
+            id ?? (same.Count > 0 ? same[0].Id : _versions.Select(one => one.Id).DefaultIfEmpty().Max() + 1), null, subject,
+            _versions.Count(one => one.Subject == subject) + 1, schema);
         _versions.Add(added);
         return added;
     }
 
-    /// <summary>Takes a subject's schemas away. Their ids stay known, as in other registries.</summary>
+    /// <summary>Deletes a subject's schemas. Their ids can still be looked up, as in other registries.</summary>
     public void Delete(string subject)
     {
         for (var i = 0; i < _versions.Count; i++)
@@ -46,14 +47,20 @@ internal sealed class TestSchemas : ISchemaRegistry
         throw new RegistryException(UnknownSchema, $"Schema {guid} not found");
 
     public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
-        new(_versions.FindLast(one => one.Subject == subject && (version is null || one.Version == version)) ?? throw new RegistryException(UnknownSubject, $"Subject '{subject}' not found."));
+        new(
+            _versions.FindLast(one => one.Subject == subject && (version is null || one.Version == version))
+                ?? throw new RegistryException(UnknownSubject, $"Subject '{subject}' not found."));
 
-    public ValueTask<RegisteredSchema> FindAsync(string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
+    public ValueTask<RegisteredSchema> FindAsync(
+        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
         var text = ParsedSchema.Parse(schema.Format, schema.Text, isRegistered: true).CanonicalText;
-        return new(_versions.Find(one => one.Subject == subject && one.Schema.CanonicalText == text) ?? throw new RegistryException(UnknownSchema, "Schema not found"));
+        return new(
+            _versions.Find(one => one.Subject == subject && one.Schema.CanonicalText == text)
+                ?? throw new RegistryException(UnknownSchema, "Schema not found"));
     }
 
-    public ValueTask<RegisteredSchema> RegisterAsync(string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> RegisterAsync(
+        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
         new(Add(subject, schema.Format, schema.Text));
 }

@@ -7,10 +7,10 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Testing;
 
-/// <summary>Keys and values of cases in the formats of their topics, and back.</summary>
+/// <summary>Converts the keys and values of test cases to and from the formats of their topics.</summary>
 internal static class TopicValues
 {
-    /// <param name="source">What reads the topic; null where nothing does.</param>
+    /// <param name="source">The stream or table on the topic; null if there is none.</param>
     public static byte[]? KeyBytes(JsonElement? key, WindowOfCase? window, Source? source)
     {
         if (source is { Keys.Count: 0 } || IsNull(key))
@@ -23,7 +23,9 @@ internal static class TopicValues
     }
 
     public static byte[]? ValueBytes(JsonElement? value, Source? source) =>
-        IsNull(value) ? null : Bytes(value!.Value, source?.ValueFormat ?? "JSON", source?.Values ?? [], source is null ? null : source.CreateValueFormat);
+        IsNull(value)
+            ? null
+            : Bytes(value!.Value, source?.ValueFormat ?? "JSON", source?.Values ?? [], source is null ? null : source.CreateValueFormat);
 
     public static WindowOfCase? WriteKey(Utf8JsonWriter writer, byte[]? key, Source source)
     {
