@@ -2,7 +2,7 @@ using Milena.Client;
 
 namespace Milena.Operations.Access;
 
-/// <summary>What rules are for: names or prefixes of topics, groups and transactional ids, and the cluster.</summary>
+/// <summary>The resources that access rules apply to: names or prefixes of topics, groups and transactional ids, and the cluster.</summary>
 public sealed record AccessScope
 {
     private const string Cluster = "kafka-cluster";
@@ -13,23 +13,25 @@ public sealed record AccessScope
 
     public IReadOnlyList<string> TransactionalIds { get; init; } = [];
 
-    /// <summary>Whether the names are the beginnings of names.</summary>
+    /// <summary>Whether the names are prefixes.</summary>
     public bool ArePrefixes { get; init; }
 
     public bool IncludesCluster { get; init; }
 
     public bool IsEmpty => Topics.Count + Groups.Count + TransactionalIds.Count == 0 && !IncludesCluster;
 
-    /// <summary>Each resource with the pattern in which its name is meant; <c>*</c> stands for all, and is no prefix.</summary>
+    /// <summary>Each resource with its pattern type. The wildcard <c>*</c> is always literal, never a prefix.</summary>
     public IEnumerable<(AclResourceType Type, string Name, AclPattern Pattern)> Resources =>
-        Named(AclResourceType.Topic, Topics).Concat(Named(AclResourceType.Group, Groups)).Concat(Named(AclResourceType.TransactionalId, TransactionalIds))
+        Named(AclResourceType.Topic, Topics)
+            .Concat(Named(AclResourceType.Group, Groups))
+            .Concat(Named(AclResourceType.TransactionalId, TransactionalIds))
             .Concat(IncludesCluster ? new[] { (AclResourceType.Cluster, Cluster, AclPattern.Literal) } : []);
 
     private IEnumerable<(AclResourceType Type, string Name, AclPattern Pattern)> Named(AclResourceType type, IEnumerable<string> names) =>
         names.Select(name => (type, name, ArePrefixes && name != "*" ? AclPattern.Prefixed : AclPattern.Literal));
 }
 
-/// <summary>Makes rules of what people say: a user, and what it is to do with which resources.</summary>
+/// <summary>Builds access rules from a user, the operations as the user types them, and a set of resources.</summary>
 public static class AccessGrant
 {
     /// <summary>All that a producer needs of its topics and its transactional id.</summary>
@@ -43,16 +45,19 @@ public static class AccessGrant
     /// <summary>The words that <see cref="RulesFor"/> takes.</summary>
     public static IReadOnlyList<string> Words { get; } = [Produce, Consume, .. Operations.Select(WordOf)];
 
-    /// <summary>The principal as rules have it: a name alone is that of a user.</summary>
+    /// <summary>The principal of a rule. A name without a type gets <c>User:</c>.</summary>
     public static string PrincipalOf(string user) => user.Contains(':') ? user : $"User:{user}";
 
     /// <summary>As users write an operation: <c>describe-configs</c>.</summary>
     public static string WordOf(AclOperation operation) =>
-        string.Concat(operation.ToString().Select((letter, index) => char.IsUpper(letter) ? $"{(index > 0 ? "-" : "")}{char.ToLowerInvariant(letter)}" : $"{letter}"));
+        string.Concat(
+            operation.ToString()
+                .Select((letter, index) => char.IsUpper(letter) ? $"{(index > 0 ? "-" : "")}{char.ToLowerInvariant(letter)}" : $"{letter}"));
 
     /// <summary>The rules that allow or deny a user the operations on each of the resources.</summary>
     /// <exception cref="FormatException">A word is no operation, or there is no resource that it could be for.</exception>
-    public static IReadOnlyList<AclRule> RulesFor(string user, IEnumerable<string> words, AccessScope scope, AclPermission permission = AclPermission.Allow, string host = "*")
+    public static IReadOnlyList<AclRule> RulesFor(
+        string user, IEnumerable<string> words, AccessScope scope, AclPermission permission = AclPermission.Allow, string host = "*")
     {
         if (scope.IsEmpty)
         {
@@ -65,7 +70,8 @@ public static class AccessGrant
             var before = rules.Count;
             foreach (var (type, name, pattern) in scope.Resources)
             {
-                rules.AddRange(OperationsOf(word, type).Select(operation => new AclRule(type, name, PrincipalOf(user), operation, permission, pattern, host)));
+                rules.AddRange(
+                    OperationsOf(word, type).Select(operation => new AclRule(type, name, PrincipalOf(user), operation, permission, pattern, host)));
             }
 
             if (rules.Count == before)
@@ -83,7 +89,12 @@ public static class AccessGrant
         (Produce, AclResourceType.TransactionalId) => [AclOperation.Write],
         (Consume, AclResourceType.Topic or AclResourceType.Group) => [AclOperation.Read],
         (Produce or Consume, _) => [],
-        _ when Operations.Where(operation => WordOf(operation) == word.ToLowerInvariant() || operation.ToString().Equals(word, StringComparison.OrdinalIgnoreCase)).ToList() is [var one] => [one],
+        _
+            when Operations
+                .Where(operation =>
+                    WordOf(operation) == word.ToLowerInvariant() || operation.ToString().Equals(word, StringComparison.OrdinalIgnoreCase))
+                .ToList() is [var one] =>
+            [one],
         _ => throw new FormatException($"'{word}' is nothing that can be allowed. There are: {string.Join(", ", Words)}."),
     };
 }

@@ -8,13 +8,13 @@ using Milena.Model;
 
 namespace Milena.Operations.Backup;
 
-/// <summary>What a backup holds. It is written last, so a place without it, or with an older one, tells of a backup that was interrupted.</summary>
-/// <param name="Cluster">The id of the cluster that it is from; null where the cluster has none.</param>
+/// <summary>The contents of a backup. The manifest is written last, so it is missing or outdated after an interrupted backup.</summary>
+/// <param name="Cluster">The id of the source cluster; null if the cluster has none.</param>
 /// <param name="Time">When the newest run began.</param>
-/// <param name="Rules">What users may do.</param>
-/// <param name="Users">Those with passwords, which the cluster does not tell.</param>
+/// <param name="Rules">The access rules (ACLs).</param>
+/// <param name="Users">The names of the SCRAM users. The cluster does not reveal their passwords.</param>
 /// <param name="Missing">What could not be read, as sentences.</param>
-/// <param name="Settings">Those of all brokers and of groups. Older backups have none.</param>
+/// <param name="Settings">The settings of all brokers and of groups. Older backups have none.</param>
 public sealed record BackupManifest(
     string? Cluster,
     DateTimeOffset Time,
@@ -40,8 +40,8 @@ public sealed record BackupManifest(
     /// <summary>The files that it names.</summary>
     internal IEnumerable<string> Files => Topics.SelectMany(topic => topic.Files);
 
-    /// <summary>Reads and checks the manifest of a backup, and none of the files that it names.</summary>
-    /// <returns>Null where there is none.</returns>
+    /// <summary>Reads and checks the manifest of a backup. The files that it lists are not checked.</summary>
+    /// <returns>Null if the store has no manifest.</returns>
     /// <exception cref="BackupException">It is damaged, or newer than this program.</exception>
     public static async Task<BackupManifest?> FindAsync(IBackupStore store, CancellationToken cancellation = default)
     {
@@ -61,9 +61,13 @@ public sealed record BackupManifest(
             }
 
             var text = file.RootElement.GetProperty("backup").GetRawText();
-            var manifest = file.RootElement.GetProperty("sha256").GetString() == HashOf(text) ? JsonSerializer.Deserialize<BackupManifest>(text, Json) : null;
+            var manifest = file.RootElement.GetProperty("sha256").GetString() == HashOf(text)
+                ? JsonSerializer.Deserialize<BackupManifest>(text, Json)
+                : null;
             // Names become paths, and must not lead out of the folder.
-            return manifest is not null && manifest.Topics.All(topic => TopicNames.IsValid(topic.Name)) ? manifest : throw new BackupException($"{path} is damaged: its checksum is wrong.");
+            return manifest is not null && manifest.Topics.All(topic => TopicNames.IsValid(topic.Name))
+                ? manifest
+                : throw new BackupException($"{path} is damaged: its checksum is wrong.");
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
@@ -71,47 +75,59 @@ public sealed record BackupManifest(
         }
     }
 
-    /// <summary>Puts this in place of the manifest that was found, at once or not at all.</summary>
+    /// <summary>Atomically replaces the manifest that was read from the store.</summary>
     internal Task WriteAsync(IBackupStore store, CancellationToken cancellation)
     {
         var text = JsonSerializer.Serialize(this, Json);
-        return store.ReplaceManifestAsync(Encoding.UTF8.GetBytes($$"""{"format":{{CurrentFormat}},"sha256":"{{HashOf(text)}}","backup":{{text}}}{{"\n"}}"""), cancellation);
+        return store.ReplaceManifestAsync(
+            Encoding.UTF8.GetBytes($$"""{"format":{{CurrentFormat}},"sha256":"{{HashOf(text)}}","backup":{{text}}}{{"\n"}}"""), cancellation);
     }
 
     private static string HashOf(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 }
 
-/// <param name="Time">When the run began that has read it last.</param>
-/// <param name="Settings">Those that were made for this topic.</param>
-/// <param name="Partitions">In their order, from 0 on.</param>
-public sealed record BackupTopic(string Name, Guid Id, DateTimeOffset Time, int Replicas, IReadOnlyDictionary<string, string> Settings, IReadOnlyList<BackupPartition> Partitions)
+/// <param name="Time">The start of the last run that read this topic.</param>
+/// <param name="Settings">The topic's own settings.</param>
+/// <param name="Partitions">Ordered by number, from 0.</param>
+public sealed record BackupTopic(
+    string Name, Guid Id, DateTimeOffset Time, int Replicas, IReadOnlyDictionary<string, string> Settings, IReadOnlyList<BackupPartition> Partitions)
 {
-    internal IEnumerable<string> Files => Partitions.SelectMany((partition, number) => partition.Files.Select(file => NameOf(Name, number, file.First, file.Copy)));
+    internal IEnumerable<string> Files =>
+        Partitions.SelectMany((partition, number) => partition.Files.Select(file => NameOf(Name, number, file.First, file.Copy)));
 
-    /// <summary>Where a file of a partition lies in the backup. Brokers name theirs in the same way.</summary>
-    internal static string NameOf(string topic, int partition, long first, int copy) => copy == 0 ? $"{topic}-{partition}/{first:D20}.log" : $"{topic}-{partition}/{first:D20}.{copy}.log";
+    /// <summary>The path of a partition's file in the backup. Brokers name their segments in the same way.</summary>
+    internal static string NameOf(string topic, int partition, long first, int copy) =>
+        copy == 0 ? $"{topic}-{partition}/{first:D20}.log" : $"{topic}-{partition}/{first:D20}.{copy}.log";
 }
 
 /// <param name="End">The offset that the next run begins at. All committed records before it are in the files.</param>
 /// <param name="Files">In the order of their offsets; mostly one for each run that found records.</param>
-/// <param name="Groups">How far consumer groups had read, by their names. None is behind <paramref name="End"/>.</param>
-/// <param name="ShareGroups">The same of share groups: all records before the offset are done with. Older backups have none.</param>
-public sealed record BackupPartition(long End, IReadOnlyList<BackupFile> Files, IReadOnlyDictionary<string, BackupOffset> Groups, IReadOnlyDictionary<string, long>? ShareGroups = null)
+/// <param name="Groups">The committed offsets by consumer group. None is greater than <paramref name="End"/>.</param>
+/// <param name="ShareGroups">The start offsets by share group: all earlier records are processed. Older backups have none.</param>
+public sealed record BackupPartition(
+    long End,
+    IReadOnlyList<BackupFile> Files,
+    IReadOnlyDictionary<string, BackupOffset> Groups,
+    IReadOnlyDictionary<string, long>? ShareGroups = null)
 {
-    /// <summary>Of groups of both kinds.</summary>
+    /// <summary>The offsets of both consumer groups and share groups.</summary>
     internal IEnumerable<GroupPlace> Places =>
-        Groups.Select(group => new GroupPlace(group.Key, false, group.Value.Offset, group.Value.Note)).Concat((ShareGroups ?? new Dictionary<string, long>()).Select(group => new GroupPlace(group.Key, true, group.Value, "")));
+        Groups.Select(group => new GroupPlace(group.Key, false, group.Value.Offset, group.Value.Note))
+            .Concat((ShareGroups ?? new Dictionary<string, long>()).Select(group => new GroupPlace(group.Key, true, group.Value, "")));
 
     [JsonIgnore]
     public long Records => Files.Sum(file => file.Records);
 }
 
 /// <param name="First">The offset that the file is named after: none of its records has a lower one.</param>
-/// <param name="Copy">Tells files apart that begin at the same offset: how often the topic was copied anew before, and in buckets the number of the run.</param>
+/// <param name="Copy">
+/// Distinguishes files with the same first offset. In a folder, how often the topic was copied again from its start; in a
+/// bucket, the number of the run.
+/// </param>
 public sealed record BackupFile(long First, long Records, long Bytes, string Sha256, int Copy = 0);
 
-/// <param name="Offset">That of the next record to read.</param>
-/// <param name="Note">What the group keeps with it.</param>
+/// <param name="Offset">The offset of the next record to read.</param>
+/// <param name="Note">The metadata that the group committed with the offset.</param>
 public sealed record BackupOffset(long Offset, string Note);
 
 /// <summary>How far a group had read in a partition.</summary>
@@ -122,5 +138,5 @@ public sealed record BackupSettings(ConfigResourceType Type, string Name, IReadO
 
 public sealed record BackupQuota(QuotaEntity Entity, IReadOnlyDictionary<string, double> Limits);
 
-/// <summary>A backup cannot be made, or is not what it should be. The message says which file or topic is the reason.</summary>
+/// <summary>A backup cannot be made, or is damaged or incomplete. The message names the file or topic.</summary>
 public sealed class BackupException(string message, Exception? inner = null) : Exception(message, inner);

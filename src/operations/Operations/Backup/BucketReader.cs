@@ -2,16 +2,16 @@ using Milena.ObjectStorage;
 
 namespace Milena.Operations.Backup;
 
-/// <summary>Reads an object from its beginning to its end in pieces, with a request for each: a connection that breaks costs no more than a piece.</summary>
-/// <param name="length">What the object should have.</param>
+/// <summary>Reads an object sequentially with one request per piece, so that a broken connection repeats only one piece.</summary>
+/// <param name="length">The expected length in bytes.</param>
 internal sealed class BucketReader(S3Bucket bucket, string name, long length) : Stream
 {
     private const int PieceBytes = 4 << 20;
 
-    /// <summary>How often a piece is asked for whose answer breaks off. The bucket itself asks again only as long as no answer has begun.</summary>
+    /// <summary>Attempts for a piece whose response breaks off. The bucket client retries only until a response begins.</summary>
     private const int Attempts = 5;
 
-    /// <summary>One byte more than a small object has, so that its end shows in the first answer.</summary>
+    /// <summary>One byte larger than a small object, so that the first response already shows the end.</summary>
     private readonly byte[] _piece = new byte[Math.Min(length + 1, PieceBytes)];
     private long _position;
     private int _read;
@@ -43,9 +43,10 @@ internal sealed class BucketReader(S3Bucket bucket, string name, long length) : 
         return count;
     }
 
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
-    /// <summary>Would hold a thread up while the store answers.</summary>
+    /// <summary>Not supported: a synchronous read would block a thread until the store answers.</summary>
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     public override void Flush() => throw new NotSupportedException();

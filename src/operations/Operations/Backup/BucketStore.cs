@@ -5,8 +5,8 @@ namespace Milena.Operations.Backup;
 
 /// <summary>A backup in a bucket.</summary>
 /// <remarks>
-/// Nothing in a bucket can be locked. So each run has files of its own, and replaces the manifest only if it is still the one that the run began with: of two runs at the same time, the one
-/// that ends first counts. The next run that succeeds deletes the files of those that have not.
+/// A bucket has no locks. So each run writes its own files, and replaces the manifest only if it is unchanged since the run began: of two concurrent
+/// runs, the first to finish wins. The next successful run deletes the files of failed runs.
 /// </remarks>
 /// <param name="name">The address that the user has typed.</param>
 public sealed partial class BucketStore(S3Bucket bucket, string name) : IBackupStore
@@ -30,7 +30,8 @@ public sealed partial class BucketStore(S3Bucket bucket, string name) : IBackupS
     {
         if (!await bucket.TryReplaceAsync(BackupManifest.FileName, text, _manifest, cancellation).ConfigureAwait(false))
         {
-            throw new BackupException($"Another backup has written to {_name} meanwhile. The backup is as that one has left it, and has nothing of this run: begin again.");
+            throw new BackupException(
+                $"Another backup has written to {_name} meanwhile. The backup is as that one has left it, and has nothing of this run: begin again.");
         }
     }
 
@@ -39,13 +40,19 @@ public sealed partial class BucketStore(S3Bucket bucket, string name) : IBackupS
     public Stream OpenRead(string file, long bytes) => new BucketReader(bucket, file, bytes);
 
     public async Task<IReadOnlyCollection<string>> FindLeftoversAsync(IReadOnlySet<string> current, CancellationToken cancellation) =>
-        [.. (await bucket.ListAsync("", () => { }, cancellation).ConfigureAwait(false)).Select(one => one.Name).Where(file => OfRun().IsMatch(file) && !current.Contains(file))];
+        [
+            .. (await bucket.ListAsync("", () => { }, cancellation).ConfigureAwait(false))
+                .Select(one => one.Name)
+                .Where(file => OfRun().IsMatch(file) && !current.Contains(file))
+        ];
 
     public Task DeleteAsync(string file, CancellationToken cancellation) => bucket.DeleteAsync(file, cancellation);
 
     public void Dispose() => bucket.Dispose();
 
-    /// <summary>Only runs into buckets write such names, so that nothing else is deleted. Further backups may lie in folders below.</summary>
+    /// <summary>
+    /// Matches only the names that backup runs write to buckets, so that nothing else is deleted. Subfolders may hold other backups.
+    /// </summary>
     [GeneratedRegex(@"^[^/]+-\d+/\d{20}\.\d+\.log$")]
     private static partial Regex OfRun();
 
@@ -57,7 +64,7 @@ public sealed partial class BucketStore(S3Bucket bucket, string name) : IBackupS
         }
     }
 
-    /// <summary>Gathers what is written into parts, and holds one of them.</summary>
+    /// <summary>Collects written bytes into upload parts, and keeps one part in memory.</summary>
     private sealed class FileOfBucket(ObjectUpload upload) : IBackupFile
     {
         private const int PartBytes = ObjectUpload.LeastPartBytes;
@@ -78,7 +85,7 @@ public sealed partial class BucketStore(S3Bucket bucket, string name) : IBackupS
                 var count = Math.Min(bytes.Length, PartBytes - _filled);
                 if (_filled + count > _part.Length)
                 {
-                    // Most partitions have little that is new.
+                    // Grow the buffer on demand: most partitions have few new records.
                     Array.Resize(ref _part, Math.Min(PartBytes, Math.Max(_filled + count, 2 * _part.Length)));
                 }
 

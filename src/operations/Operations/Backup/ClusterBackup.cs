@@ -4,27 +4,29 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Records;
 using Milena.Operations.Topics;
-using GroupOffsets = System.Collections.Generic.IReadOnlyDictionary<string, System.Collections.Generic.IReadOnlyDictionary<Milena.Model.TopicPartition, Milena.Client.CommittedOffset>>;
+using GroupOffsets = System.Collections.Generic.IReadOnlyDictionary<
+    string,
+    System.Collections.Generic.IReadOnlyDictionary<Milena.Model.TopicPartition, Milena.Client.CommittedOffset>>;
 
 namespace Milena.Operations.Backup;
 
 /// <summary>Copies a cluster's topics, the offsets of their consumer groups, and its access rules and quotas into a folder or a bucket.</summary>
 /// <remarks>
-/// Groups are asked for their offsets first, then partitions for their ends, and records are copied up to these. What a group had written before it committed is so in the backup with
-/// its offsets, and a group of a restored cluster may read records again, but leaves none out.
+/// The order is: read group offsets, read end offsets, copy the records up to those end offsets. So the backup has everything that a group wrote
+/// before it committed. After a restore, a group may read records again, but skips none.
 /// </remarks>
 public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 {
-    /// <summary>How often it is looked whether a topic that is being copied is still there.</summary>
+    /// <summary>The interval between checks that the topic being copied still exists.</summary>
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(2);
 
     /// <summary>How many partitions are copied at a time: each needs a file, and memory for a batch.</summary>
     private const int PartitionsAtOnce = 16;
 
-    /// <summary>How many files are completed at a time. A bucket is asked for each, and has to take what is left of it.</summary>
+    /// <summary>How many files are completed at a time. In a bucket, each needs a request that uploads the rest of the file.</summary>
     private const int FilesAtOnce = 4;
 
-    /// <summary>The type of groups whose offsets lie elsewhere.</summary>
+    /// <summary>The type of share groups, whose offsets are read with a different request.</summary>
     private const string ShareGroup = "share";
 
     /// <summary>How long open transactions are waited for. Most producers have theirs aborted after a minute.</summary>
@@ -35,18 +37,22 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     private readonly AdminClient _admin = client.Admin;
 
     /// <summary>Copies everything, or what is new since the last run into this store.</summary>
-    /// <param name="isWanted">Chooses topics by their names. What the store has of others stays as it is.</param>
-    /// <param name="progress">Is told how many offsets are passed, and of how many.</param>
-    /// <exception cref="BackupException">The store holds another cluster's backup, a damaged one, or one that this cannot go on with.</exception>
+    /// <param name="isWanted">Selects topics by name. The store's copies of other topics stay unchanged.</param>
+    /// <param name="progress">Receives the number of offsets done and their total.</param>
+    /// <exception cref="BackupException">
+    /// The store holds another cluster's backup, a damaged backup, or a backup that cannot be continued.
+    /// </exception>
     /// <exception cref="ClientException">The cluster does not answer, or refuses.</exception>
-    public async Task<BackupResult> RunAsync(Func<string, bool> isWanted, Action<long, long>? progress = null, CancellationToken cancellation = default)
+    public async Task<BackupResult> RunAsync(
+        Func<string, bool> isWanted, Action<long, long>? progress = null, CancellationToken cancellation = default)
     {
         using var ours = store.Enter();
         var (time, before) = (DateTimeOffset.UtcNow, await BackupManifest.FindAsync(store, cancellation).ConfigureAwait(false));
         var cluster = await _admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false);
         if (before is not null && before.Cluster != cluster.Id)
         {
-            throw new BackupException($"{store.Name} holds a backup of the cluster {before.Cluster}, and this is {cluster.Id}: choose another place.");
+            throw new BackupException(
+                $"{store.Name} holds a backup of the cluster {before.Cluster}, and this is {cluster.Id}: choose another place.");
         }
 
         var missing = new List<string>();
@@ -60,21 +66,29 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             var partitions = new List<BackupPartition>();
             foreach (var some in topic.OrderBy(one => one.Partition).Chunk(PartitionsAtOnce))
             {
-                if (await CopyUnlessDeletedAsync(some, passed => progress?.Invoke(done + passed, total), cancellation).ConfigureAwait(false) is not { } copied)
+                if (await CopyUnlessDeletedAsync(some, passed => progress?.Invoke(done + passed, total), cancellation)
+                    .ConfigureAwait(false) is not { } copied)
                 {
                     break;
                 }
 
                 foreach (var (stretch, files) in copied)
                 {
-                    partitions.Add(new BackupPartition(stretch.End, [.. stretch.Files, .. files.Select(file => file with { Copy = stretch.Copy })], stretch.Groups, stretch.ShareGroups));
+                    partitions.Add(
+                        new BackupPartition(
+                            stretch.End,
+                            [.. stretch.Files, .. files.Select(file => file with { Copy = stretch.Copy })],
+                            stretch.Groups,
+                            stretch.ShareGroups));
                     (done, records) = (done + stretch.End - stretch.From, records + files.Sum(file => file.Records));
                 }
             }
 
             if (partitions.Count < topic.Count())
             {
-                missing.Add($"The topic '{topic.Key}' was deleted while it was copied: {(known.ContainsKey(topic.Key) ? "the backup has what earlier runs have copied" : "it is not in the backup")}.");
+                missing.Add(
+                    $"The topic '{topic.Key}' was deleted while it was copied: "
+                        + $"{(known.ContainsKey(topic.Key) ? "the backup has what earlier runs have copied" : "it is not in the backup")}.");
                 continue;
             }
 
@@ -88,7 +102,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                 topic.Key, described.Id, time, described.Partitions.Max(partition => partition.Replicas.Count), topic.First().Settings, partitions);
         }
 
-        var rules = await AskAsync("access rules", _admin.DescribeAclsAsync(cancellation: cancellation), [], before?.Rules, missing).ConfigureAwait(false);
+        var rules = await AskAsync("access rules", _admin.DescribeAclsAsync(cancellation: cancellation), [], before?.Rules, missing)
+            .ConfigureAwait(false);
         var quotas = await AskAsync(
             "quotas",
             _admin.DescribeQuotasAsync(cancellation: cancellation),
@@ -103,7 +118,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             missing).ConfigureAwait(false);
         if (users.Count > 0)
         {
-            missing.Add($"Passwords of users are not in the backup, since brokers do not tell them. Set them anew after restoring: {string.Join(", ", users.Keys.Order(StringComparer.Ordinal))}.");
+            missing.Add(
+                "Passwords of users are not in the backup, since brokers do not tell them. Set them anew after restoring: "
+                    + $"{string.Join(", ", users.Keys.Order(StringComparer.Ordinal))}.");
         }
 
         var settings = await ClusterSettings.ReadAsync(_admin, before?.Settings ?? [], missing, cancellation).ConfigureAwait(false);
@@ -121,10 +138,12 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var notes = await DeleteAsync(unused, cancellation).ConfigureAwait(false);
         return refused.Count == 0
             ? new BackupResult(manifest, stretches.Select(one => one.Topic.Name).Distinct().Count(), records, [.. missing, .. notes])
-            : throw new BackupException($"{string.Join("\n", refused.Values)}\nThe backup has what earlier runs have copied of {(refused.Count == 1 ? "it" : "them")}, and everything else as it is now.");
+            : throw new BackupException(
+                $"{string.Join("\n", refused.Values)}\nThe backup has what earlier runs have copied of {(refused.Count == 1 ? "it" : "them")}, "
+                    + "and everything else as it is now.");
     }
 
-    /// <returns>Why not, in a sentence: the backup is complete all the same.</returns>
+    /// <returns>A note if a file cannot be deleted. That is no failure, because the backup is complete.</returns>
     private async Task<IReadOnlyList<string>> DeleteAsync(List<string> unused, CancellationToken cancellation)
     {
         try
@@ -143,8 +162,13 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     }
 
     /// <summary>What is to be copied of each partition, and how far its groups have read.</summary>
-    /// <param name="refused">Gets the topics that this backup cannot go on with, and why.</param>
-    private async Task<List<Stretch>> PlanAsync(Func<string, bool> isWanted, Dictionary<string, BackupTopic> known, List<string> missing, Dictionary<string, string> refused, CancellationToken cancellation)
+    /// <param name="refused">Receives the topics whose backup cannot be continued, each with the reason.</param>
+    private async Task<List<Stretch>> PlanAsync(
+        Func<string, bool> isWanted,
+        Dictionary<string, BackupTopic> known,
+        List<string> missing,
+        Dictionary<string, string> refused,
+        CancellationToken cancellation)
     {
         var all = (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(topic => topic.Name).ToList();
         var names = all.Where(isWanted).ToList();
@@ -155,13 +179,18 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
         var described = await _admin.DescribeTopicsAsync(names, cancellation: cancellation).ConfigureAwait(false);
         ThrowIfFailed(described, ErrorCode.UnknownTopicOrPartition);
-        var settings = await _admin.DescribeConfigsAsync(described.Succeeded.Select(ConfigResource.Topic), cancellation: cancellation).ConfigureAwait(false);
+        var settings = await _admin.DescribeConfigsAsync(described.Succeeded.Select(ConfigResource.Topic), cancellation: cancellation)
+            .ConfigureAwait(false);
         settings.ThrowIfFailed();
         var (groups, shareGroups, hidden) = await GroupOffsetsAsync(known.Values, missing, cancellation).ConfigureAwait(false);
-        var partitions = described.Values.Values.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition.Partition))).ToList();
-        var starts = await _admin.ListOffsetsAsync(partitions.ToDictionary(one => one, _ => OffsetSpec.Earliest), cancellation: cancellation).ConfigureAwait(false);
+        var partitions = described.Values.Values
+            .SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition.Partition)))
+            .ToList();
+        var starts = await _admin.ListOffsetsAsync(partitions.ToDictionary(one => one, _ => OffsetSpec.Earliest), cancellation: cancellation)
+            .ConfigureAwait(false);
         starts.ThrowIfFailed();
-        var ends = await FindEndsAsync(partitions.ToLookup(one => IsCompacted(settings.Values[ConfigResource.Topic(one.Topic)])), missing, cancellation).ConfigureAwait(false);
+        var ends = await FindEndsAsync(
+            partitions.ToLookup(one => IsCompacted(settings.Values[ConfigResource.Topic(one.Topic)])), missing, cancellation).ConfigureAwait(false);
         var stretches = new List<Stretch>();
         foreach (var partition in partitions)
         {
@@ -170,8 +199,10 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             if (known.TryGetValue(topic.Name, out before) && (before.Id != topic.Id || copied?.End > end))
             {
                 refused.TryAdd(topic.Name, before.Id != topic.Id
-                    ? $"The topic '{topic.Name}' is not the one that {store.Name} holds: it was deleted and created again. Choose another place, so that the records of both are kept."
-                    : $"{partition} ends at offset {end}, and {store.Name} holds it up to {copied!.End}: the cluster has lost records. Choose another place.");
+                    ? $"The topic '{topic.Name}' is not the one that {store.Name} holds: it was deleted and created again. Choose another place, "
+                        + "so that the records of both are kept."
+                    : $"{partition} ends at offset {end}, and {store.Name} holds it up to {copied!.End}: the cluster has lost records. "
+                        + "Choose another place.");
                 continue;
             }
 
@@ -183,14 +214,20 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                 (copied, copies) = (null, copies + 1);
             }
 
-            // Another cluster may keep records for a shorter time, and would delete old ones as soon as they are restored.
+            // Also save the retention that the topic inherits from the broker. The target cluster may have a shorter one, and would delete old
+            // records as soon as they are restored.
             var kept = inForce.Values.Where(setting =>
-                setting.Name is "cleanup.policy" or "retention.ms" or "retention.bytes" && setting.Source is ConfigSource.Broker or ConfigSource.AllBrokers or ConfigSource.StartOfBroker);
-            var own = TopicQuery.OwnOf(inForce).Concat(kept).Where(setting => setting.Value is not null).ToDictionary(setting => setting.Name, setting => setting.Value!);
+                setting.Name is "cleanup.policy" or "retention.ms" or "retention.bytes"
+                    && setting.Source is ConfigSource.Broker or ConfigSource.AllBrokers or ConfigSource.StartOfBroker);
+            var own = TopicQuery.OwnOf(inForce)
+                .Concat(kept)
+                .Where(setting => setting.Value is not null)
+                .ToDictionary(setting => setting.Name, setting => setting.Value!);
             var offsets = groups.Where(group => group.Value.ContainsKey(partition)).ToDictionary(
                 // Consumers of uncommitted records may be ahead of what is copied.
                 group => group.Key, group => new BackupOffset(Math.Min(group.Value[partition].Offset, end), group.Value[partition].Metadata));
-            var shares = shareGroups.Where(group => group.Value.ContainsKey(partition)).ToDictionary(group => group.Key, group => Math.Min(group.Value[partition].Offset, end));
+            var shares = shareGroups.Where(group => group.Value.ContainsKey(partition))
+                .ToDictionary(group => group.Key, group => Math.Min(group.Value[partition].Offset, end));
             foreach (var place in before?.Partitions.ElementAtOrDefault(partition.Partition)?.Places.Where(place => hidden.Contains(place.Id)) ?? [])
             {
                 if (place.IsShare)
@@ -203,20 +240,25 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                 }
             }
 
-            stretches.Add(new Stretch(topic, own, partition.Partition, Math.Min(Math.Max(start, copied?.End ?? 0), end), end, copied?.Files ?? [], store.NumberOf(copies), isAnew, offsets, shares));
+            stretches.Add(
+                new Stretch(
+                    topic, own, partition.Partition, Math.Min(Math.Max(start, copied?.End ?? 0), end), end, copied?.Files ?? [],
+                    store.NumberOf(copies), isAnew, offsets, shares));
         }
 
         stretches.RemoveAll(one => refused.ContainsKey(one.Topic.Name));
         return stretches;
     }
 
-    /// <summary>Up to where partitions are copied: to their ends, once all transactions have ended that were open in front of these.</summary>
-    /// <remarks>What a group had written before it committed may lie behind the first record of another producer's transaction.</remarks>
-    /// <param name="partitions">Those of compacted topics are true.</param>
+    /// <summary>Finds the offsets to copy up to: the end offsets, after waiting for the transactions that are open before them.</summary>
+    /// <remarks>Records that a group wrote before it committed may follow the first record of another producer's open transaction.</remarks>
+    /// <param name="partitions">The key is true for the partitions of compacted topics.</param>
     /// <param name="missing">Gets a sentence for each partition in which a transaction stays open.</param>
-    private async Task<Dictionary<TopicPartition, long>> FindEndsAsync(ILookup<bool, TopicPartition> partitions, List<string> missing, CancellationToken cancellation)
+    private async Task<Dictionary<TopicPartition, long>> FindEndsAsync(
+        ILookup<bool, TopicPartition> partitions, List<string> missing, CancellationToken cancellation)
     {
-        // Connectors keep in compacted topics how far they have come: what they had written by then has to be in the backup, as with groups.
+        // Read the end offsets of compacted topics first. Connectors store their positions there, and the backup must have all records that they
+        // wrote before a stored position, as for groups.
         var ends = await AskForEndsAsync(partitions[true], readCommitted: false, cancellation).ConfigureAwait(false);
         foreach (var (partition, end) in await AskForEndsAsync(partitions[false], readCommitted: false, cancellation).ConfigureAwait(false))
         {
@@ -227,7 +269,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         for (var begun = Stopwatch.GetTimestamp(); ; await Task.Delay(BetweenQuestions, cancellation).ConfigureAwait(false))
         {
             var stable = await AskForEndsAsync(open, readCommitted: true, cancellation).ConfigureAwait(false);
-            // A topic may be deleted while its transactions are waited for, which is noticed when it is copied.
+            // Ignore a topic that was deleted during the wait. The copy step reports it.
             open = [.. open.Where(partition => stable.TryGetValue(partition, out var end) && end < ends[partition])];
             if (open.Count > 0 && Stopwatch.GetElapsedTime(begun) < TransactionPatience)
             {
@@ -237,16 +279,20 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             foreach (var partition in open)
             {
                 ends[partition] = stable[partition];
-                missing.Add($"{partition} is in the backup up to offset {stable[partition]}, where a transaction has begun that does not end. What groups have written behind that is missing, and they will not write it again.");
+                missing.Add(
+                    $"{partition} is in the backup up to offset {stable[partition]}, where a transaction has begun that does not end. "
+                        + "What groups have written behind that is missing, and they will not write it again.");
             }
 
             return ends;
         }
     }
 
-    private async Task<Dictionary<TopicPartition, long>> AskForEndsAsync(IEnumerable<TopicPartition> partitions, bool readCommitted, CancellationToken cancellation)
+    private async Task<Dictionary<TopicPartition, long>> AskForEndsAsync(
+        IEnumerable<TopicPartition> partitions, bool readCommitted, CancellationToken cancellation)
     {
-        var ends = await _admin.ListOffsetsAsync(partitions.ToDictionary(one => one, _ => OffsetSpec.Latest), readCommitted, cancellation).ConfigureAwait(false);
+        var ends = await _admin.ListOffsetsAsync(partitions.ToDictionary(one => one, _ => OffsetSpec.Latest), readCommitted, cancellation)
+            .ConfigureAwait(false);
         if (!readCommitted || ends.Errors.Values.Any(error => error.Code != ErrorCode.UnknownTopicOrPartition))
         {
             ends.ThrowIfFailed();
@@ -255,36 +301,55 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         return ends.Values.ToDictionary(one => one.Key, one => one.Value.Offset ?? 0);
     }
 
-    private static bool IsCompacted(IReadOnlyDictionary<string, ConfigEntry> settings) => settings["cleanup.policy"].Value?.Contains("compact", StringComparison.Ordinal) is true;
+    private static bool IsCompacted(IReadOnlyDictionary<string, ConfigEntry> settings) =>
+        settings["cleanup.policy"].Value?.Contains("compact", StringComparison.Ordinal) is true;
 
-    /// <summary>Whether keys may have been deleted since a run and their tombstones as well: what is new in the topic does not tell of these any more.</summary>
+    /// <summary>
+    /// Whether compaction may have removed tombstones that were written since the last run. Copying only the new records would
+    /// then miss those deletions.
+    /// </summary>
     private static bool MayHaveForgotten(IReadOnlyDictionary<string, ConfigEntry> settings, DateTimeOffset last) =>
         IsCompacted(settings)
-        && DateTimeOffset.UtcNow - last >= TimeSpan.FromMilliseconds(Math.Min(long.Parse(settings["delete.retention.ms"].Value!, CultureInfo.InvariantCulture), (long)TimeSpan.MaxValue.TotalMilliseconds));
+        && DateTimeOffset.UtcNow
+            - last >= TimeSpan.FromMilliseconds(
+                Math.Min(
+                    long.Parse(settings["delete.retention.ms"].Value!, CultureInfo.InvariantCulture), (long)TimeSpan.MaxValue.TotalMilliseconds));
 
     /// <param name="known">What earlier runs have copied.</param>
-    /// <returns>Those of consumer groups, and those of share groups; and the groups of earlier runs that the cluster does not tell of, to this user or now, whose offsets stay as they are.</returns>
-    private async Task<(GroupOffsets Consumers, GroupOffsets Shares, IReadOnlySet<string> Hidden)> GroupOffsetsAsync(IEnumerable<BackupTopic> known, List<string> missing, CancellationToken cancellation)
+    /// <returns>
+    /// The offsets of consumer groups and of share groups, and the groups of earlier runs whose offsets this user cannot read now. The backup keeps
+    /// the old offsets of those.
+    /// </returns>
+    private async Task<(GroupOffsets Consumers, GroupOffsets Shares, IReadOnlySet<string> Hidden)> GroupOffsetsAsync(
+        IEnumerable<BackupTopic> known, List<string> missing, CancellationToken cancellation)
     {
-        var groups = (await _admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false)).ToLookup(group => group.Type == ShareGroup, group => group.Id);
-        // They are in no list, as if they were deleted.
-        var unlisted = known.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.Places).Select(place => place.Id).Except(groups.SelectMany(some => some));
+        var groups = (await _admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false))
+            .ToLookup(group => group.Type == ShareGroup, group => group.Id);
+        // Groups that this user may not see are not listed, just like deleted groups. Ask for their offsets to distinguish the two.
+        var unlisted = known.SelectMany(topic => topic.Partitions)
+            .SelectMany(partition => partition.Places)
+            .Select(place => place.Id)
+            .Except(groups.SelectMany(some => some));
         var asked = await _admin.ListGroupOffsetsAsync(unlisted, cancellation: cancellation).ConfigureAwait(false);
         var hidden = asked.Errors.Where(error => error.Value.Code != ErrorCode.GroupIdNotFound).Select(error => error.Key).ToHashSet();
         if (hidden.Count > 0)
         {
-            missing.Add($"The offsets of these groups in the backup are those of an earlier run, since the cluster does not tell them now: {string.Join(", ", hidden.Order(StringComparer.Ordinal))}.");
+            missing.Add(
+                "The offsets of these groups in the backup are those of an earlier run, since the cluster does not tell them now: "
+                    + $"{string.Join(", ", hidden.Order(StringComparer.Ordinal))}.");
         }
 
         var offsets = await _admin.ListGroupOffsetsAsync(groups[false], cancellation: cancellation).ConfigureAwait(false);
         ThrowIfFailed(offsets, ErrorCode.GroupIdNotFound);
         var shares = await _admin.ListShareOffsetsAsync(groups[true], cancellation).ConfigureAwait(false);
-        // The first versions of Kafka that have such groups do not tell their offsets.
-        missing.AddRange(shares.Errors.Where(error => error.Value.Code != ErrorCode.GroupIdNotFound).Select(error => $"The offsets of the share group '{error.Key}' are not in the backup: {error.Value.Message}"));
+        // The first Kafka versions with share groups cannot list their offsets.
+        missing.AddRange(
+            shares.Errors.Where(error => error.Value.Code != ErrorCode.GroupIdNotFound)
+                .Select(error => $"The offsets of the share group '{error.Key}' are not in the backup: {error.Value.Message}"));
         return (offsets.Values, shares.Values, hidden);
     }
 
-    /// <param name="isGone">Topics and groups may be deleted after they were listed.</param>
+    /// <param name="isGone">The error to ignore: a topic or group may be deleted after it was listed.</param>
     private static void ThrowIfFailed(Results<string> results, ErrorCode isGone)
     {
         if (results.Errors.Values.Any(error => error.Code != isGone))
@@ -295,14 +360,15 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
     /// <returns>Null where the topic was deleted meanwhile.</returns>
     /// <inheritdoc cref="CopyAsync"/>
-    private async Task<IReadOnlyList<(Stretch Stretch, IReadOnlyList<BackupFile> Files)>?> CopyUnlessDeletedAsync(Stretch[] stretches, Action<long> passed, CancellationToken cancellation)
+    private async Task<IReadOnlyList<(Stretch Stretch, IReadOnlyList<BackupFile> Files)>?> CopyUnlessDeletedAsync(
+        Stretch[] stretches, Action<long> passed, CancellationToken cancellation)
     {
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var watching = WatchAsync(stretches[0].Topic, reading);
         try
         {
             var copied = await CopyAsync(stretches, passed, reading.Token, cancellation).ConfigureAwait(false);
-            // Another topic with its name may have been read in its place, faster than it was looked.
+            // The topic may have been deleted and created again between two checks of the watcher. The copy then has the new topic's records.
             return await IsReplacedAsync(stretches[0].Topic, cancellation).ConfigureAwait(false) ? null : copied;
         }
         catch (OperationCanceledException) when (reading.IsCancellationRequested && !cancellation.IsCancellationRequested)
@@ -311,7 +377,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         }
         catch (BackupException)
         {
-            // The offsets of another topic go back, too.
+            // Offsets also go back if the topic was deleted and created again. That is not a loss of records.
             if (await IsReplacedAsync(stretches[0].Topic, cancellation).ConfigureAwait(false))
             {
                 return null;
@@ -328,9 +394,12 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
     /// <summary>Whether the topic was deleted, and another one has its name.</summary>
     private async Task<bool> IsReplacedAsync(TopicDescription topic, CancellationToken cancellation) =>
-        (await _admin.DescribeTopicsAsync([topic.Name], cancellation: cancellation).ConfigureAwait(false)).Values.TryGetValue(topic.Name, out var now) && now.Id != topic.Id;
+        (await _admin.DescribeTopicsAsync([topic.Name], cancellation: cancellation).ConfigureAwait(false)).Values.TryGetValue(topic.Name, out var now)
+            && now.Id != topic.Id;
 
-    /// <summary>Ends the reading of a topic that is no more: a consumer waits for it without end, or goes on in another one that has got its name.</summary>
+    /// <summary>
+    /// Cancels reading when the topic is deleted. Otherwise the consumer would wait forever, or continue in a new topic of the same name.
+    /// </summary>
     private async Task WatchAsync(TopicDescription topic, CancellationTokenSource reading)
     {
         // A broker that has just started may not know all topics for a moment.
@@ -346,9 +415,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         await reading.CancelAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Copies stretches of one topic.</summary>
-    /// <param name="passed">Is told how many offsets of them are passed.</param>
-    /// <param name="reading">Ends the reading alone: what was read to its end is still completed.</param>
+    /// <summary>Copies offset ranges of one topic.</summary>
+    /// <param name="passed">Receives the number of offsets done.</param>
+    /// <param name="reading">Cancels only the reading: files that were read to the end are still completed.</param>
     private async Task<IReadOnlyList<(Stretch Stretch, IReadOnlyList<BackupFile> Files)>> CopyAsync(
         Stretch[] stretches, Action<long> passed, CancellationToken reading, CancellationToken cancellation)
     {
@@ -358,12 +427,14 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         {
             foreach (var stretch in stretches)
             {
-                writers[stretch.Partition] = new PartitionFileWriter(first => store.Create(BackupTopic.NameOf(topic, stretch.Partition, first, stretch.Copy)), stretch.From);
+                writers[stretch.Partition] = new PartitionFileWriter(
+                    first => store.Create(BackupTopic.NameOf(topic, stretch.Partition, first, stretch.Copy)), stretch.From);
             }
 
             await using var windows = new WindowReader(client, topic, stretches.Length, readCommitted: true);
             var reached = stretches.ToDictionary(one => one.Partition, one => one.From);
-            await foreach (var (record, damage) in windows.StreamAsync(stretches.ToDictionary(one => one.Partition, one => (one.From, one.End)), _ => { }, reading).ConfigureAwait(false))
+            await foreach (var (record, damage) in windows.StreamAsync(
+                stretches.ToDictionary(one => one.Partition, one => (one.From, one.End)), _ => { }, reading).ConfigureAwait(false))
             {
                 if (damage is not null)
                 {
@@ -372,7 +443,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
                 if (record.Offset < reached[record.Partition])
                 {
-                    throw new BackupException($"{record.TopicPartition} went back from offset {reached[record.Partition]} to {record.Offset} while it was copied: the cluster has lost records. The backup is as it was.");
+                    throw new BackupException(
+                        $"{record.TopicPartition} went back from offset {reached[record.Partition]} to {record.Offset} while it was copied: "
+                            + "the cluster has lost records. The backup is as it was.");
                 }
 
                 await writers[record.Partition].AddAsync(record, cancellation).ConfigureAwait(false);
@@ -381,8 +454,13 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             }
 
             var copied = new (Stretch, IReadOnlyList<BackupFile>)[stretches.Length];
-            await Parallel.ForAsync(0, stretches.Length, new ParallelOptions { MaxDegreeOfParallelism = FilesAtOnce, CancellationToken = cancellation }, async (i, stop) =>
-                copied[i] = (stretches[i], await writers[stretches[i].Partition].CompleteAsync(stop).ConfigureAwait(false))).ConfigureAwait(false);
+            await Parallel.ForAsync(
+                0,
+                stretches.Length,
+                new ParallelOptions { MaxDegreeOfParallelism = FilesAtOnce, CancellationToken = cancellation },
+                async (i, stop) =>
+                    copied[i] = (stretches[i], await writers[stretches[i].Partition].CompleteAsync(stop).ConfigureAwait(false)))
+                        .ConfigureAwait(false);
             return copied;
         }
         finally
@@ -394,9 +472,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         }
     }
 
-    /// <summary>Waits for what a cluster may not have, or not tell to everyone.</summary>
-    /// <param name="none">For a cluster that has none.</param>
-    /// <param name="before">What the last run has found, which stays where this user may not ask; null where there was none.</param>
+    /// <summary>Awaits a request that the cluster may not support, or may refuse to this user.</summary>
+    /// <param name="none">The result if the cluster does not support the request.</param>
+    /// <param name="before">The result of the last run, kept if this user is refused; null if there was no earlier run.</param>
     private static async Task<T> AskAsync<T>(string what, Task<T> question, T none, T? before, List<string> missing)
         where T : class
     {
@@ -410,12 +488,15 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         }
         catch (ClientException e) when (e.Code == ErrorCode.ClusterAuthorizationFailed)
         {
-            missing.Add(before is null ? $"The {what} are not in the backup: this user may not read them." : $"The {what} in the backup are those of an earlier run: this user may not read them.");
+            missing.Add(
+                before is null
+                    ? $"The {what} are not in the backup: this user may not read them."
+                    : $"The {what} in the backup are those of an earlier run: this user may not read them.");
             return before ?? none;
         }
     }
 
-    /// <summary>What is to be copied of a partition.</summary>
+    /// <summary>The offset range of a partition that this run copies.</summary>
     /// <param name="Files">What earlier runs have copied.</param>
     /// <param name="IsAnew">Whether the topic is copied from its beginning, in place of what earlier runs have copied.</param>
     private sealed record Stretch(
@@ -431,7 +512,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         IReadOnlyDictionary<string, long> ShareGroups);
 }
 
-/// <param name="Topics">How many the run has read.</param>
-/// <param name="Records">How many were new.</param>
-/// <param name="Notes">What the backup lacks, and what else there is to know, as sentences.</param>
+/// <param name="Topics">How many topics the run has read.</param>
+/// <param name="Records">How many records were new.</param>
+/// <param name="Notes">Sentences on what the backup lacks, and other remarks.</param>
 public sealed record BackupResult(BackupManifest Manifest, int Topics, long Records, IReadOnlyList<string> Notes);

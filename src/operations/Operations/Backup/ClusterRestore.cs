@@ -9,55 +9,79 @@ namespace Milena.Operations.Backup;
 /// <summary>How a backup is to be restored.</summary>
 /// <param name="IsWanted">Chooses topics by their names.</param>
 /// <param name="Settings">For topics that are created, in place of those in the backup.</param>
-/// <param name="Append">Whether topics may have records already. Those of the backup come behind them.</param>
+/// <param name="Append">Whether topics may already have records. The records of the backup are appended.</param>
 /// <param name="TopicsOnly">Whether access rules, quotas and the settings of brokers and groups are left out.</param>
-/// <param name="CheckOnly">Whether only the files and the cluster are looked at, and nothing is changed.</param>
-public sealed record RestoreOptions(Func<string, bool> IsWanted, IReadOnlyDictionary<string, string> Settings, bool Append = false, bool TopicsOnly = false, bool CheckOnly = false);
+/// <param name="CheckOnly">Whether to only check the files and the cluster, and change nothing.</param>
+public sealed record RestoreOptions(
+    Func<string, bool> IsWanted, IReadOnlyDictionary<string, string> Settings, bool Append = false, bool TopicsOnly = false, bool CheckOnly = false);
 
-/// <param name="Notes">What is not as it was, as sentences.</param>
+/// <param name="Notes">Sentences on what could not be restored as it was.</param>
 public sealed record RestoreResult(int Topics, long Records, int Groups, IReadOnlyList<string> Notes);
 
 /// <summary>Writes what <see cref="ClusterBackup"/> has copied into a cluster.</summary>
-/// <remarks>Records get new offsets, because a cluster numbers them itself and leaves none out. Groups go on at the record that they stood before.</remarks>
+/// <remarks>
+/// Records get new offsets, because a cluster assigns them itself, without gaps. Group offsets are translated, so that each group
+/// continues at the same record.
+/// </remarks>
 public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 {
-    /// <summary>Decides which settings of a topic could refuse records, or change their time, while they are written: such are set behind them.</summary>
+    /// <summary>
+    /// Topic settings that could refuse restored records or change their timestamps. They are applied after the records are written.
+    /// </summary>
     private static readonly string[] SetLast =
-        [TimestampType, LargestBatch, "message.timestamp.before.max.ms", "message.timestamp.after.max.ms", "message.timestamp.difference.max.ms", "confluent.key.schema.validation", "confluent.value.schema.validation"];
+        [
+            TimestampType,
+            LargestBatch,
+            "message.timestamp.before.max.ms",
+            "message.timestamp.after.max.ms",
+            "message.timestamp.difference.max.ms",
+            "confluent.key.schema.validation",
+            "confluent.value.schema.validation"
+        ];
 
-    /// <summary>Records keep their times, also those that new topics refuse: by default, more than an hour ahead.</summary>
-    private static readonly KeyValuePair<string, string>[] AnyTime = [new("message.timestamp.before.max.ms", $"{long.MaxValue}"), new("message.timestamp.after.max.ms", $"{long.MaxValue}")];
+    /// <summary>
+    /// Lifts the timestamp limits, so that records keep their timestamps. By default a topic refuses those more than an hour ahead.
+    /// </summary>
+    private static readonly KeyValuePair<string, string>[] AnyTime =
+        [new("message.timestamp.before.max.ms", $"{long.MaxValue}"), new("message.timestamp.after.max.ms", $"{long.MaxValue}")];
 
     private const string TimestampType = "message.timestamp.type";
     private const string LargestBatch = "max.message.bytes";
 
-    /// <summary>Each waits for the cluster now and then.</summary>
+    /// <summary>Partitions are written in parallel, because each often waits for the cluster.</summary>
     private const int PartitionsAtOnce = 8;
 
     private const int CheckedBytes = 128 << 10;
 
     /// <summary>A record may be as large as the largest request that brokers take.</summary>
-    private static readonly ProducerOptions Producing = new() { Compression = CompressionCodec.Zstd, MaxRequestBytes = 96 << 20, BufferBytes = 96 << 20, BatchBytes = 512 << 10 };
+    private static readonly ProducerOptions Producing =
+        new() { Compression = CompressionCodec.Zstd, MaxRequestBytes = 96 << 20, BufferBytes = 96 << 20, BatchBytes = 512 << 10 };
 
     private readonly AdminClient _admin = client.Admin;
 
-    /// <summary>Checks every file first, and then the cluster. Only when both are well is something changed.</summary>
-    /// <param name="progress">Is told how many bytes are worked off, and of how many: each file is read twice.</param>
-    /// <exception cref="BackupException">The backup is incomplete or damaged, or topics in the cluster are in its way.</exception>
+    /// <summary>Checks every file and then the cluster, and restores only if both checks pass.</summary>
+    /// <param name="progress">Receives the number of bytes done and their total. Each file is read twice.</param>
+    /// <exception cref="BackupException">The backup is incomplete or damaged, or conflicts with topics in the cluster.</exception>
     /// <exception cref="ClientException">The cluster does not answer, or refuses something.</exception>
     public async Task<RestoreResult> RunAsync(RestoreOptions options, Action<long, long>? progress = null, CancellationToken cancellation = default)
     {
         var manifest = await BackupManifest.FindAsync(store, cancellation).ConfigureAwait(false)
-            ?? throw new BackupException($"{store.PathOf(BackupManifest.FileName)} is missing: {store.Name} holds no backup, or one that was not completed.");
+            ?? throw new BackupException(
+                $"{store.PathOf(BackupManifest.FileName)} is missing: {store.Name} holds no backup, or one that was not completed.");
         var topics = manifest.Topics.Where(topic => options.IsWanted(topic.Name)).ToList();
         if (topics.Count == 0 && manifest.Topics.Count > 0)
         {
-            throw new BackupException($"None of the {manifest.Topics.Count} topics in {store.Name} is to be restored. Look at the names that were asked for.");
+            throw new BackupException(
+                $"None of the {manifest.Topics.Count} topics in {store.Name} is to be restored. Look at the names that were asked for.");
         }
 
-        var files = topics.SelectMany(topic => topic.Partitions.SelectMany((partition, number) => partition.Files.Select(file => (Name: NameOf(topic, number, file), File: file)))).ToList();
+        var files = topics
+            .SelectMany(topic =>
+                topic.Partitions.SelectMany((partition, number) => partition.Files.Select(file => (Name: NameOf(topic, number, file), File: file))))
+            .ToList();
         var (done, total) = (0L, files.Sum(one => one.File.Bytes) * (options.CheckOnly ? 1 : 2));
-        await Parallel.ForEachAsync(files, new ParallelOptions { MaxDegreeOfParallelism = PartitionsAtOnce, CancellationToken = cancellation }, async (one, stop) =>
+        await Parallel.ForEachAsync(
+            files, new ParallelOptions { MaxDegreeOfParallelism = PartitionsAtOnce, CancellationToken = cancellation }, async (one, stop) =>
         {
             await CheckAsync(one.Name, one.File, stop).ConfigureAwait(false);
             Written(one.File.Bytes);
@@ -66,7 +90,8 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         var existing = await FindExistingAsync(topics, options.Append, cancellation).ConfigureAwait(false);
         var brokers = (await _admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false)).Brokers.Count;
         var notes = new List<string>();
-        var created = topics.Where(topic => !existing.ContainsKey(topic.Name)).ToDictionary(topic => topic.Name, topic => ToCreate(topic, options.Settings, brokers, notes));
+        var created = topics.Where(topic => !existing.ContainsKey(topic.Name))
+            .ToDictionary(topic => topic.Name, topic => ToCreate(topic, options.Settings, brokers, notes));
         (await _admin.CreateTopicsAsync(created.Values, validateOnly: true, cancellation).ConfigureAwait(false)).ThrowIfFailed();
         var groups = new GroupRestore(_admin, notes);
         var restored = 0;
@@ -78,17 +103,20 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         {
             if (!options.TopicsOnly)
             {
-                // Before there are records: without the retention that is set for all topics, old ones would be deleted while the others are written.
+                // Restore the settings before the records. Without the cluster-wide retention, old records could be deleted during the restore.
                 await ClusterSettings.RestoreAsync(_admin, manifest.Settings ?? [], brokers, notes, cancellation).ConfigureAwait(false);
             }
 
             // Kafka before 3.6 does not know these limits.
-            var hasLimits = (await _admin.CreateTopicsAsync(created.Values.Select(topic => Receiving(topic, AnyTime)), validateOnly: true, cancellation).ConfigureAwait(false)).Errors.Count == 0;
+            var hasLimits = (await _admin.CreateTopicsAsync(
+                created.Values.Select(topic => Receiving(topic, AnyTime)), validateOnly: true, cancellation).ConfigureAwait(false)).Errors.Count == 0;
             var limits = hasLimits ? AnyTime : [];
-            (await _admin.CreateTopicsAsync(created.Values.Select(topic => Receiving(topic, limits)), cancellation: cancellation).ConfigureAwait(false)).ThrowIfFailed();
+            (await _admin.CreateTopicsAsync(created.Values.Select(topic => Receiving(topic, limits)), cancellation: cancellation)
+                .ConfigureAwait(false)).ThrowIfFailed();
             await using var producer = client.CreateProducer(Producing);
             var partitions = topics.SelectMany(topic => topic.Partitions.Select((_, partition) => (topic, partition)));
-            await Parallel.ForEachAsync(partitions, new ParallelOptions { MaxDegreeOfParallelism = PartitionsAtOnce, CancellationToken = cancellation }, async (one, stop) =>
+            await Parallel.ForEachAsync(
+                partitions, new ParallelOptions { MaxDegreeOfParallelism = PartitionsAtOnce, CancellationToken = cancellation }, async (one, stop) =>
             {
                 var end = existing.TryGetValue(one.topic.Name, out var ends) ? ends[one.partition].Offset ?? 0 : 0;
                 await WriteAsync(producer, one.topic, one.partition, end, groups, Written, stop).ConfigureAwait(false);
@@ -152,11 +180,13 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         }
     }
 
-    private static string NameOf(BackupTopic topic, int partition, BackupFile file) => BackupTopic.NameOf(topic.Name, partition, file.First, file.Copy);
+    private static string NameOf(BackupTopic topic, int partition, BackupFile file) =>
+        BackupTopic.NameOf(topic.Name, partition, file.First, file.Copy);
 
     /// <summary>The topics that the cluster has already, with the ends of their partitions.</summary>
     /// <exception cref="BackupException">One of them cannot take the records of the backup.</exception>
-    private async Task<Dictionary<string, IReadOnlyDictionary<int, FoundOffset>>> FindExistingAsync(List<BackupTopic> topics, bool append, CancellationToken cancellation)
+    private async Task<Dictionary<string, IReadOnlyDictionary<int, FoundOffset>>> FindExistingAsync(
+        List<BackupTopic> topics, bool append, CancellationToken cancellation)
     {
         var names = (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(topic => topic.Name).ToHashSet();
         names.IntersectWith(topics.Select(topic => topic.Name));
@@ -168,7 +198,9 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             existing[topic.Name] = ends;
             if (ends.Count < topic.Partitions.Count)
             {
-                throw new BackupException($"The topic '{topic.Name}' has {ends.Count} partitions, and {topic.Partitions.Count} in the backup: give it as many, or delete it.");
+                throw new BackupException(
+                    $"The topic '{topic.Name}' has {ends.Count} partitions, and {topic.Partitions.Count} in the backup: give it as many, "
+                        + "or delete it.");
             }
 
             if (ends.Any(end => end.Value.Offset > starts[end.Key].Offset))
@@ -177,10 +209,12 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             }
         }
 
-        return append || filled.Count == 0 ? existing : throw new BackupException($"These topics have records already: {string.Join(", ", filled)}. Nothing was changed.");
+        return append || filled.Count == 0
+            ? existing
+            : throw new BackupException($"These topics have records already: {string.Join(", ", filled)}. Nothing was changed.");
     }
 
-    /// <summary>A topic as it is to be in the end.</summary>
+    /// <summary>The topic with its final settings.</summary>
     private static NewTopic ToCreate(BackupTopic topic, IReadOnlyDictionary<string, string> others, int brokers, List<string> notes)
     {
         var settings = topic.Settings.Where(setting => !others.ContainsKey(setting.Key)).Concat(others).ToDictionary();
@@ -194,20 +228,37 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         return new NewTopic(topic.Name, topic.Partitions.Count, replicas) { Configs = settings };
     }
 
-    /// <summary>The same topic as it takes the records of a backup, with their times.</summary>
+    /// <summary>The topic with temporary settings that accept all records of the backup and keep their timestamps.</summary>
     private static NewTopic Receiving(NewTopic topic, KeyValuePair<string, string>[] limits) =>
-        topic with { Configs = topic.Configs!.Where(setting => !SetLast.Contains(setting.Key)).Concat(limits).Append(new(TimestampType, "CreateTime")).Append(new(LargestBatch, $"{Producing.MaxRequestBytes}")).ToDictionary() };
+        topic with
+        {
+            Configs = topic.Configs!.Where(setting => !SetLast.Contains(setting.Key))
+                .Concat(limits)
+                .Append(new(TimestampType, "CreateTime"))
+                .Append(new(LargestBatch, $"{Producing.MaxRequestBytes}"))
+                .ToDictionary()
+        };
 
     private static IReadOnlyCollection<ConfigChange> SettingsBehind(NewTopic topic, KeyValuePair<string, string>[] limits)
     {
-        var changes = topic.Configs!.Where(setting => SetLast.Contains(setting.Key)).Select(setting => ConfigChange.Set(setting.Key, setting.Value)).ToList();
-        return [.. changes, .. limits.Select(limit => limit.Key).Concat([TimestampType, LargestBatch]).Where(name => !topic.Configs!.ContainsKey(name)).Select(ConfigChange.Reset)];
+        var changes = topic.Configs!.Where(setting => SetLast.Contains(setting.Key))
+            .Select(setting => ConfigChange.Set(setting.Key, setting.Value))
+            .ToList();
+        return
+        [
+            .. changes,
+            .. limits.Select(limit => limit.Key)
+                .Concat([TimestampType, LargestBatch])
+                .Where(name => !topic.Configs!.ContainsKey(name))
+                .Select(ConfigChange.Reset)
+        ];
     }
 
     /// <summary>Writes the records of a partition.</summary>
     /// <param name="end">Where the partition ends now.</param>
     /// <param name="groups">Gets the new offsets.</param>
-    private async Task WriteAsync(Producer producer, BackupTopic topic, int number, long end, GroupRestore groups, Action<long> written, CancellationToken cancellation)
+    private async Task WriteAsync(
+        Producer producer, BackupTopic topic, int number, long end, GroupRestore groups, Action<long> written, CancellationToken cancellation)
     {
         var partition = topic.Partitions[number];
         var waiting = new Queue<GroupPlace>(partition.Places.OrderBy(group => group.Offset));
@@ -219,12 +270,15 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             await using var stream = store.OpenRead(name, file.Bytes);
             await foreach (var batch in LogFile.ReadAsync(stream, () => file.Bytes, cancellation).ConfigureAwait(false))
             {
-                foreach (var record in batch.Problem is null ? LogFile.RecordsOf(batch, topic.Name, number) : throw new BackupException($"{store.PathOf(name)} is damaged at byte {batch.Position}: {batch.Problem}"))
+                foreach (var record in batch.Problem is null
+                    ? LogFile.RecordsOf(batch, topic.Name, number)
+                    : throw new BackupException($"{store.PathOf(name)} is damaged at byte {batch.Position}: {batch.Problem}"))
                 {
                     left--;
                     if (left > 0 && !(waiting.TryPeek(out var next) && next.Offset <= record.Offset))
                     {
-                        await producer.PostAsync(topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp, cancellation).ConfigureAwait(false);
+                        await producer.PostAsync(topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp, cancellation)
+                            .ConfigureAwait(false);
                         continue;
                     }
 
@@ -246,7 +300,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             groups.Add(group, restored, (await next.ConfigureAwait(false)).Offset);
         }
 
-        // The others have read all records.
+        // The remaining groups had read all records, and continue at the end.
         end = last is not null ? (await last.ConfigureAwait(false)).Offset + 1 : end;
         foreach (var group in waiting)
         {
@@ -264,7 +318,10 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 
         foreach (var quota in manifest.Quotas)
         {
-            await _admin.AlterQuotasAsync(quota.Entity, quota.Limits.ToDictionary(limit => limit.Key, limit => (double?)limit.Value), cancellation: cancellation).ConfigureAwait(false);
+            await _admin.AlterQuotasAsync(
+                quota.Entity,
+                quota.Limits.ToDictionary(limit => limit.Key, limit => (double?)limit.Value),
+                cancellation: cancellation).ConfigureAwait(false);
         }
     }
 }

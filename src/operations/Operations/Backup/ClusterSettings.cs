@@ -6,45 +6,59 @@ namespace Milena.Operations.Backup;
 /// <summary>The settings that apply to all brokers, and those of groups.</summary>
 internal static class ClusterSettings
 {
-    /// <param name="before">What the last run has found, which stays where it cannot be read now.</param>
+    /// <param name="before">The settings of the last run. Those that cannot be read now are kept.</param>
     /// <param name="missing">Gets a sentence for what cannot be read.</param>
-    public static async Task<IReadOnlyList<BackupSettings>> ReadAsync(AdminClient admin, IEnumerable<BackupSettings> before, List<string> missing, CancellationToken cancellation)
+    public static async Task<IReadOnlyList<BackupSettings>> ReadAsync(
+        AdminClient admin, IEnumerable<BackupSettings> before, List<string> missing, CancellationToken cancellation)
     {
         var known = before.ToDictionary(one => new ConfigResource(one.Type, one.Name));
         var groups = await admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
-        // Groups that this user may not see are in no list.
+        // Also ask for the resources of earlier runs: groups that this user may not see are not listed.
         var resources = groups.Select(group => ConfigResource.Group(group.Id)).Append(ConfigResource.AllBrokers).Union(known.Keys);
         var described = await admin.DescribeConfigsAsync(resources, cancellation: cancellation).ConfigureAwait(false);
         var kept = described.Errors.Where(error => known.ContainsKey(error.Key)).ToList();
         missing.AddRange(kept.Select(error => $"The settings of {error.Key} in the backup are those of an earlier run: {error.Value.Message}"));
         // Older brokers know no settings of groups.
-        missing.AddRange(described.Errors.Except(kept).Where(error => error.Value.Code is not (ErrorCode.InvalidRequest or ErrorCode.UnsupportedVersion)).Select(error => error.Value.Message).Distinct());
+        missing.AddRange(
+            described.Errors.Except(kept)
+                .Where(error => error.Value.Code is not (ErrorCode.InvalidRequest or ErrorCode.UnsupportedVersion))
+                .Select(error => error.Value.Message)
+                .Distinct());
         var found = kept.ConvertAll(error => known[error.Key]);
         foreach (var (resource, settings) in described.Values.OrderBy(one => one.Key.Name, StringComparer.Ordinal))
         {
-            var own = settings.Values.Where(setting => setting.Source is ConfigSource.AllBrokers or ConfigSource.Group).OrderBy(setting => setting.Name, StringComparer.Ordinal).ToLookup(setting => setting.IsSensitive);
-            missing.AddRange(own[true].Select(setting => $"The setting {setting.Name} of {resource} is not in the backup, since brokers do not tell secrets."));
+            var own = settings.Values.Where(setting => setting.Source is ConfigSource.AllBrokers or ConfigSource.Group)
+                .OrderBy(setting => setting.Name, StringComparer.Ordinal)
+                .ToLookup(setting => setting.IsSensitive);
+            missing.AddRange(
+                own[true].Select(setting => $"The setting {setting.Name} of {resource} is not in the backup, since brokers do not tell secrets."));
             if (own[false].Any())
             {
-                found.Add(new BackupSettings(resource.Type, resource.Name, own[false].ToDictionary(setting => setting.Name, setting => setting.Value ?? "")));
+                found.Add(
+                    new BackupSettings(
+                        resource.Type, resource.Name, own[false].ToDictionary(setting => setting.Name, setting => setting.Value ?? "")));
             }
         }
 
         return found;
     }
 
-    /// <param name="brokers">How many the cluster has.</param>
+    /// <param name="brokers">The number of brokers in the cluster.</param>
     /// <param name="notes">Gets a sentence for what the cluster refuses.</param>
-    public static async Task RestoreAsync(AdminClient admin, IEnumerable<BackupSettings> all, int brokers, List<string> notes, CancellationToken cancellation)
+    public static async Task RestoreAsync(
+        AdminClient admin, IEnumerable<BackupSettings> all, int brokers, List<string> notes, CancellationToken cancellation)
     {
         var changes = all.ToDictionary(
             one => new ConfigResource(one.Type, one.Name),
-            one => (IReadOnlyCollection<ConfigChange>)[.. one.Settings.Select(setting => ConfigChange.Set(setting.Key, Attainable(setting.Key, setting.Value, brokers)))]);
+            one =>
+                (IReadOnlyCollection<ConfigChange>)[
+                    .. one.Settings.Select(setting => ConfigChange.Set(setting.Key, Attainable(setting.Key, setting.Value, brokers)))
+                ]);
         var results = await admin.AlterConfigsAsync(changes, cancellation: cancellation).ConfigureAwait(false);
         notes.AddRange(results.Errors.Values.Select(error => error.Message));
     }
 
-    /// <summary>No producer could write where more replicas have to be in sync than there are.</summary>
+    /// <summary>Caps <c>min.insync.replicas</c> at the number of replicas. With a higher value, producers could not write.</summary>
     public static string Attainable(string setting, string value, int replicas) =>
         setting == "min.insync.replicas" && int.TryParse(value, out var number) && number > replicas ? $"{replicas}" : value;
 }

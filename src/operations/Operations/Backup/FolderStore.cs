@@ -23,7 +23,9 @@ public sealed class FolderStore(string folder) : IBackupStore
     public int NumberOf(int copies) => copies;
 
     public async Task<byte[]?> FindManifestAsync(CancellationToken cancellation) =>
-        File.Exists(PathOf(BackupManifest.FileName)) ? await File.ReadAllBytesAsync(PathOf(BackupManifest.FileName), cancellation).ConfigureAwait(false) : null;
+        File.Exists(PathOf(BackupManifest.FileName))
+            ? await File.ReadAllBytesAsync(PathOf(BackupManifest.FileName), cancellation).ConfigureAwait(false)
+            : null;
 
     public async Task ReplaceManifestAsync(byte[] text, CancellationToken cancellation)
     {
@@ -46,8 +48,9 @@ public sealed class FolderStore(string folder) : IBackupStore
 
     public Stream OpenRead(string file, long bytes) => new FileStream(PathOf(file), FileMode.Open, FileAccess.Read, FileShare.Read, 1 << 20);
 
-    /// <returns>None: the next run writes over them.</returns>
-    public Task<IReadOnlyCollection<string>> FindLeftoversAsync(IReadOnlySet<string> current, CancellationToken cancellation) => Task.FromResult<IReadOnlyCollection<string>>([]);
+    /// <returns>Always empty: the next run overwrites such files.</returns>
+    public Task<IReadOnlyCollection<string>> FindLeftoversAsync(IReadOnlySet<string> current, CancellationToken cancellation) =>
+        Task.FromResult<IReadOnlyCollection<string>>([]);
 
     public Task DeleteAsync(string file, CancellationToken cancellation)
     {

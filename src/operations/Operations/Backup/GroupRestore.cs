@@ -3,14 +3,14 @@ using Milena.Model;
 
 namespace Milena.Operations.Backup;
 
-/// <summary>Has groups go on where they stood in a backup. Those that read here already, or do so now, stay as they are.</summary>
-/// <param name="notes">Gets a sentence for each group that does not go on.</param>
+/// <summary>Restores the offsets of groups. Offsets that a group already has in this cluster, and groups with members, stay unchanged.</summary>
+/// <param name="notes">Receives a sentence for each group that is not restored.</param>
 internal sealed class GroupRestore(AdminClient admin, List<string> notes)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Id, bool IsShare), Dictionary<TopicPartition, CommittedOffset>> _groups = [];
 
-    /// <param name="offset">That of the next record to read, in the restored partition.</param>
+    /// <param name="offset">The offset of the next record to read in the restored partition.</param>
     public void Add(GroupPlace group, TopicPartition partition, long offset)
     {
         lock (_gate)
@@ -24,15 +24,18 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
         }
     }
 
-    /// <summary>Groups with members refuse offsets, which would only be noticed at the end.</summary>
+    /// <summary>Warns early about groups with members. They refuse offsets, which would otherwise show only at the end of the restore.</summary>
     public async Task WarnOfMembersAsync(IEnumerable<BackupTopic> topics, CancellationToken cancellation)
     {
         var wanted = topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.Places).Select(group => group.Id).ToHashSet();
-        var inUse = (await admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false)).Where(group => wanted.Contains(group.Id) && group.State is not ("Empty" or "Dead"));
-        notes.AddRange(inUse.Select(group => $"The group '{group.Id}' has members in this cluster: stop them before restoring, or it does not go on where it was."));
+        var inUse = (await admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false))
+            .Where(group => wanted.Contains(group.Id) && group.State is not ("Empty" or "Dead"));
+        notes.AddRange(
+            inUse.Select(
+                group => $"The group '{group.Id}' has members in this cluster: stop them before restoring, or it does not go on where it was."));
     }
 
-    /// <returns>How many groups go on where they were.</returns>
+    /// <returns>How many groups were restored.</returns>
     public async Task<int> CommitAsync(CancellationToken cancellation)
     {
         var groups = _groups.Keys.ToLookup(group => group.IsShare, group => group.Id);
@@ -42,12 +45,17 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
         {
             if (before.Errors.TryGetValue(group, out var unknown) && unknown.Code != ErrorCode.GroupIdNotFound)
             {
-                // It may have offsets in this cluster, which are not to be replaced.
+                // Skip the group: it may have offsets in this cluster, which must not be replaced.
                 notes.Add($"The group '{group}' does not go on where it was: {unknown.Message}");
                 continue;
             }
 
-            restored += await CommitAsync((group, false), before.Values.GetValueOrDefault(group), unread => admin.AlterGroupOffsetsAsync(group, unread, cancellation)).ConfigureAwait(false) ? 1 : 0;
+            restored += await CommitAsync(
+                (group, false),
+                before.Values.GetValueOrDefault(group),
+                unread => admin.AlterGroupOffsetsAsync(group, unread, cancellation)).ConfigureAwait(false)
+                ? 1
+                : 0;
         }
 
         var shared = await admin.ListShareOffsetsAsync(groups[true], cancellation).ConfigureAwait(false);
@@ -62,16 +70,22 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
             restored += await CommitAsync(
                 (group, true),
                 shared.Values.GetValueOrDefault(group),
-                unread => admin.AlterShareOffsetsAsync(group, unread.ToDictionary(one => one.Key, one => one.Value.Offset), cancellation)).ConfigureAwait(false) ? 1 : 0;
+                unread =>
+                    admin.AlterShareOffsetsAsync(group, unread.ToDictionary(one => one.Key, one => one.Value.Offset), cancellation))
+                        .ConfigureAwait(false)
+                        ? 1
+                        : 0;
         }
 
         return restored;
     }
 
     private async Task<bool> CommitAsync(
-        (string Id, bool IsShare) group, IReadOnlyDictionary<TopicPartition, CommittedOffset>? before, Func<Dictionary<TopicPartition, CommittedOffset>, Task<Results<TopicPartition>>> alter)
+        (string Id, bool IsShare) group,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset>? before,
+        Func<Dictionary<TopicPartition, CommittedOffset>, Task<Results<TopicPartition>>> alter)
     {
-        // A group that reads here already would leave out what it has not read yet.
+        // Keep the offsets that the group already has in this cluster. Replacing them would make it skip unread records.
         var unread = _groups[group].Where(one => before?.ContainsKey(one.Key) is not true).ToDictionary();
         if (unread.Count == 0)
         {

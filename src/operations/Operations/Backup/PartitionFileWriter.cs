@@ -4,10 +4,12 @@ using Milena.Model;
 
 namespace Milena.Operations.Backup;
 
-/// <summary>Writes records of one partition to files as brokers have them, with their offsets. One batch is in memory at a time.</summary>
-/// <param name="create">Begins a file that is named after an offset: none of its records has a lower one. It is called when there is a record.</param>
+/// <summary>
+/// Writes the records of one partition, with their offsets, in the format of a broker's segments. One batch is in memory at a time.
+/// </summary>
+/// <param name="create">Creates a file named after an offset that is not above any of its records. Called only when there is a record.</param>
 /// <param name="first">The offset of the first file.</param>
-/// <param name="maxBytes">A file that has reached them is completed, and another begun. Stores take objects of a limited size.</param>
+/// <param name="maxBytes">The size at which the next file is started, because stores limit the size of an object.</param>
 internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long first, long maxBytes = 32L << 30) : IAsyncDisposable
 {
     private const int BatchBytes = 1 << 20;

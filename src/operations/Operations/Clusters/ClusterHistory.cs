@@ -3,10 +3,10 @@ using Milena.Model;
 
 namespace Milena.Operations.Clusters;
 
-/// <summary>Looks at a cluster again and again, for rates and for the throughput of the last hour.</summary>
+/// <summary>Surveys a cluster periodically, to compute rates and the throughput of the last hour.</summary>
 /// <remarks>
-/// The memory is bounded: the numbers of three surveys, and some hundred totals. The cost follows the cluster: what takes long is done seldom, so that surveys take
-/// a 500th of the time, and a 20th while pages ask for them.
+/// Memory is bounded: three surveys and a limited number of totals. The slower a survey is, the less often it runs: surveys take about 1/500 of the
+/// time, and 1/20 while pages request them.
 /// </remarks>
 public sealed class ClusterHistory : IAsyncDisposable
 {
@@ -14,7 +14,7 @@ public sealed class ClusterHistory : IAsyncDisposable
 
     private const int MaxTotals = 2000;
 
-    /// <summary>A rate over less than this says more about the moment of the question than about the topic.</summary>
+    /// <summary>Rates over a shorter interval depend too much on the moment of the survey.</summary>
     private static readonly TimeSpan ShortestRate = TimeSpan.FromSeconds(10);
 
     private readonly Func<ClusterSurvey?, CancellationToken, Task<ClusterSurvey>> _look;
@@ -36,7 +36,7 @@ public sealed class ClusterHistory : IAsyncDisposable
     internal ClusterHistory(Func<ClusterSurvey?, CancellationToken, Task<ClusterSurvey>> look, TimeProvider time)
     {
         (_look, _time) = (look, time);
-        // After a failure, the next page surveys the cluster itself, and is told what is wrong.
+        // After a failure, the next page that asks runs its own survey, and so gets the error.
         _repeating = SupervisedLoop.GoesOn((_, _) => _isChanged = true).Pausing(Step, Step, time).RunAsync(RepeatAsync, _stopping.Token);
     }
 
@@ -46,10 +46,10 @@ public sealed class ClusterHistory : IAsyncDisposable
     /// <summary>The pause between surveys while no page or command asks for one.</summary>
     internal TimeSpan Step => Clamp(_cost * 500, TimeSpan.FromMinutes(1), TimeSpan.FromMinutes(5));
 
-    /// <summary>For how long an answer is good enough for the next question.</summary>
+    /// <summary>How long a survey is reused for later requests.</summary>
     internal TimeSpan Freshness => Clamp(_cost * 20, TimeSpan.FromSeconds(2), TimeSpan.FromMinutes(1));
 
-    /// <summary>A survey that is at most some seconds old, or longer on a cluster that takes long to look at.</summary>
+    /// <summary>Returns a survey that is at most a few seconds old, or older if the cluster is slow to survey.</summary>
     /// <exception cref="ClientException">The cluster refuses, or does not answer.</exception>
     public async Task<ClusterSurvey> SurveyAsync(CancellationToken cancellation = default)
     {
@@ -73,10 +73,13 @@ public sealed class ClusterHistory : IAsyncDisposable
         }
     }
 
-    /// <summary>Has the next question look anew, since the caller has changed something.</summary>
+    /// <summary>Makes the next request run a new survey. Call it after changing the cluster.</summary>
     public void Changed() => _isChanged = true;
 
-    /// <summary>What was written in the last hour, in equal steps, the oldest first. It begins where the history does, and is empty until there were two surveys.</summary>
+    /// <summary>
+    /// The write throughput of the last hour in equal steps, oldest first. Covers less while the history is shorter, and is empty
+    /// until there are two surveys.
+    /// </summary>
     public IReadOnlyList<Throughput> LastHour(int steps = 60)
     {
         Total[] totals;

@@ -4,23 +4,25 @@ namespace Milena.Operations.Clusters;
 
 /// <summary>What all brokers and topics of a cluster looked like at one moment.</summary>
 /// <param name="Topics">In the order of their names.</param>
-/// <param name="HasNumbers">Whether all brokers told offsets and sizes in time. Where some did not, those of the survey before stand.</param>
+/// <param name="HasNumbers">Whether all brokers reported offsets and sizes in time. If not, those of the previous survey are used.</param>
 public sealed record ClusterSurvey(
     DateTimeOffset At, string? ClusterId, int? Controller, IReadOnlyList<BrokerState> Brokers, IReadOnlyList<TopicState> Topics, bool HasNumbers)
 {
     public int Partitions => Topics.Sum(topic => topic.Partitions);
 
-    /// <summary>Partitions that take no records and give none.</summary>
+    /// <summary>The number of partitions without a leader, which cannot be written or read.</summary>
     public int WithoutLeader => Topics.Sum(topic => topic.WithoutLeader);
 
-    /// <summary>Partitions with replicas that are away or behind.</summary>
+    /// <summary>The number of partitions with replicas that are offline or out of sync.</summary>
     public int UnderReplicated => Topics.Sum(topic => topic.UnderReplicated);
 
     /// <summary>The partitions that a broker leads, in the order of their topics.</summary>
     public IEnumerable<LedPartition> LedBy(int broker) => Topics.SelectMany(topic => topic.Numbers
         .Select((one, partition) => (one, partition))
         .Where(one => one.one.Leader == broker)
-        .Select(one => new LedPartition(new TopicPartition(topic.Name, one.partition), Math.Max(0, one.one.End - Math.Max(0, one.one.First)), Math.Max(0, one.one.Bytes))));
+        .Select(one =>
+            new LedPartition(
+                new TopicPartition(topic.Name, one.partition), Math.Max(0, one.one.End - Math.Max(0, one.one.First)), Math.Max(0, one.one.Bytes))));
 
     public double RecordsPerSecond => Topics.Sum(topic => topic.RecordsPerSecond ?? 0);
 
@@ -35,17 +37,18 @@ public sealed record ClusterSurvey(
     }
 }
 
-/// <param name="IsFenced">Whether it does not answer the controller.</param>
+/// <param name="IsFenced">Whether the broker does not answer the controller.</param>
 /// <param name="Leads">How many partitions it leads.</param>
 /// <param name="Replicas">How many partitions it has a copy of.</param>
-/// <param name="InSync">How many of these are complete.</param>
-/// <param name="Bytes">What its logs take; null where it did not say.</param>
+/// <param name="InSync">How many of these replicas are in sync.</param>
+/// <param name="Bytes">The size of its logs; null if the broker did not report it.</param>
 /// <param name="FailedDirectories">Log directories that do not work.</param>
 public sealed record BrokerState(
-    int Id, string Host, int Port, string? Rack, bool IsFenced, int Leads, int Replicas, int InSync, long? Bytes, IReadOnlyList<string> FailedDirectories);
+    int Id, string Host, int Port, string? Rack, bool IsFenced, int Leads, int Replicas, int InSync, long? Bytes,
+    IReadOnlyList<string> FailedDirectories);
 
 /// <param name="IsInternal">Whether programs keep their own state in it: brokers, the schema registry, connectors.</param>
-/// <param name="Replicas">The copies that each partition is to have.</param>
+/// <param name="Replicas">The replication factor.</param>
 public sealed record TopicState(string Name, Guid Id, bool IsInternal, int Replicas, int WithoutLeader, int UnderReplicated)
 {
     /// <summary>For each partition: the leader, the first offset, the end, and the size of one copy; -1 where it is not known.</summary>
@@ -53,7 +56,7 @@ public sealed record TopicState(string Name, Guid Id, bool IsInternal, int Repli
 
     public int Partitions => Numbers.Length;
 
-    /// <summary>The offsets between the beginning and the end. A compacted topic has fewer records than that.</summary>
+    /// <summary>The number of offsets between log start and log end. A compacted topic has fewer records than that.</summary>
     public long Records => Numbers.Sum(one => one.First < 0 || one.End < 0 ? 0 : one.End - one.First);
 
     /// <summary>The size of one copy of each partition.</summary>
@@ -84,7 +87,7 @@ public sealed record TopicState(string Name, Guid Id, bool IsInternal, int Repli
     }
 }
 
-/// <param name="Records">The offsets between the beginning and the end.</param>
+/// <param name="Records">The number of offsets between log start and log end.</param>
 /// <param name="Bytes">The size of one copy.</param>
 public sealed record LedPartition(TopicPartition Partition, long Records, long Bytes);
 

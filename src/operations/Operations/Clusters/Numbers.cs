@@ -3,13 +3,13 @@ using Milena.Model;
 
 namespace Milena.Operations.Clusters;
 
-/// <summary>Offsets and sizes of partitions. Null is what the brokers did not tell in time.</summary>
+/// <summary>Offsets and sizes of partitions. A member is null if the brokers did not report it in time.</summary>
 internal sealed record Numbers(
     IReadOnlyDictionary<TopicPartition, FoundOffset>? First,
     IReadOnlyDictionary<TopicPartition, FoundOffset>? End,
     IReadOnlyDictionary<int, IReadOnlyList<LogDirectory>>? Directories)
 {
-    /// <summary>A broker that has just died is asked until then. Leaders and replicas are told without it.</summary>
+    /// <summary>Limits the wait for a broker that has just died. Leaders and replicas can be reported without that broker.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private readonly Lazy<Dictionary<TopicPartition, long>?> _sizes = new(() => SizesIn(Directories));
@@ -17,18 +17,27 @@ internal sealed record Numbers(
     public bool AreComplete => First is not null && End is not null && Directories is not null;
 
     /// <param name="led">Partitions that have a leader to ask.</param>
-    /// <param name="sized">Those whose sizes are wanted, null for all.</param>
+    /// <param name="sized">The partitions whose sizes are wanted; null for all.</param>
     public static async Task<Numbers> AskAsync(
-        AdminClient admin, IReadOnlyCollection<TopicPartition> led, IReadOnlyCollection<int> brokers, IReadOnlyCollection<TopicPartition>? sized, CancellationToken cancellation)
+        AdminClient admin,
+        IReadOnlyCollection<TopicPartition> led,
+        IReadOnlyCollection<int> brokers,
+        IReadOnlyCollection<TopicPartition>? sized,
+        CancellationToken cancellation)
     {
-        var first = InTimeAsync(within => admin.ListOffsetsAsync(led.ToDictionary(partition => partition, _ => OffsetSpec.Earliest), cancellation: within), cancellation);
-        var end = InTimeAsync(within => admin.ListOffsetsAsync(led.ToDictionary(partition => partition, _ => OffsetSpec.Latest), cancellation: within), cancellation);
+        var first = InTimeAsync(
+            within => admin.ListOffsetsAsync(led.ToDictionary(partition => partition, _ => OffsetSpec.Earliest), cancellation: within), cancellation);
+        var end = InTimeAsync(
+            within => admin.ListOffsetsAsync(led.ToDictionary(partition => partition, _ => OffsetSpec.Latest), cancellation: within), cancellation);
         var directories = InTimeAsync(within => admin.DescribeLogDirectoriesAsync(brokers, sized, within), cancellation);
         await Task.WhenAll(first, end, directories).ConfigureAwait(false);
-        return new Numbers((await first.ConfigureAwait(false))?.Values, (await end.ConfigureAwait(false))?.Values, (await directories.ConfigureAwait(false))?.Values);
+        return new Numbers(
+            (await first.ConfigureAwait(false))?.Values,
+            (await end.ConfigureAwait(false))?.Values,
+            (await directories.ConfigureAwait(false))?.Values);
     }
 
-    /// <summary>That of the largest copy: the leader has everything.</summary>
+    /// <summary>The size of the largest replica, which stands for the leader's complete log.</summary>
     public long? SizeOf(TopicPartition partition) => _sizes.Value is { } sizes && sizes.TryGetValue(partition, out var size) ? size : null;
 
     /// <returns>Null when the brokers took too long.</returns>
@@ -55,7 +64,9 @@ internal sealed record Numbers(
         }
 
         var sizes = new Dictionary<TopicPartition, long>();
-        foreach (var replica in directories.Values.SelectMany(all => all).SelectMany(directory => directory.Replicas).Where(replica => !replica.IsFuture))
+        foreach (var replica in directories.Values.SelectMany(all => all)
+            .SelectMany(directory => directory.Replicas)
+            .Where(replica => !replica.IsFuture))
         {
             sizes[replica.Partition] = Math.Max(replica.SizeBytes, sizes.GetValueOrDefault(replica.Partition));
         }

@@ -6,14 +6,19 @@ namespace Milena.Operations.Clusters;
 /// <summary>Asks a cluster for everything that a <see cref="ClusterSurvey"/> has.</summary>
 internal sealed class Surveyor(AdminClient admin, TimeProvider time)
 {
-    /// <param name="before">Gives the numbers that cannot be had now.</param>
+    /// <param name="before">The previous survey. It supplies the numbers that are not available now.</param>
     public async Task<ClusterSurvey> TakeAsync(ClusterSurvey? before, CancellationToken cancellation)
     {
         var cluster = await admin.DescribeClusterAsync(includeFenced: true, cancellation: cancellation).ConfigureAwait(false);
         var names = await admin.ListTopicsAsync(includeInternal: true, cancellation).ConfigureAwait(false);
         // A topic that was deleted in between is missing in the answer.
-        var topics = (await admin.DescribeTopicsAsync(names.Select(topic => topic.Name), cancellation: cancellation).ConfigureAwait(false)).Values.Values;
-        var led = topics.SelectMany(topic => topic.Partitions.Where(partition => partition.Leader is not null).Select(partition => new TopicPartition(topic.Name, partition.Partition))).ToList();
+        var topics =
+            (await admin.DescribeTopicsAsync(names.Select(topic => topic.Name), cancellation: cancellation).ConfigureAwait(false)).Values.Values;
+        var led = topics
+            .SelectMany(topic =>
+                topic.Partitions.Where(partition => partition.Leader is not null)
+                    .Select(partition => new TopicPartition(topic.Name, partition.Partition)))
+            .ToList();
         var living = cluster.Brokers.Where(broker => !broker.IsFenced).Select(broker => broker.Id).ToList();
         var numbers = await Numbers.AskAsync(admin, led, living, null, cancellation).ConfigureAwait(false);
         var known = numbers.AreComplete ? [] : (before?.Topics ?? []).DistinctBy(topic => topic.Id).ToDictionary(topic => topic.Id);
@@ -22,14 +27,17 @@ internal sealed class Surveyor(AdminClient admin, TimeProvider time)
             cluster.Id,
             cluster.Controller,
             BrokersOf(cluster, topics, numbers.Directories),
-            [.. topics.OrderBy(topic => topic.Name, StringComparer.Ordinal).Select(topic => StateOf(topic, numbers, known.GetValueOrDefault(topic.Id)))],
+            [
+                .. topics.OrderBy(topic => topic.Name, StringComparer.Ordinal)
+                    .Select(topic => StateOf(topic, numbers, known.GetValueOrDefault(topic.Id)))
+            ],
             numbers.AreComplete);
     }
 
     private static TopicState StateOf(TopicDescription topic, Numbers numbers, TopicState? before) => new(
         topic.Name,
         topic.Id,
-        // Brokers call only their own topics internal. By convention, other programs begin the names of theirs so.
+        // Brokers mark only their own topics as internal. By convention, other programs start such names with an underscore.
         topic.IsInternal || topic.Name.StartsWith('_'),
         topic.Partitions.Select(partition => partition.Replicas.Count).DefaultIfEmpty().Max(),
         topic.Partitions.Count(partition => partition.Leader is null),
@@ -50,7 +58,8 @@ internal sealed class Surveyor(AdminClient admin, TimeProvider time)
         ],
     };
 
-    private static List<BrokerState> BrokersOf(ClusterDescription cluster, IEnumerable<TopicDescription> topics, IReadOnlyDictionary<int, IReadOnlyList<LogDirectory>>? directories)
+    private static List<BrokerState> BrokersOf(
+        ClusterDescription cluster, IEnumerable<TopicDescription> topics, IReadOnlyDictionary<int, IReadOnlyList<LogDirectory>>? directories)
     {
         var (leads, replicas, inSync) = (new Dictionary<int, int>(), new Dictionary<int, int>(), new Dictionary<int, int>());
         foreach (var partition in topics.SelectMany(topic => topic.Partitions))

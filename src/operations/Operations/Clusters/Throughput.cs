@@ -3,7 +3,7 @@ namespace Milena.Operations.Clusters;
 /// <summary>What was written to all topics together, on average over a step of time.</summary>
 public readonly record struct Throughput(DateTimeOffset From, double RecordsPerSecond, double BytesPerSecond)
 {
-    /// <summary>The average of the surveys that reach into a step, each as long as it does.</summary>
+    /// <summary>The average of the rates that overlap a step, weighted by the length of the overlap.</summary>
     internal static Throughput Of(IReadOnlyList<Total> totals, DateTimeOffset from, DateTimeOffset until)
     {
         var (records, bytes, covered) = (0.0, 0.0, 0.0);

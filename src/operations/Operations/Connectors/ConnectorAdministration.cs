@@ -5,8 +5,10 @@ using Milena.Operations.Services;
 
 namespace Milena.Operations.Connectors;
 
-/// <summary>Looks after the connectors of a worker with the REST interface of Kafka Connect.</summary>
-/// <remarks>All calls throw a <see cref="ServiceException"/> when the worker refuses, and an <see cref="HttpRequestException"/> when it does not answer.</remarks>
+/// <summary>Manages the connectors of a worker through the REST API of Kafka Connect.</summary>
+/// <remarks>
+/// All calls throw a <see cref="ServiceException"/> when the worker refuses, and an <see cref="HttpRequestException"/> when it does not answer.
+/// </remarks>
 public sealed class ConnectorAdministration(HttpClient http, Uri worker)
 {
     private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -17,7 +19,11 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     public async Task<IReadOnlyList<ConnectorStatus>> ListAsync(CancellationToken cancellation = default)
     {
         var all = await _service.GetAsync("connectors?expand=status&expand=info", cancellation).ConfigureAwait(false) as JsonObject ?? [];
-        return [.. all.Select(one => StatusIn(one.Value!["status"]!, SettingsIn(one.Value["info"]?["config"]))).OrderBy(one => one.Name, StringComparer.Ordinal)];
+        return
+        [
+            .. all.Select(one => StatusIn(one.Value!["status"]!, SettingsIn(one.Value["info"]?["config"])))
+                .OrderBy(one => one.Name, StringComparer.Ordinal)
+        ];
     }
 
     public async Task<ConnectorDetails> GetAsync(string name, CancellationToken cancellation = default)
@@ -28,26 +34,34 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
         return new ConnectorDetails(StatusIn(status!, settings), settings, [.. Texts(topics?[name]?["topics"]).Order(StringComparer.Ordinal)]);
     }
 
-    /// <param name="settings">All of them, <c>name</c> and <c>connector.class</c> too.</param>
+    /// <param name="settings">All settings, including <c>name</c> and <c>connector.class</c>.</param>
     public Task CreateAsync(IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation = default) =>
-        _service.SendAsync(HttpMethod.Post, "connectors", new JsonObject { ["name"] = settings.GetValueOrDefault("name"), ["config"] = Json(settings) }, cancellation);
+        _service.SendAsync(
+            HttpMethod.Post,
+            "connectors",
+            new JsonObject { ["name"] = settings.GetValueOrDefault("name"), ["config"] = Json(settings) },
+            cancellation);
 
-    /// <summary>Replaces all settings of a connector, which begins anew with them.</summary>
+    /// <summary>Replaces all settings of a connector, which restarts with them.</summary>
     public Task ChangeAsync(string name, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation = default) =>
         _service.SendAsync(HttpMethod.Put, PathOf(name, "config"), Json(settings), cancellation);
 
-    public Task PauseAsync(string name, CancellationToken cancellation = default) => _service.SendAsync(HttpMethod.Put, PathOf(name, "pause"), null, cancellation);
+    public Task PauseAsync(string name, CancellationToken cancellation = default) =>
+        _service.SendAsync(HttpMethod.Put, PathOf(name, "pause"), null, cancellation);
 
-    public Task ResumeAsync(string name, CancellationToken cancellation = default) => _service.SendAsync(HttpMethod.Put, PathOf(name, "resume"), null, cancellation);
+    public Task ResumeAsync(string name, CancellationToken cancellation = default) =>
+        _service.SendAsync(HttpMethod.Put, PathOf(name, "resume"), null, cancellation);
 
-    /// <summary>Has a connector begin anew with all its tasks, or one of these alone.</summary>
+    /// <summary>Restarts a connector with all its tasks, or a single task.</summary>
     public Task RestartAsync(string name, int? task = null, CancellationToken cancellation = default) =>
-        _service.SendAsync(HttpMethod.Post, PathOf(name, task is { } number ? $"tasks/{number}/restart" : "restart?includeTasks=true"), null, cancellation);
+        _service.SendAsync(
+            HttpMethod.Post, PathOf(name, task is { } number ? $"tasks/{number}/restart" : "restart?includeTasks=true"), null, cancellation);
 
-    /// <summary>Deletes a connector. How far it has come stays known: one made again under its name goes on there.</summary>
-    public Task DeleteAsync(string name, CancellationToken cancellation = default) => _service.SendAsync(HttpMethod.Delete, PathOf(name, null), null, cancellation);
+    /// <summary>Deletes a connector. Its offsets are kept: a new connector of the same name continues from them.</summary>
+    public Task DeleteAsync(string name, CancellationToken cancellation = default) =>
+        _service.SendAsync(HttpMethod.Delete, PathOf(name, null), null, cancellation);
 
-    /// <summary>What connectors can be made with, by name; the newest version of each.</summary>
+    /// <summary>The newest version of each connector plug-in, ordered by name.</summary>
     public async Task<IReadOnlyList<ConnectorPlugin>> ListPluginsAsync(CancellationToken cancellation = default) =>
     [
         .. (await _service.GetAsync("connector-plugins", cancellation).ConfigureAwait(false) as JsonArray ?? [])
@@ -56,30 +70,41 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
             .GroupBy(one => one.Class).Select(versions => versions.Last()).OrderBy(one => one.ShortName, StringComparer.OrdinalIgnoreCase),
     ];
 
-    /// <summary>Checks settings, and tells all that the connector has.</summary>
-    public async Task<ConnectorForm> CheckAsync(string plugin, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation = default)
+    /// <summary>Validates settings, and returns the definitions of all settings of the connector.</summary>
+    public async Task<ConnectorForm> CheckAsync(
+        string plugin, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation = default)
     {
-        var answer = await _service.SendAsync(HttpMethod.Put, $"connector-plugins/{Encode(plugin)}/config/validate", Json(settings), cancellation).ConfigureAwait(false);
+        var answer = await _service.SendAsync(HttpMethod.Put, $"connector-plugins/{Encode(plugin)}/config/validate", Json(settings), cancellation)
+            .ConfigureAwait(false);
         return new ConnectorForm([.. (answer?["configs"] as JsonArray ?? []).Select(config => FieldIn(config!["definition"]!, config["value"]!))]);
     }
 
     /// <summary>Runs a source until it has given some records. Nothing is stored. Kafka's own workers cannot do this.</summary>
-    public async Task<SourcePreview> PreviewAsync(string plugin, IReadOnlyDictionary<string, string?> settings, int count = 10, CancellationToken cancellation = default)
+    public async Task<SourcePreview> PreviewAsync(
+        string plugin, IReadOnlyDictionary<string, string?> settings, int count = 10, CancellationToken cancellation = default)
     {
-        var answer = await _service.SendAsync(HttpMethod.Post, $"connector-plugins/{Encode(plugin)}/preview?count={count}", Json(settings), cancellation).ConfigureAwait(false);
+        var answer = await _service.SendAsync(
+            HttpMethod.Post, $"connector-plugins/{Encode(plugin)}/preview?count={count}", Json(settings), cancellation).ConfigureAwait(false);
         return new SourcePreview(
-            [.. (answer?["records"] as JsonArray ?? []).Select(record => new SourcePreviewRecord((string)record!["topic"]!, TextOf(record["key"]), TextOf(record["value"])))],
+            [
+                .. (answer?["records"] as JsonArray ?? [])
+                    .Select(record => new SourcePreviewRecord((string)record!["topic"]!, TextOf(record["key"]), TextOf(record["value"])))
+            ],
             [.. Texts(answer?["notes"])]);
     }
 
-    /// <summary>The packages with plug-ins that are here, and where asked for those that feeds have. Kafka's own workers cannot tell them.</summary>
+    /// <summary>Lists the worker's plug-in packages and, on request, those in feeds. Kafka's own workers do not support this.</summary>
     public async Task<PluginPackages> ListPackagesAsync(bool withFeeds, CancellationToken cancellation = default)
     {
         var answer = await _service.GetAsync($"connector-packages?feeds={(withFeeds ? "true" : "false")}", cancellation).ConfigureAwait(false);
         return new PluginPackages(
             [
                 .. (answer?["packages"] as JsonArray ?? []).Select(one => new PluginPackageInfo(
-                    (string)one!["id"]!, (string)one["version"]!, (string?)one["description"] ?? "", [.. Texts(one["types"])], (string)one["state"]!)),
+                    (string)one!["id"]!,
+                    (string)one["version"]!,
+                    (string?)one["description"] ?? "",
+                    [.. Texts(one["types"])],
+                    (string)one["state"]!)),
             ],
             [.. Texts(answer?["problems"])]);
     }
@@ -92,7 +117,10 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
         [.. (status["tasks"] as JsonArray ?? []).OrderBy(task => task!["id"]!.GetValue<int>()).Select(task => StateIn(task!))]);
 
     private static JobState StateIn(JsonNode job) => new(
-        (string)job["state"]!, (string?)job["worker_id"] ?? "", (string?)job["trace"], SettingsIn(job["notes"]).ToDictionary(note => note.Key, note => note.Value ?? ""));
+        (string)job["state"]!,
+        (string?)job["worker_id"] ?? "",
+        (string?)job["trace"],
+        SettingsIn(job["notes"]).ToDictionary(note => note.Key, note => note.Value ?? ""));
 
     private static FormField FieldIn(JsonNode definition, JsonNode value) => new(
         (string)definition["name"]!,
@@ -110,10 +138,12 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     private static Dictionary<string, string?> SettingsIn(JsonNode? settings) =>
         (settings as JsonObject ?? []).ToDictionary(one => one.Key, one => one.Value?.ToString());
 
-    private static JsonObject Json(IReadOnlyDictionary<string, string?> settings) => new(settings.Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.Value)));
+    private static JsonObject Json(IReadOnlyDictionary<string, string?> settings) =>
+        new(settings.Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.Value)));
 
-    /// <summary>Texts as they are, all else as JSON.</summary>
-    private static string? TextOf(JsonNode? value) => value is JsonValue text && text.TryGetValue<string>(out var plain) ? plain : value?.ToJsonString(Readable);
+    /// <summary>Returns strings unquoted, and other values as JSON.</summary>
+    private static string? TextOf(JsonNode? value) =>
+        value is JsonValue text && text.TryGetValue<string>(out var plain) ? plain : value?.ToJsonString(Readable);
 
     private static IEnumerable<string> Texts(JsonNode? array) => (array as JsonArray ?? []).Select(text => (string?)text).OfType<string>();
 

@@ -27,17 +27,17 @@ public sealed record FormField(
     IReadOnlyList<string> Errors,
     bool IsVisible);
 
-/// <summary>All settings of a connector, in the order of their definition, checked with the values that there are.</summary>
+/// <summary>All settings of a connector in the order of their definition, validated against the given values.</summary>
 public sealed record ConnectorForm(IReadOnlyList<FormField> Fields)
 {
     public bool IsValid => Fields.All(one => one.Errors.Count == 0);
 }
 
-/// <summary>Records of a source as they would stand in their topics.</summary>
+/// <summary>Records of a source as they would be written to their topics.</summary>
 /// <param name="Notes">What the source says about its work.</param>
 public sealed record SourcePreview(IReadOnlyList<SourcePreviewRecord> Records, IReadOnlyList<string> Notes);
 
-/// <param name="Key">As JSON, or a text.</param>
+/// <param name="Key">JSON, or a plain string.</param>
 public sealed record SourcePreviewRecord(string Topic, string? Key, string? Value);
 
 /// <summary>A package with plug-ins.</summary>
@@ -45,5 +45,5 @@ public sealed record SourcePreviewRecord(string Topic, string? Key, string? Valu
 /// <param name="State">BUILT_IN, INSTALLED or AVAILABLE.</param>
 public sealed record PluginPackageInfo(string Id, string Version, string Description, IReadOnlyList<string> Kinds, string State);
 
-/// <param name="Problems">What feeds that could not be asked have said.</param>
+/// <param name="Problems">The errors of feeds that could not be queried.</param>
 public sealed record PluginPackages(IReadOnlyList<PluginPackageInfo> Packages, IReadOnlyList<string> Problems);

@@ -1,9 +1,9 @@
 namespace Milena.Operations.Connectors;
 
-/// <summary>How a connector, or one of its tasks, is.</summary>
+/// <summary>The state of a connector or of one of its tasks.</summary>
 /// <param name="Name">RUNNING, PAUSED, STOPPED, FAILED, RESTARTING or UNASSIGNED.</param>
-/// <param name="Worker">Where it runs; empty for nowhere.</param>
-/// <param name="Trace">What it has failed with, as the worker has logged it; null where it has not.</param>
+/// <param name="Worker">The worker that runs it; empty if there is none.</param>
+/// <param name="Trace">The failure as the worker logged it; null if it has not failed.</param>
 /// <param name="Notes">What the plug-in says about its work.</param>
 public sealed record JobState(string Name, string Worker, string? Trace, IReadOnlyDictionary<string, string> Notes)
 {
@@ -24,10 +24,10 @@ public sealed record ConnectorStatus(string Name, string Kind, string Class, Job
     /// <summary>Whether it, or one of its tasks, has failed.</summary>
     public bool IsFailed => State.IsFailed || Tasks.Any(task => task.IsFailed);
 
-    /// <summary>Why; null where nothing has failed.</summary>
+    /// <summary>Why the connector or a task has failed; null if nothing has failed.</summary>
     public string? Reason => State.Reason ?? Tasks.FirstOrDefault(task => task.IsFailed)?.Reason;
 }
 
 /// <param name="Settings">As its user gave them.</param>
-/// <param name="Topics">Those that it has read or written.</param>
+/// <param name="Topics">The topics that the connector has read or written.</param>
 public sealed record ConnectorDetails(ConnectorStatus Status, IReadOnlyDictionary<string, string?> Settings, IReadOnlyList<string> Topics);

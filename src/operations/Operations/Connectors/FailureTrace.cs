@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Operations.Connectors;
 
-/// <summary>Finds the sentences for people in what a worker has logged about a failure.</summary>
+/// <summary>Extracts a readable message from the stack trace that a worker logged.</summary>
 internal static partial class FailureTrace
 {
     /// <returns>The message of the failure, and of its deepest cause where that says something else.</returns>
@@ -11,7 +11,7 @@ internal static partial class FailureTrace
         var messages = new List<string>();
         foreach (var line in trace.ReplaceLineEndings("\n").Split('\n').Select(line => line.Trim()).TakeWhile(line => messages.Count < 50))
         {
-            // .NET writes causes behind an arrow, Java behind "Caused by". What comes after the first frame of a stack belongs to no message.
+            // Keep only the first line and the causes, not stack frames. .NET marks a cause with an arrow, Java with "Caused by".
             if (messages.Count == 0 || line.StartsWith("--->", StringComparison.Ordinal) || line.StartsWith("Caused by:", StringComparison.Ordinal))
             {
                 messages.Add(TypeName().Replace(line, ""));
@@ -19,14 +19,14 @@ internal static partial class FailureTrace
         }
 
         var (first, deepest) = (messages[0], messages[^1]);
-        // Some failures have no message: the name of their class has to do.
+        // If the exception has no message, use its class name.
         return first.Length + deepest.Length == 0 ? trace.Split('\n')[0].Trim()
             : deepest.Length == 0 || first.Contains(deepest, StringComparison.Ordinal) ? first
             : first.Length == 0 ? deepest
             : $"{first.TrimEnd('.')}: {deepest}";
     }
 
-    /// <summary>The name of an exception's class, with what stands before it.</summary>
+    /// <summary>Matches the class name of an exception, with its prefix.</summary>
     [GeneratedRegex(@"^(?:---> |Caused by: )?(?:\(Inner Exception #\d+\) )?[\w.+`$]+(?:Exception|Error)(?: \([^)]*\))?(?:: |$)")]
     private static partial Regex TypeName();
 }

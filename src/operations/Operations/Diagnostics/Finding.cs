@@ -9,7 +9,7 @@ public enum Danger
     /// <summary>The next failure, or some days, make it serious.</summary>
     Warning,
 
-    /// <summary>Records are lost, open to strangers, or cannot be written or read: now or within a day.</summary>
+    /// <summary>Records are lost, exposed to unauthorized clients, or cannot be written or read: now or within a day.</summary>
     Serious,
 }
 
@@ -17,14 +17,17 @@ public enum Danger
 /// <param name="Remedy">What to do, as a sentence.</param>
 public sealed record Finding(Danger Danger, string Problem, string Remedy)
 {
-    /// <summary>The broker, connector or other thing that it is about, where a check finds several; unlike <see cref="Problem"/>, the same for as long as it lasts.</summary>
+    /// <summary>
+    /// The broker, connector or other subject of the finding, if a check can find several. Unlike <see cref="Problem"/>, it stays the
+    /// same while the problem lasts.
+    /// </summary>
     public string About { get; init; } = "";
 }
 
 /// <summary>One rule for a cluster or a machine.</summary>
 public interface ICheck
 {
-    /// <returns>Empty where all is well, or the facts do not tell.</returns>
+    /// <returns>Empty if all is well, or if the facts are not sufficient.</returns>
     IEnumerable<Finding> Look(Facts facts);
 }
 
@@ -61,17 +64,20 @@ public static class Checks
         new HugePages(),
     ];
 
-    /// <summary>Those for what begins and passes while a cluster runs. The others judge how it was set up.</summary>
+    /// <summary>The checks for problems that come and go while a cluster runs. The other checks are about its setup.</summary>
     internal static IReadOnlyList<ICheck> Watched { get; } =
     [
-        .. All.Where(check => check is LeaderlessPartitions or MissingReplicas or SilentBrokers or SilentCluster or SilentCoordinators or FailedDirectories or QuorumWithoutLeader or SilentTier
+        .. All.Where(check =>
+            check is LeaderlessPartitions or MissingReplicas or SilentBrokers or SilentCluster or SilentCoordinators or FailedDirectories
+                or QuorumWithoutLeader or SilentTier
             or RefusedRecords or FullDisks or FailedConnectors or FailedQueries or ExpiringCertificates or LateGroups),
     ];
 
     /// <summary>What is wrong, the greatest danger first.</summary>
-    public static IReadOnlyList<Finding> Look(Facts facts) => [.. All.SelectMany(check => check.Look(facts)).OrderByDescending(finding => finding.Danger)];
+    public static IReadOnlyList<Finding> Look(Facts facts) =>
+        [.. All.SelectMany(check => check.Look(facts)).OrderByDescending(finding => finding.Danger)];
 
-    /// <summary>The first names, and how many there are more.</summary>
+    /// <summary>Lists the first names and the number of the remaining ones.</summary>
     internal static string Names(IReadOnlyCollection<string> names)
     {
         const int shown = 5;

@@ -5,13 +5,18 @@ namespace Milena.Operations.Diagnostics;
 
 internal sealed class OpenFiles : ICheck
 {
-    /// <summary>Each partition needs several, each connection one. Kafka's manual asks for as many.</summary>
+    /// <summary>Each partition needs several files, and each connection one. Kafka's manual recommends this limit.</summary>
     private const long Enough = 100_000;
 
     private const long Few = 4096;
 
     public IEnumerable<Finding> Look(Facts facts) => facts.Machine?.OpenFiles is { } limit and < Enough
-        ? [new(limit < Few ? Danger.Serious : Danger.Warning, $"A process may have {limit} files open. A broker that needs more cannot write.", $"Raise the limit to {Enough}: LimitNOFILE in a systemd unit, 'ulimit -n' in a shell.")]
+        ? [
+            new(
+                limit < Few ? Danger.Serious : Danger.Warning,
+                $"A process may have {limit} files open. A broker that needs more cannot write.",
+                $"Raise the limit to {Enough}: LimitNOFILE in a systemd unit, 'ulimit -n' in a shell.")
+        ]
         : [];
 }
 
@@ -24,7 +29,8 @@ internal sealed class RefusedRecords : ICheck
         where !directory.HasFailed && directory.FreeBytes < directory.ReservedBytes
         select new Finding(
             Danger.Serious,
-            $"Broker {broker.Id} refuses records for the partitions in {directory.Path}: its disk has {directory.FreeBytes >> 20} MiB free, and {DiskReserve.Setting} keeps {directory.ReservedBytes >> 20} MiB.",
+            $"Broker {broker.Id} refuses records for the partitions in {directory.Path}: its disk has {directory.FreeBytes >> 20} MiB free, "
+                + $"and {DiskReserve.Setting} keeps {directory.ReservedBytes >> 20} MiB.",
             "Lower retention.ms or retention.bytes of large topics, move partitions to other brokers, or enlarge the volume.")
         { About = $"{broker.Id} {directory.Path}" };
 }
@@ -38,16 +44,25 @@ internal sealed class FullDisks : ICheck
 
     public IEnumerable<Finding> Look(Facts facts)
     {
-        var own = facts.Machine?.Data is { } data ? [(Place: $"of {data.Directory}", data.TotalBytes, data.FreeBytes, Growth: 0d)] : Array.Empty<(string Place, long TotalBytes, long FreeBytes, double Growth)>();
-        var told = facts.Brokers.SelectMany(broker => broker.Directories.Where(directory => directory is { HasFailed: false, TotalBytes: > 0, FreeBytes: not null })
-            .Select(directory => (Place: $"of {directory.Path} of broker {broker.Id}", TotalBytes: directory.TotalBytes!.Value, FreeBytes: directory.FreeBytes!.Value, Growth: directory.GrowthPerHour ?? 0)));
+        var own = facts.Machine?.Data is { } data
+            ? [(Place: $"of {data.Directory}", data.TotalBytes, data.FreeBytes, Growth: 0d)]
+            : Array.Empty<(string Place, long TotalBytes, long FreeBytes, double Growth)>();
+        var told = facts.Brokers.SelectMany(
+            broker => broker.Directories.Where(directory => directory is { HasFailed: false, TotalBytes: > 0, FreeBytes: not null })
+            .Select(directory =>
+                (Place: $"of {directory.Path} of broker {broker.Id}", TotalBytes: directory.TotalBytes!.Value, FreeBytes: directory.FreeBytes!.Value,
+                    Growth: directory.GrowthPerHour ?? 0)));
         foreach (var (place, total, free, growth) in own.Concat(told))
         {
             var share = (double)free / total;
             var left = growth > 0 ? TimeSpan.FromHours(Math.Min(free / growth, 1e6)) : TimeSpan.MaxValue;
             if (share < Some || left < Week)
             {
-                var lasts = left == TimeSpan.MaxValue ? "" : string.Create(CultureInfo.InvariantCulture, $", which lasts {(left < Day ? $"{left.TotalHours:0.#} hours" : $"{left.TotalDays:0} days")} at the rate of the last hour");
+                var lasts = left == TimeSpan.MaxValue
+                    ? ""
+                    : string.Create(
+                        CultureInfo.InvariantCulture,
+                        $", which lasts {(left < Day ? $"{left.TotalHours:0.#} hours" : $"{left.TotalDays:0} days")} at the rate of the last hour");
                 yield return new(
                     share < Little || left < Day ? Danger.Serious : Danger.Warning,
                     string.Create(CultureInfo.InvariantCulture, $"The volume {place} has {share:P0} free{lasts}."),
@@ -62,9 +77,17 @@ internal sealed class FileSystems : ICheck
 {
     public IEnumerable<Finding> Look(Facts facts) => facts.Machine?.Data is not { } data ? [] : data.FileSystem switch
     {
-        "tmpfs" or "ramfs" => [new(Danger.Serious, $"{data.Directory} lies in memory ({data.FileSystem}): a restart of the machine deletes it.", "Move it to a disk.")],
-        "overlay" or "overlayfs" => [new(Danger.Serious, $"{data.Directory} lies in the container's own layer: it is deleted with the container.", "Mount a volume there.")],
-        "nfs" or "nfs4" or "cifs" or "smb2" or "smb3" => [new(Danger.Warning, $"{data.Directory} lies on a network share ({data.FileSystem}), whose locks and delays brokers are not made for.", "Move it to a local disk with ext4 or XFS.")],
+        "tmpfs" or "ramfs" =>
+            [new(Danger.Serious, $"{data.Directory} lies in memory ({data.FileSystem}): a restart of the machine deletes it.", "Move it to a disk.")],
+        "overlay" or "overlayfs" =>
+            [new(Danger.Serious, $"{data.Directory} lies in the container's own layer: it is deleted with the container.", "Mount a volume there.")],
+        "nfs" or "nfs4" or "cifs" or "smb2" or "smb3" =>
+        [
+            new(
+                Danger.Warning,
+                $"{data.Directory} lies on a network share ({data.FileSystem}), whose locks and delays brokers are not made for.",
+                "Move it to a local disk with ext4 or XFS.")
+        ],
         _ => [],
     };
 }
@@ -73,14 +96,27 @@ internal sealed class FreeMemory : ICheck
 {
     private const double Little = 0.1;
 
-    public IEnumerable<Finding> Look(Facts facts) => facts.Machine is { MemoryBytes: > 0 and var all, AvailableBytes: { } free } && free < all * Little
-        ? [new(Danger.Warning, string.Create(CultureInfo.InvariantCulture, $"The machine has {(double)free / all:P0} of its memory available. Consumers then read from the disk."), "Move other programs away, or add memory.")]
+    public IEnumerable<Finding> Look(Facts facts) =>
+        facts.Machine is { MemoryBytes: > 0 and var all, AvailableBytes: { } free } && free < all * Little
+        ? [
+            new(
+                Danger.Warning,
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"The machine has {(double)free / all:P0} of its memory available. Consumers then read from the disk."),
+                "Move other programs away, or add memory.")
+        ]
         : [];
 }
 
 internal sealed class HugePages : ICheck
 {
     public IEnumerable<Finding> Look(Facts facts) => facts.Machine?.HugePages == "always"
-        ? [new(Danger.Notice, "Transparent huge pages are always on: processes pause while the system makes them, and take more memory.", "Write madvise to /sys/kernel/mm/transparent_hugepage/enabled.")]
+        ? [
+            new(
+                Danger.Notice,
+                "Transparent huge pages are always on: processes pause while the system makes them, and take more memory.",
+                "Write madvise to /sys/kernel/mm/transparent_hugepage/enabled.")
+        ]
         : [];
 }

@@ -5,7 +5,7 @@ namespace Milena.Operations.Diagnostics;
 /// <summary>Looks at the machine that this program runs on.</summary>
 public static class MachineReader
 {
-    /// <summary>What Linux tells in files, and elsewhere the volume of the data directory alone.</summary>
+    /// <summary>Reads the facts that Linux provides in files. On other systems, only the volume of the data directory is known.</summary>
     /// <param name="data">A node's data directory; null where it is not known.</param>
     /// <exception cref="DirectoryNotFoundException">There is no such directory.</exception>
     public static MachineFacts Read(string? data) => new(
@@ -25,18 +25,24 @@ public static class MachineReader
         }
 
         var volume = new DriveInfo(path);
-        // The name of the volume that the path lies on is the longest that it begins with.
+        // The path's volume is the longest mount point that is a prefix of the path.
         var mounted = DriveInfo.GetDrives().Where(drive => IsWithin(path, drive.Name)).MaxBy(drive => drive.Name.Length) ?? volume;
         return new VolumeFacts(path, mounted.DriveFormat, volume.TotalSize, volume.AvailableFreeSpace);
     }
 
-    private static bool IsWithin(string path, string mount) => path == mount || path.StartsWith(mount.EndsWith(Path.DirectorySeparatorChar) ? mount : mount + Path.DirectorySeparatorChar, StringComparison.Ordinal);
+    private static bool IsWithin(string path, string mount) =>
+        path == mount
+            || path.StartsWith(mount.EndsWith(Path.DirectorySeparatorChar) ? mount : mount + Path.DirectorySeparatorChar, StringComparison.Ordinal);
 
     /// <returns>Null where the system has no such file or line, or no number there, such as <c>unlimited</c>.</returns>
     private static long? Find(string file, string begin, int word) =>
-        File.Exists(file) && File.ReadLines(file).FirstOrDefault(line => line.StartsWith(begin, StringComparison.Ordinal))?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is { } words
+        File.Exists(file)
+            && File.ReadLines(file)
+                .FirstOrDefault(
+                    line => line.StartsWith(begin, StringComparison.Ordinal))?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is { } words
         && long.TryParse(words.ElementAtOrDefault(word), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     /// <summary>The choice in brackets of <c>always [madvise] never</c>.</summary>
-    private static string? HugePagesOf(string file) => File.Exists(file) && File.ReadAllText(file).Split('[', ']') is [_, var chosen, ..] ? chosen : null;
+    private static string? HugePagesOf(string file) =>
+        File.Exists(file) && File.ReadAllText(file).Split('[', ']') is [_, var chosen, ..] ? chosen : null;
 }

@@ -11,8 +11,10 @@ internal sealed class SingleCopies : ICheck
         var names = facts.Brokers.Count < Copies ? [] : facts.Topics.Where(topic => topic.Replicas == 1).Select(topic => topic.Topic.Name).ToList();
         return names.Count == 0 ? [] : [new(
             Danger.Warning,
-            $"These topics have one replica in a cluster of {facts.Brokers.Count} brokers, and lose their records with a disk: {Checks.Names(names)}.",
-            $"Give them more: milena partition reassign TOPIC --brokers {string.Join(',', facts.Brokers.Take(Copies).Select(broker => broker.Id))} --replicas {Copies}")];
+            $"These topics have one replica in a cluster of {facts.Brokers.Count} brokers, and lose their records with a disk: "
+                + $"{Checks.Names(names)}.",
+            "Give them more: milena partition reassign TOPIC --brokers "
+                + $"{string.Join(',', facts.Brokers.Take(Copies).Select(broker => broker.Id))} --replicas {Copies}")];
     }
 }
 
@@ -23,7 +25,8 @@ internal sealed class NoBrokerToSpare : ICheck
         var names = facts.Topics.Where(topic => topic.Replicas > 1 && topic.LeastInSync >= topic.Replicas).Select(topic => topic.Topic.Name).ToList();
         return names.Count == 0 ? [] : [new(
             Danger.Warning,
-            $"These topics refuse records as soon as one broker is away, because min.insync.replicas is as large as their number of replicas: {Checks.Names(names)}.",
+            "These topics refuse records as soon as one broker is away, because min.insync.replicas is as large as their number of replicas: "
+                + $"{Checks.Names(names)}.",
             "Set it one lower: milena config set topic TOPIC min.insync.replicas=NUMBER")];
     }
 }
@@ -32,19 +35,29 @@ internal sealed class UncleanElections : ICheck
 {
     public IEnumerable<Finding> Look(Facts facts)
     {
-        var names = facts.Topics.Where(topic => topic.Replicas > 1 && topic.Settings.GetValueOrDefault("unclean.leader.election.enable") == "true").Select(topic => topic.Topic.Name).ToList();
+        var names = facts.Topics.Where(topic => topic.Replicas > 1 && topic.Settings.GetValueOrDefault("unclean.leader.election.enable") == "true")
+            .Select(topic => topic.Topic.Name)
+            .ToList();
         return names.Count == 0 ? [] : [new(
             Danger.Warning,
             $"These topics take replicas as leaders that lack records, which are lost then: {Checks.Names(names)}.",
-            "Set unclean.leader.election.enable=false for them, or for all brokers: milena config set broker all unclean.leader.election.enable=false")];
+            "Set unclean.leader.election.enable=false for them, or for all brokers: "
+                + "milena config set broker all unclean.leader.election.enable=false")];
     }
 }
 
 internal sealed class AutomaticTopics : ICheck
 {
     public IEnumerable<Finding> Look(Facts facts) =>
-        facts.Brokers.Any(broker => broker.Settings.GetValueOrDefault("auto.create.topics.enable") == "true" && broker.Settings.GetValueOrDefault("authorizer.class.name") is { Length: > 0 })
-            ? [new(Danger.Notice, "The cluster has access rules, and creates a topic for every name that a client mistypes and may use.", "Set auto.create.topics.enable=false in the configuration of all brokers.")]
+        facts.Brokers.Any(broker =>
+            broker.Settings.GetValueOrDefault("auto.create.topics.enable") == "true"
+                && broker.Settings.GetValueOrDefault("authorizer.class.name") is { Length: > 0 })
+            ? [
+                new(
+                    Danger.Notice,
+                    "The cluster has access rules, and creates a topic for every name that a client mistypes and may use.",
+                    "Set auto.create.topics.enable=false in the configuration of all brokers.")
+            ]
             : [];
 }
 
@@ -53,10 +66,13 @@ internal sealed class OpenListeners : ICheck
 {
     public IEnumerable<Finding> Look(Facts facts) =>
         from broker in facts.Brokers
-        from listener in (broker.Settings.GetValueOrDefault("listeners") ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+        from listener in (broker.Settings.GetValueOrDefault("listeners") ?? "")
+            .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
         where IsOpen(listener, broker.Settings)
         select new Finding(
-            Danger.Serious, $"The listener {listener} of broker {broker.Id} is open to other machines and asks for no login.", "Have clients log in (deploy/security.md), or listen on 127.0.0.1 alone.");
+            Danger.Serious,
+            $"The listener {listener} of broker {broker.Id} is open to other machines and asks for no login.",
+            "Have clients log in (deploy/security.md), or listen on 127.0.0.1 alone.");
 
     private static bool IsOpen(string listener, IReadOnlyDictionary<string, string> settings)
     {
@@ -68,8 +84,12 @@ internal sealed class OpenListeners : ICheck
         var host = address[..colon].Trim('[', ']');
         var isLocal = host == "localhost" || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip));
         var protocol = (settings.GetValueOrDefault("listener.security.protocol.map") ?? "").Split(',', StringSplitOptions.TrimEntries)
-            .Select(pair => pair.Split(':')).FirstOrDefault(pair => pair.Length == 2 && pair[0].Equals(name, StringComparison.OrdinalIgnoreCase))?[1] ?? name;
-        var clients = settings.GetValueOrDefault($"listener.name.{name.ToLowerInvariant()}.ssl.client.auth") ?? settings.GetValueOrDefault("ssl.client.auth");
-        return !isLocal && (protocol.Equals("PLAINTEXT", StringComparison.OrdinalIgnoreCase) || (protocol.Equals("SSL", StringComparison.OrdinalIgnoreCase) && clients != "required"));
+            .Select(pair => pair.Split(':')).FirstOrDefault(pair => pair.Length == 2 && pair[0].Equals(name, StringComparison.OrdinalIgnoreCase))?[1]
+                ?? name;
+        var clients = settings.GetValueOrDefault($"listener.name.{name.ToLowerInvariant()}.ssl.client.auth")
+            ?? settings.GetValueOrDefault("ssl.client.auth");
+        return !isLocal
+            && (protocol.Equals("PLAINTEXT", StringComparison.OrdinalIgnoreCase)
+                || (protocol.Equals("SSL", StringComparison.OrdinalIgnoreCase) && clients != "required"));
     }
 }

@@ -15,7 +15,7 @@ internal sealed class FailedQueries : ICheck
 {
     public IEnumerable<Finding> Look(Facts facts) => facts.Queries.Where(query => query.HasFailed).Select(query => new Finding(
         Danger.Serious,
-        // Not why: the reason may tell of data whose topics the reader has no rights for.
+        // Omit the reason: it may reveal data from topics that the reader is not allowed to read.
         $"The query {query.Id} has failed.",
         "It tries again by itself. EXPLAIN in 'milena sql' shows more.")
     { About = query.Id });
@@ -25,18 +25,23 @@ internal sealed class ExpiringCertificates : ICheck
 {
     private static readonly TimeSpan Soon = TimeSpan.FromDays(14), Day = TimeSpan.FromDays(1);
 
-    public IEnumerable<Finding> Look(Facts facts) => facts.Certificates.Where(certificate => certificate.Left < Soon).Select(certificate => new Finding(
-        certificate.Left < Day ? Danger.Serious : Danger.Warning,
-        string.Create(CultureInfo.InvariantCulture, $"The certificate of the listener {certificate.Listener} of broker {certificate.Broker} {(certificate.Left < TimeSpan.Zero ? "has expired." : $"expires in {certificate.Left.TotalDays:0.#} days.")}"),
-        "Replace the file that ssl.keystore.location names: the node takes it without a restart. That of the listener cluster needs one.")
-    { About = $"{certificate.Broker} {certificate.Listener}" });
+    public IEnumerable<Finding> Look(Facts facts) =>
+        facts.Certificates.Where(certificate => certificate.Left < Soon).Select(certificate => new Finding(
+            certificate.Left < Day ? Danger.Serious : Danger.Warning,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"The certificate of the listener {certificate.Listener} of broker {certificate.Broker} "
+                    + $"{(certificate.Left < TimeSpan.Zero ? "has expired." : $"expires in {certificate.Left.TotalDays:0.#} days.")}"),
+            "Replace the file that ssl.keystore.location names: the node takes it without a restart. That of the listener cluster needs one.")
+        { About = $"{certificate.Broker} {certificate.Listener}" });
 }
 
 internal sealed class LateGroups : ICheck
 {
-    public IEnumerable<Finding> Look(Facts facts) => facts.Groups.Where(group => group.Lag.Records > facts.MostLag).OrderByDescending(group => group.Lag.Records).Select(group => new Finding(
-        Danger.Warning,
-        $"The group {group.Lag.Group} has {group.Lag.Records} unread records, and may have {facts.MostLag}.",
-        "See whether its consumers run and keep up: milena group describe GROUP")
-    { About = group.Lag.Group });
+    public IEnumerable<Finding> Look(Facts facts) =>
+        facts.Groups.Where(group => group.Lag.Records > facts.MostLag).OrderByDescending(group => group.Lag.Records).Select(group => new Finding(
+            Danger.Warning,
+            $"The group {group.Lag.Group} has {group.Lag.Records} unread records, and may have {facts.MostLag}.",
+            "See whether its consumers run and keep up: milena group describe GROUP")
+        { About = group.Lag.Group });
 }

@@ -1,14 +1,16 @@
 namespace Milena.Operations.Flow;
 
-/// <param name="X">Of the left edge.</param>
-/// <param name="Y">Of the upper edge.</param>
+/// <param name="X">The position of the left edge.</param>
+/// <param name="Y">The position of the upper edge.</param>
 public sealed record PlacedBox(FlowBox Box, double X, double Y);
 
-/// <param name="Points">Where the line passes, from the right edge of a box to the left edge of another one: pairs, between which it bends.</param>
+/// <param name="Points">
+/// The path from the right edge of one box to the left edge of another, as pairs of points. The line bends between the two points of a pair.
+/// </param>
 public sealed record PlacedLine(FlowLine Line, IReadOnlyList<(double X, double Y)> Points);
 
-/// <summary>A flow with a place for everything: records go from left to right, in columns.</summary>
-/// <remarks>The steps are those of Sugiyama's method: columns by the longest way, an order with few crossings, then places near the neighbours.</remarks>
+/// <summary>The positions of a flow's boxes and lines. Records go from left to right, in columns.</summary>
+/// <remarks>Uses Sugiyama's method: assign columns by longest path, order them for few crossings, then place nodes near their neighbours.</remarks>
 public sealed record FlowLayout(IReadOnlyList<PlacedBox> Boxes, IReadOnlyList<PlacedLine> Lines, double Width, double Height)
 {
     public const double BoxWidth = 188;
@@ -45,7 +47,7 @@ public sealed record FlowLayout(IReadOnlyList<PlacedBox> Boxes, IReadOnlyList<Pl
             points.Add((XOf(graph.ColumnOf(to)), middles[to]));
         }
 
-        // Against the stream, the line was looked at from its end.
+        // A line that closes a cycle was laid out backwards.
         if (way.IsReversed)
         {
             points.Reverse();

@@ -15,20 +15,29 @@ public enum FlowKind
 /// <param name="State">As the cluster names it, such as RUNNING; null for topics.</param>
 /// <param name="HasFailed">Whether records stop here.</param>
 /// <param name="Lag">Records that wait to be read; null where nothing is read.</param>
-/// <param name="IsBehind">Whether that is more than what comes in within some seconds.</param>
+/// <param name="IsBehind">Whether the lag is more than a few seconds of incoming records.</param>
 /// <param name="RecordsPerSecond">What is written into a topic; null where it is not known.</param>
-public sealed record FlowBox(FlowKind Kind, string Name, string? State = null, bool HasFailed = false, long? Lag = null, bool IsBehind = false, double? RecordsPerSecond = null)
+public sealed record FlowBox(
+    FlowKind Kind,
+    string Name,
+    string? State = null,
+    bool HasFailed = false,
+    long? Lag = null,
+    bool IsBehind = false,
+    double? RecordsPerSecond = null)
 {
-    /// <summary>For producers without a name of their own, which have that of their topics: how many there are, 0 where brokers do not know. Null for all others.</summary>
+    /// <summary>
+    /// The number of unnamed producers in this box, which is named after their topics; 0 if brokers do not know. Null for other boxes.
+    /// </summary>
     public int? Nameless { get; init; }
 
-    /// <summary>Tells it from all others: <c>topic:orders</c>.</summary>
+    /// <summary>The unique id, such as <c>topic:orders</c>.</summary>
     public string Id { get; } = IdOf(Kind, Name);
 
     public static string IdOf(FlowKind kind, string name) => $"{kind.ToString().ToLowerInvariant()}:{name}";
 }
 
-/// <summary>Records go from one box to another, which both are ids.</summary>
+/// <summary>Records flow from one box to another. Both are given by their ids.</summary>
 public sealed record FlowLine(string From, string To);
 
 /// <summary>How records flow through a cluster.</summary>
@@ -42,19 +51,29 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
         return Of(found);
     }
 
-    /// <summary>The boxes with a text in their names, and those next to them.</summary>
+    /// <summary>The boxes whose names contain a string, and their neighbours.</summary>
     public FlowMap Search(string text)
     {
         var found = Boxes.Where(box => box.Name.Contains(text, StringComparison.OrdinalIgnoreCase)).Select(box => box.Id).ToHashSet();
-        var beside = Lines.Where(line => found.Contains(line.From) || found.Contains(line.To)).SelectMany(line => new[] { line.From, line.To }).ToList();
+        var beside = Lines.Where(line => found.Contains(line.From) || found.Contains(line.To))
+            .SelectMany(line => new[] { line.From, line.To })
+            .ToList();
         found.UnionWith(beside);
         return Of(found);
     }
 
-    /// <summary>At most so many boxes: those that need attention first, then those with the greatest lags and rates.</summary>
+    /// <summary>Limits the number of boxes. Keeps failed and lagging boxes first, then those with the greatest lags and rates.</summary>
     public FlowMap Cut(int most) => Boxes.Count <= most
         ? this
-        : Of([.. Boxes.OrderByDescending(box => box.HasFailed).ThenByDescending(box => box.IsBehind).ThenByDescending(box => box.Lag ?? 0).ThenByDescending(box => box.RecordsPerSecond ?? 0).Take(most).Select(box => box.Id)]);
+        : Of(
+            [
+                .. Boxes.OrderByDescending(box => box.HasFailed)
+                    .ThenByDescending(box => box.IsBehind)
+                    .ThenByDescending(box => box.Lag ?? 0)
+                    .ThenByDescending(box => box.RecordsPerSecond ?? 0)
+                    .Take(most)
+                    .Select(box => box.Id)
+            ]);
 
     private FlowMap Of(HashSet<string> ids) =>
         new([.. Boxes.Where(box => ids.Contains(box.Id))], [.. Lines.Where(line => ids.Contains(line.From) && ids.Contains(line.To))]);

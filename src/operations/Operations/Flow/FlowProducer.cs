@@ -5,21 +5,24 @@ using Milena.Operations.Clusters;
 namespace Milena.Operations.Flow;
 
 /// <summary>An application that writes to topics now.</summary>
-/// <param name="TransactionalId">Null for producers without transactions: brokers know no name of those.</param>
-/// <param name="Id">Null for producers that are not idempotent: of those, only their records are seen.</param>
+/// <param name="TransactionalId">Null for producers without transactions, for which brokers know no name.</param>
+/// <param name="Id">Null for producers that are not idempotent, which are visible only through their records.</param>
 public sealed record FlowProducer(string? TransactionalId, long? Id, IReadOnlyList<string> Topics)
 {
-    /// <summary>The busiest topics are asked about. Others would hardly find their place in a picture.</summary>
+    /// <summary>Only the busiest topics are queried. More would hardly fit in the diagram.</summary>
     private const int MostPartitions = 1000;
 
-    /// <summary>Brokers remember producers for a day. Those that write have written not much earlier than the newest.</summary>
+    /// <summary>Brokers remember producers for a day. A producer counts as active if it wrote within this time of the latest write.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMinutes(5);
 
-    /// <param name="topics">Those with records that come from elsewhere than connectors and queries.</param>
-    public static async Task<IReadOnlyList<FlowProducer>> ListAsync(AdminClient admin, IEnumerable<TopicState> topics, CancellationToken cancellation = default)
+    /// <param name="topics">The topics that no connector or query writes.</param>
+    public static async Task<IReadOnlyList<FlowProducer>> ListAsync(
+        AdminClient admin, IEnumerable<TopicState> topics, CancellationToken cancellation = default)
     {
         var partitions = topics.Where(topic => topic.RecordsPerSecond > 0).OrderByDescending(topic => topic.RecordsPerSecond)
-            .SelectMany(topic => Enumerable.Range(0, topic.Partitions).Select(partition => new TopicPartition(topic.Name, partition))).Take(MostPartitions).ToList();
+            .SelectMany(topic => Enumerable.Range(0, topic.Partitions).Select(partition => new TopicPartition(topic.Name, partition)))
+            .Take(MostPartitions)
+            .ToList();
         if (partitions.Count == 0)
         {
             return [];
@@ -27,7 +30,8 @@ public sealed record FlowProducer(string? TransactionalId, long? Id, IReadOnlyLi
 
         // Partitions that do not answer now have no producers to show.
         var described = (await admin.DescribeProducersAsync(partitions, cancellation).ConfigureAwait(false)).Values;
-        var writers = described.GroupBy(one => one.Key.Topic).ToDictionary(topic => topic.Key, topic => ActiveAmong([.. topic.SelectMany(one => one.Value)]));
+        var writers = described.GroupBy(one => one.Key.Topic)
+            .ToDictionary(topic => topic.Key, topic => ActiveAmong([.. topic.SelectMany(one => one.Value)]));
         var names = writers.Values.Any(ids => ids.Count > 0) ? await NamesAsync(admin, cancellation).ConfigureAwait(false) : [];
         return
         [
@@ -47,7 +51,9 @@ public sealed record FlowProducer(string? TransactionalId, long? Id, IReadOnlyLi
     {
         try
         {
-            return (await admin.ListTransactionsAsync(cancellation: cancellation).ConfigureAwait(false)).DistinctBy(one => one.ProducerId).ToDictionary(one => one.ProducerId, one => one.TransactionalId);
+            return (await admin.ListTransactionsAsync(cancellation: cancellation).ConfigureAwait(false))
+                .DistinctBy(one => one.ProducerId)
+                .ToDictionary(one => one.ProducerId, one => one.TransactionalId);
         }
         catch (ClientException)
         {

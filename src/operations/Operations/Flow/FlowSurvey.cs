@@ -9,24 +9,31 @@ namespace Milena.Operations.Flow;
 /// <summary>Everything that a flow is made of.</summary>
 /// <param name="Lags">Of the groups that have committed offsets.</param>
 public sealed record FlowSurvey(
-    IReadOnlyList<TopicState> Topics, IReadOnlyDictionary<string, GroupLag> Lags, IReadOnlyList<GroupListing> Groups, IReadOnlyList<FlowConnector> Connectors, SqlCatalog Sql)
+    IReadOnlyList<TopicState> Topics,
+    IReadOnlyDictionary<string, GroupLag> Lags,
+    IReadOnlyList<GroupListing> Groups,
+    IReadOnlyList<FlowConnector> Connectors,
+    SqlCatalog Sql)
 {
-    /// <summary>Of the topics that no connector or query writes: what those do there cannot be told from applications.</summary>
+    /// <summary>
+    /// The producers of topics that no connector or query writes. In other topics, applications cannot be distinguished from those.
+    /// </summary>
     public IReadOnlyList<FlowProducer> Producers { get; init; } = [];
 
     private const string GroupOfSink = "connect-";
 
-    /// <summary>Where workers for connectors keep what they know, unless they are told otherwise: no application writes there.</summary>
+    /// <summary>The default names of the Connect workers' internal topics. No application writes to them.</summary>
     private static readonly string[] TopicsOfWorkers = ["connect-configs", "connect-offsets", "connect-status"];
 
-    /// <summary>Readers commit every few seconds, and sinks once a minute, so that those that keep up seem to be so far behind.</summary>
+    /// <summary>Consumers commit every few seconds and sinks once a minute, so even readers that keep up show a lag of this many seconds.</summary>
     private const double SecondsOfCommits = 10;
     private const double SecondsOfSinks = 75;
 
     /// <param name="connect">The address of a Kafka Connect interface; null for no connectors.</param>
     /// <param name="sql">Null for no queries.</param>
     /// <exception cref="ClientException">The cluster does not answer.</exception>
-    public static async Task<FlowSurvey> TakeAsync(MilenaClient client, ClusterHistory history, HttpClient http, Uri? connect, SqlClient? sql, CancellationToken cancellation = default)
+    public static async Task<FlowSurvey> TakeAsync(
+        MilenaClient client, ClusterHistory history, HttpClient http, Uri? connect, SqlClient? sql, CancellationToken cancellation = default)
     {
         var topics = history.SurveyAsync(cancellation);
         var connectors = connect is null ? Task.FromResult<IReadOnlyList<FlowConnector>>([]) : FlowConnector.ListAsync(http, connect, cancellation);
@@ -34,9 +41,18 @@ public sealed record FlowSurvey(
         var groups = await client.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
         var lags = await client.LagOfGroupsAsync([.. groups.Select(group => group.Id)], cancellation: cancellation).ConfigureAwait(false);
         await Task.WhenAll(topics, connectors, catalog).ConfigureAwait(false);
-        var survey = new FlowSurvey((await topics.ConfigureAwait(false)).Topics, lags, groups, await connectors.ConfigureAwait(false), await catalog.ConfigureAwait(false));
-        var known = survey.Connectors.Where(connector => !connector.IsSink).SelectMany(connector => connector.Topics).Concat(survey.Sql.Queries.SelectMany(query => survey.TopicsOf(query.Writes))).Concat(TopicsOfWorkers).ToHashSet();
-        return survey with { Producers = await FlowProducer.ListAsync(client.Admin, survey.Topics.Where(topic => !topic.IsInternal && !known.Contains(topic.Name)), cancellation).ConfigureAwait(false) };
+        var survey = new FlowSurvey(
+            (await topics.ConfigureAwait(false)).Topics, lags, groups, await connectors.ConfigureAwait(false), await catalog.ConfigureAwait(false));
+        var known = survey.Connectors.Where(connector => !connector.IsSink)
+            .SelectMany(connector => connector.Topics)
+            .Concat(survey.Sql.Queries.SelectMany(query => survey.TopicsOf(query.Writes)))
+            .Concat(TopicsOfWorkers)
+            .ToHashSet();
+        return survey with
+        {
+            Producers = await FlowProducer.ListAsync(
+                client.Admin, survey.Topics.Where(topic => !topic.IsInternal && !known.Contains(topic.Name)), cancellation).ConfigureAwait(false)
+        };
     }
 
     /// <summary>The flow, without topics that nothing reads or writes as far as the cluster knows.</summary>
@@ -65,7 +81,7 @@ public sealed record FlowSurvey(
             Write(box, producer.Topics);
         }
 
-        // An application may have hundreds of producers: those that do the same are one box.
+        // An application may have hundreds of producers, so producers of the same topics share one box.
         foreach (var alike in Producers.Where(producer => producer.TransactionalId is null).GroupBy(producer => string.Join(", ", producer.Topics)))
         {
             var box = new FlowBox(FlowKind.Producer, alike.Key) { Nameless = alike.Count(producer => producer.Id is not null) };
@@ -82,7 +98,10 @@ public sealed record FlowSurvey(
 
         foreach (var group in Groups.Where(group => !ofOthers.Contains(group.Id) && Lags.GetValueOrDefault(group.Id) is { Partitions.Count: > 0 }))
         {
-            Read(new FlowBox(FlowKind.Group, group.Id, group.State), group.Id, Lags[group.Id].Partitions.Select(partition => partition.Partition.Topic).Distinct());
+            Read(
+                new FlowBox(FlowKind.Group, group.Id, group.State),
+                group.Id,
+                Lags[group.Id].Partitions.Select(partition => partition.Partition.Topic).Distinct());
         }
 
         return new FlowMap([.. boxes.Values], [.. lines]);
@@ -98,9 +117,11 @@ public sealed record FlowSurvey(
         {
             var lag = Lags.GetValueOrDefault(group ?? "")?.Records;
             var read = topics.ToList();
-            // False while a rate is not known yet.
+            // Null while a rate is unknown. The reader then does not count as behind.
             var perSecond = read.Select(topic => rates.GetValueOrDefault(topic)).Aggregate((double?)0, (sum, rate) => sum + rate);
-            boxes.Add(reader.Id, reader with { Lag = lag, IsBehind = lag > perSecond * (reader.Kind == FlowKind.Connector ? SecondsOfSinks : SecondsOfCommits) });
+            boxes.Add(
+                reader.Id,
+                reader with { Lag = lag, IsBehind = lag > perSecond * (reader.Kind == FlowKind.Connector ? SecondsOfSinks : SecondsOfCommits) });
             ofOthers.Add(group ?? "");
             lines.UnionWith(read.Select(topic => new FlowLine(IdOf(topic), reader.Id)));
         }

@@ -1,6 +1,6 @@
 namespace Milena.Operations.Flow;
 
-/// <summary>Boxes in columns, and between them, where a line crosses a column, nodes that keep a place free for it.</summary>
+/// <summary>Arranges boxes in columns. Where a line crosses a column, a dummy node keeps space free for it.</summary>
 internal sealed class LayeredGraph
 {
     private readonly List<int> _column;
@@ -36,7 +36,11 @@ internal sealed class LayeredGraph
         }
 
         Ways = ways;
-        _order = [.. Enumerable.Range(0, _column.Max() + 1).Select(column => Enumerable.Range(0, _column.Count).Where(node => _column[node] == column).ToList())];
+        _order =
+        [
+            .. Enumerable.Range(0, _column.Max() + 1)
+                .Select(column => Enumerable.Range(0, _column.Count).Where(node => _column[node] == column).ToList())
+        ];
     }
 
     /// <param name="Nodes">From left to right.</param>
@@ -59,7 +63,10 @@ internal sealed class LayeredGraph
             foreach (var column in isForward ? Enumerable.Range(1, Columns - 1) : Enumerable.Range(0, Columns - 1).Reverse())
             {
                 var places = PlacesIn(isForward ? column - 1 : column + 1);
-                var wishes = _order[column].Select((node, at) => (node, at)).ToDictionary(one => one.node, one => (isForward ? _left : _right)[one.node] is { Count: > 0 } beside ? beside.Average(other => places[other]) : one.at);
+                var wishes = _order[column].Select((node, at) => (node, at))
+                    .ToDictionary(
+                        one => one.node,
+                        one => (isForward ? _left : _right)[one.node] is { Count: > 0 } beside ? beside.Average(other => places[other]) : one.at);
                 _order[column] = [.. _order[column].OrderBy(node => wishes[node])];
             }
 
@@ -90,7 +97,14 @@ internal sealed class LayeredGraph
         {
             foreach (var column in sweep % 2 == 0 ? _order : _order.Reverse())
             {
-                Settle(column, [.. column.Select(node => _left[node].Concat(_right[node]).Select(other => middles[other]).DefaultIfEmpty(middles[node]).Average())], roomOf, middles);
+                Settle(
+                    column,
+                    [
+                        .. column.Select(
+                            node => _left[node].Concat(_right[node]).Select(other => middles[other]).DefaultIfEmpty(middles[node]).Average())
+                    ],
+                    roomOf,
+                    middles);
             }
         }
 
@@ -98,7 +112,9 @@ internal sealed class LayeredGraph
         return [.. middles.Select(middle => middle - top)];
     }
 
-    /// <summary>The places nearest to the wishes that keep the order and the room between nodes: neighbours that would overlap move together.</summary>
+    /// <summary>
+    /// Finds the positions nearest to the wanted ones that keep the order and spacing of the nodes. Neighbours that would overlap move together.
+    /// </summary>
     private static void Settle(List<int> column, List<double> wishes, Func<int, double> roomOf, double[] middles)
     {
         var (offsets, offset) = (new double[column.Count], 0.0);
@@ -138,13 +154,13 @@ internal sealed class LayeredGraph
         var crossings = 0L;
         for (var column = 0; column + 1 < Columns; column++)
         {
-            // Of two lines, those cross whose ends are in the other order than their beginnings.
+            // Two lines cross if their ends are in the opposite order to their starts.
             var places = PlacesIn(column + 1);
             var ends = _order[column].SelectMany(node => _right[node].Select(other => places[other]).Order()).ToList();
             var counts = new int[places.Count + 1];
             for (var at = 0; at < ends.Count; at++)
             {
-                // A tree of sums (Fenwick) tells how many earlier lines end further down.
+                // A Fenwick tree counts the earlier lines that end further down.
                 crossings += at;
                 for (var place = ends[at] + 1; place > 0; place -= place & -place)
                 {
@@ -161,7 +177,7 @@ internal sealed class LayeredGraph
         return crossings;
     }
 
-    /// <summary>Turns round those lines that would lead back to where their records come from.</summary>
+    /// <summary>Reverses the lines that close a cycle.</summary>
     private static List<(int From, int To)> WithoutCircles(int count, IReadOnlyList<(int From, int To)> lines)
     {
         var next = lines.Select((line, at) => (line, at)).ToLookup(one => one.line.From, one => one.at);
@@ -175,7 +191,7 @@ internal sealed class LayeredGraph
                 continue;
             }
 
-            // Not by recursion: a chain may be long.
+            // Use an explicit stack and not recursion, because a chain may be long.
             var way = new Stack<(int Node, IEnumerator<int> Lines)>();
             Enter(start);
             while (way.TryPeek(out var top))
@@ -207,7 +223,7 @@ internal sealed class LayeredGraph
         return [.. lines.Select((line, at) => turned.Contains(at) ? (line.To, line.From) : line)];
     }
 
-    /// <summary>Each node one column behind the last of those before it; those without any stand right before the first one behind them.</summary>
+    /// <summary>Puts each node one column after its last predecessor. A node without predecessors goes directly before its first successor.</summary>
     private static int[] ColumnsOf(int count, IReadOnlyList<(int From, int To)> lines)
     {
         var (columns, waiting) = (new int[count], new int[count]);

@@ -5,13 +5,13 @@ namespace Milena.Operations.Groups;
 
 /// <summary>A partition that a group reads, or has read.</summary>
 /// <param name="Lag">Null while the group has committed no offset for it.</param>
-/// <param name="Members">What reads it now: several where it moves from one to another, and in share groups.</param>
+/// <param name="Members">The members that read it now. There are several while it moves between members, and in share groups.</param>
 public sealed record GroupPartition(TopicPartition Partition, PartitionLag? Lag, IReadOnlyList<MemberDescription> Members);
 
 /// <summary>A group with all its partitions, by topic and number.</summary>
 public sealed record GroupDetails(GroupDescription Group, GroupLag Lag, IReadOnlyList<GroupPartition> Partitions);
 
-/// <summary>Tells all about one group.</summary>
+/// <summary>Describes one group in full.</summary>
 public static class GroupInspection
 {
     extension(MilenaClient client)
@@ -25,12 +25,15 @@ public static class GroupInspection
             await Task.WhenAll(described, lagging).ConfigureAwait(false);
             var (description, lag) = (described.Result, lagging.Result);
             var lags = lag.Partitions.ToDictionary(partition => partition.Partition);
-            var members = description.Members.SelectMany(member => member.Partitions.Select(partition => (partition, member))).ToLookup(one => one.partition, one => one.member);
+            var members = description.Members.SelectMany(member => member.Partitions.Select(partition => (partition, member)))
+                .ToLookup(one => one.partition, one => one.member);
             return new GroupDetails(
                 description,
                 lag,
                 [
-                    .. lags.Keys.Union(members.Select(one => one.Key)).OrderBy(partition => partition.Topic, StringComparer.Ordinal).ThenBy(partition => partition.Partition)
+                    .. lags.Keys.Union(members.Select(one => one.Key))
+                        .OrderBy(partition => partition.Topic, StringComparer.Ordinal)
+                        .ThenBy(partition => partition.Partition)
                         .Select(partition => new GroupPartition(partition, lags.GetValueOrDefault(partition), [.. members[partition]])),
                 ]);
         }

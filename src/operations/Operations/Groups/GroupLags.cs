@@ -3,10 +3,10 @@ using Milena.Model;
 
 namespace Milena.Operations.Groups;
 
-/// <summary>Tells how far groups are behind, in records and in time.</summary>
+/// <summary>Finds the lag of groups, in records and in time.</summary>
 /// <remarks>
-/// The lag in records of all groups costs a few requests to each broker, however many groups there are. The lag in time is found by reading the first record that a group has not
-/// read yet, in the partitions with the most of them, so that it is asked for where it is shown.
+/// The lag in records costs a few requests per broker, for any number of groups. The lag in time costs more, so request it only where it is shown: it
+/// reads the first unread record of the partitions with the greatest lag.
 /// </remarks>
 public static class GroupLags
 {
@@ -17,35 +17,48 @@ public static class GroupLags
         public async Task<GroupLag> LagOfGroupAsync(string group, bool withTimes = false, CancellationToken cancellation = default)
         {
             var offsets = await client.Admin.ListGroupOffsetsAsync(group, cancellation).ConfigureAwait(false);
-            // Only share groups have none that they committed, and have come somewhere all the same.
-            offsets = offsets.Count > 0 ? offsets : (await client.Admin.OffsetsOfGroupsAsync([group], cancellation).ConfigureAwait(false)).GetValueOrDefault(group, offsets);
+            // A group without committed offsets may be a share group, whose offsets need another request.
+            offsets = offsets.Count > 0
+                ? offsets
+                : (await client.Admin.OffsetsOfGroupsAsync([group], cancellation).ConfigureAwait(false)).GetValueOrDefault(group, offsets);
             return (await LagsAsync(client, [new(group, offsets)], withTimes, cancellation).ConfigureAwait(false))[0];
         }
 
         /// <summary>The lags of several groups, without those whose offsets cannot be read.</summary>
         /// <inheritdoc cref="LagOfGroupAsync(MilenaClient, string, bool, CancellationToken)"/>
-        public async Task<IReadOnlyDictionary<string, GroupLag>> LagOfGroupsAsync(IReadOnlyCollection<string> groups, bool withTimes = false, CancellationToken cancellation = default)
+        public async Task<IReadOnlyDictionary<string, GroupLag>> LagOfGroupsAsync(
+            IReadOnlyCollection<string> groups, bool withTimes = false, CancellationToken cancellation = default)
         {
             var offsets = await client.Admin.OffsetsOfGroupsAsync(groups, cancellation).ConfigureAwait(false);
             var lags = await LagsAsync(client, offsets, withTimes, cancellation).ConfigureAwait(false);
             return lags.ToDictionary(lag => lag.Group);
         }
 
-        /// <summary>The groups of the cluster with the most unread records, the greatest lag first, and with times. Groups that have read everything are left out.</summary>
+        /// <summary>
+        /// The groups of the cluster with the most unread records, the greatest lag first, and with times. Groups that have
+        /// read everything are left out.
+        /// </summary>
         public async Task<IReadOnlyList<GroupLag>> GreatestLagsAsync(int count, CancellationToken cancellation = default)
         {
             var groups = await client.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
             var lags = await client.LagOfGroupsAsync([.. groups.Select(group => group.Id)], cancellation: cancellation).ConfigureAwait(false);
-            var greatest = lags.Values.Where(lag => lag.Records > 0).OrderByDescending(lag => lag.Records).ThenBy(lag => lag.Group, StringComparer.Ordinal).Take(count);
+            var greatest = lags.Values.Where(lag => lag.Records > 0)
+                .OrderByDescending(lag => lag.Records)
+                .ThenBy(lag => lag.Group, StringComparer.Ordinal)
+                .Take(count);
             return await UnreadRecords.FindTimesAsync(client, [.. greatest], cancellation).ConfigureAwait(false);
         }
     }
 
     private static async Task<IReadOnlyList<GroupLag>> LagsAsync(
-        MilenaClient client, IEnumerable<KeyValuePair<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>> groups, bool withTimes, CancellationToken cancellation)
+        MilenaClient client,
+        IEnumerable<KeyValuePair<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>> groups,
+        bool withTimes,
+        CancellationToken cancellation)
     {
         var offsets = groups.ToList();
-        var ends = await PartitionOffsets.FindAsync(client, [.. offsets.SelectMany(group => group.Value.Keys).Distinct()], OffsetSpec.Latest, cancellation).ConfigureAwait(false);
+        var ends = await PartitionOffsets.FindAsync(
+            client, [.. offsets.SelectMany(group => group.Value.Keys).Distinct()], OffsetSpec.Latest, cancellation).ConfigureAwait(false);
         var lags = offsets.ConvertAll(group => new GroupLag(
             group.Key,
             [

@@ -3,16 +3,17 @@ using Milena.Model;
 
 namespace Milena.Operations.Groups;
 
-/// <summary>How far groups have come, whatever their type.</summary>
+/// <summary>Reads and deletes the offsets of groups of any type.</summary>
 public static class GroupOffsets
 {
     internal const string Share = "share";
 
     extension(AdminClient admin)
     {
-        /// <summary>The next record that each group reads; for share groups the first that is not done with.</summary>
-        /// <returns>Without the groups whose offsets this client may not see, or cannot be had.</returns>
-        public async Task<IReadOnlyDictionary<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>> OffsetsOfGroupsAsync(IEnumerable<string> groups, CancellationToken cancellation = default)
+        /// <summary>The offset of the next record that each group reads; for share groups, of the first record that is not yet processed.</summary>
+        /// <returns>Omits groups whose offsets this client may not see, or that are not available.</returns>
+        public async Task<IReadOnlyDictionary<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>> OffsetsOfGroupsAsync(
+            IEnumerable<string> groups, CancellationToken cancellation = default)
         {
             var committed = (await admin.ListGroupOffsetsAsync(groups, cancellation: cancellation).ConfigureAwait(false)).Values;
             var without = committed.Where(one => one.Value.Count == 0).Select(one => one.Key).ToList();
@@ -21,12 +22,12 @@ public static class GroupOffsets
                 return committed;
             }
 
-            // Share groups commit nothing, and only they are known to this question. Older clusters do not know it at all.
+            // Groups without committed offsets may be share groups. This request fails for all other groups, and on older clusters.
             var shared = (await admin.ListShareOffsetsAsync(without, cancellation).ConfigureAwait(false)).Values;
             return committed.ToDictionary(one => one.Key, one => shared.GetValueOrDefault(one.Key, one.Value));
         }
 
-        /// <summary>Has a group forget how far it has read a topic.</summary>
+        /// <summary>Deletes a group's offsets for a topic.</summary>
         /// <exception cref="ClientException">Its members read the topic, or the group does not exist.</exception>
         public async Task ForgetTopicAsync(GroupDescription group, string topic, CancellationToken cancellation = default)
         {
@@ -36,7 +37,8 @@ public static class GroupOffsets
                 return;
             }
 
-            var partitions = (await admin.ListGroupOffsetsAsync(group.Id, cancellation).ConfigureAwait(false)).Keys.Where(partition => partition.Topic == topic);
+            var partitions =
+                (await admin.ListGroupOffsetsAsync(group.Id, cancellation).ConfigureAwait(false)).Keys.Where(partition => partition.Topic == topic);
             (await admin.DeleteGroupOffsetsAsync(group.Id, partitions, cancellation).ConfigureAwait(false)).ThrowIfFailed();
         }
     }

@@ -15,7 +15,7 @@ public enum GroupOrder
 /// <summary>Which groups a page of a list shows.</summary>
 public sealed record GroupQuery
 {
-    /// <summary>A part of the id, in upper or lower case.</summary>
+    /// <summary>A substring of the group id; case is ignored.</summary>
     public string Text { get; init; } = "";
 
     /// <summary>As brokers name it, such as Stable or Empty; null for all.</summary>
@@ -32,11 +32,11 @@ public sealed record GroupQuery
 
     public int Take { get; init; } = 50;
 
-    /// <summary>Whether the lags are told in time too.</summary>
+    /// <summary>Whether to also find the lags in time.</summary>
     public bool WithTimes { get; init; }
 }
 
-/// <param name="Members">Null where the group's coordinator does not tell.</param>
+/// <param name="Members">Null if the group's coordinator does not report the members.</param>
 /// <param name="Lag">Null where the group's offsets cannot be read.</param>
 public sealed record GroupSummary(GroupListing Group, int? Members, GroupLag? Lag);
 
@@ -48,13 +48,15 @@ public static class GroupSearch
 {
     extension(MilenaClient client)
     {
-        /// <summary>Members and lags are asked for the groups of the page alone, unless the list is sorted by lag.</summary>
-        /// <exception cref="ClientException">A broker does not say which groups it looks after.</exception>
+        /// <summary>Requests members and lags only for the groups on the page. Sorting by lag needs the lags of all matching groups.</summary>
+        /// <exception cref="ClientException">A broker does not list its groups.</exception>
         public async Task<GroupPage> FindGroupsAsync(GroupQuery query, CancellationToken cancellation = default)
         {
             var all = await client.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
             var found = all
-                .Where(group => group.Id.Contains(query.Text, StringComparison.OrdinalIgnoreCase) && (query.State is null || group.State.Equals(query.State, StringComparison.OrdinalIgnoreCase))
+                .Where(group =>
+                    group.Id.Contains(query.Text, StringComparison.OrdinalIgnoreCase)
+                        && (query.State is null || group.State.Equals(query.State, StringComparison.OrdinalIgnoreCase))
                     && (query.Type is null || group.Type.Equals(query.Type, StringComparison.OrdinalIgnoreCase)))
                 .ToList();
             var lags = query.Order == GroupOrder.Lag
@@ -63,7 +65,8 @@ public static class GroupSearch
             IComparer<GroupListing> order = Comparer<GroupListing>.Create(query.Order switch
             {
                 GroupOrder.State => (one, other) => string.CompareOrdinal(one.State, other.State),
-                GroupOrder.Lag => (one, other) => (lags!.GetValueOrDefault(one.Id)?.Records ?? -1).CompareTo(lags!.GetValueOrDefault(other.Id)?.Records ?? -1),
+                GroupOrder.Lag =>
+                    (one, other) => (lags!.GetValueOrDefault(one.Id)?.Records ?? -1).CompareTo(lags!.GetValueOrDefault(other.Id)?.Records ?? -1),
                 _ => (one, other) => string.CompareOrdinal(one.Id, other.Id),
             });
             var sorted = query.IsDescending ? found.OrderDescending(order) : found.Order(order);
@@ -73,13 +76,18 @@ public static class GroupSearch
             var described = client.Admin.DescribeGroupsAsync(ids, cancellation: cancellation);
             var shown = lags is null
                 ? await client.LagOfGroupsAsync(ids, query.WithTimes, cancellation).ConfigureAwait(false)
-                : await WithTimesAsync(client, [.. ids.Where(lags.ContainsKey).Select(id => lags[id])], query.WithTimes, cancellation).ConfigureAwait(false);
+                : await WithTimesAsync(client, [.. ids.Where(lags.ContainsKey).Select(id => lags[id])], query.WithTimes, cancellation)
+                    .ConfigureAwait(false);
             var members = (await described.ConfigureAwait(false)).Values;
             return new GroupPage(
-                page.ConvertAll(group => new GroupSummary(group, members.TryGetValue(group.Id, out var one) ? one.Members.Count : null, shown.GetValueOrDefault(group.Id))), found.Count);
+                page.ConvertAll(group =>
+                    new GroupSummary(
+                        group, members.TryGetValue(group.Id, out var one) ? one.Members.Count : null, shown.GetValueOrDefault(group.Id))),
+                found.Count);
         }
     }
 
-    private static async Task<IReadOnlyDictionary<string, GroupLag>> WithTimesAsync(MilenaClient client, IReadOnlyCollection<GroupLag> lags, bool withTimes, CancellationToken cancellation) =>
+    private static async Task<IReadOnlyDictionary<string, GroupLag>> WithTimesAsync(
+        MilenaClient client, IReadOnlyCollection<GroupLag> lags, bool withTimes, CancellationToken cancellation) =>
         (withTimes ? await UnreadRecords.FindTimesAsync(client, lags, cancellation).ConfigureAwait(false) : lags).ToDictionary(lag => lag.Group);
 }

@@ -6,7 +6,7 @@ namespace Milena.Operations.Groups;
 /// <summary>Asks for offsets of many partitions without waiting for those that have no leader now.</summary>
 internal static class PartitionOffsets
 {
-    /// <returns>The offset for each partition that exists and has a leader. One that no record answers for is left out too.</returns>
+    /// <returns>The offset of each partition that exists and has a leader. Omits partitions in which no record matches the query.</returns>
     public static async Task<IReadOnlyDictionary<TopicPartition, long>> FindAsync(
         MilenaClient client, IReadOnlyCollection<TopicPartition> partitions, OffsetSpec spec, CancellationToken cancellation)
     {
@@ -15,12 +15,16 @@ internal static class PartitionOffsets
             return new Dictionary<TopicPartition, long>();
         }
 
-        // The client would ask again for a partition without a leader until its time-out, and hold up the answers for all others.
-        var topics = await client.Admin.DescribeTopicsAsync(partitions.Select(partition => partition.Topic).Distinct(), cancellation: cancellation).ConfigureAwait(false);
+        // Leave out partitions without a leader. The client would retry them until its timeout, and delay the answers for all others.
+        var topics = await client.Admin.DescribeTopicsAsync(partitions.Select(partition => partition.Topic).Distinct(), cancellation: cancellation)
+            .ConfigureAwait(false);
         var led = topics.Values.Values
-            .SelectMany(topic => topic.Partitions.Where(partition => partition.Leader is not null).Select(partition => new TopicPartition(topic.Name, partition.Partition)))
+            .SelectMany(topic =>
+                topic.Partitions.Where(partition => partition.Leader is not null)
+                    .Select(partition => new TopicPartition(topic.Name, partition.Partition)))
             .ToHashSet();
-        var found = await client.Admin.ListOffsetsAsync(partitions.Where(led.Contains).ToDictionary(partition => partition, _ => spec), cancellation: cancellation).ConfigureAwait(false);
+        var found = await client.Admin.ListOffsetsAsync(
+            partitions.Where(led.Contains).ToDictionary(partition => partition, _ => spec), cancellation: cancellation).ConfigureAwait(false);
         return found.Values.Where(one => one.Value.Offset is not null).ToDictionary(one => one.Key, one => one.Value.Offset!.Value);
     }
 }

@@ -2,7 +2,7 @@ using Milena.Client;
 
 namespace Milena.Operations.Groups;
 
-/// <summary>Where a group is to go on reading.</summary>
+/// <summary>The position at which a group continues after a reset.</summary>
 public readonly record struct ResetTarget
 {
     private enum Kind
@@ -27,7 +27,7 @@ public readonly record struct ResetTarget
     /// <summary>At the next record that is written.</summary>
     public static ResetTarget Latest { get; } = new(Kind.Latest);
 
-    /// <summary>Where it is; at the next record that is written, where it has not read yet.</summary>
+    /// <summary>At the committed offset, or at the next record written if there is none.</summary>
     public static ResetTarget Current { get; } = new(Kind.Current);
 
     /// <summary>At an offset, the same in all partitions.</summary>
@@ -37,18 +37,18 @@ public readonly record struct ResetTarget
         return new(Kind.Offset, offset);
     }
 
-    /// <summary>At the first record that is as late as this, or later; at the next one that is written, where there is none.</summary>
+    /// <summary>At the first record with this timestamp or a later one, or at the next record written if there is none.</summary>
     public static ResetTarget At(DateTimeOffset time) => new(Kind.Time, time: time);
 
-    /// <summary>So many records further on, or back where the number is negative.</summary>
+    /// <summary>Forward by this number of records, or back if it is negative.</summary>
     public static ResetTarget By(long records) => new(Kind.Shift, records);
 
-    /// <summary>What the leaders of the partitions have to be asked for, beside the ends of their logs.</summary>
+    /// <summary>The offset query that this target needs in addition to the start and end offsets; null if none.</summary>
     internal OffsetSpec? Question => _kind == Kind.Time ? OffsetSpec.At(_time) : null;
 
-    /// <param name="committed">Where the group is; null where it has not read yet.</param>
+    /// <param name="committed">The committed offset; null if there is none.</param>
     /// <param name="answer">What <see cref="Question"/> found.</param>
-    /// <returns>Null where there is nothing to count from.</returns>
+    /// <returns>Null for a shift without a committed offset.</returns>
     internal long? From(long? committed, long start, long end, long? answer)
     {
         long? wanted = _kind switch
@@ -58,8 +58,11 @@ public readonly record struct ResetTarget
             Kind.Current => committed ?? end,
             Kind.Offset => _number,
             Kind.Time => answer ?? end,
-            // Written so that a huge shift cannot pass the largest number.
-            _ => committed is not { } from ? null : _number > 0 ? (from > end - _number ? end : from + _number) : (from < start - _number ? start : from + _number),
+            // Compare before adding, so that a huge shift cannot overflow.
+            _ =>
+                committed is not { } from ? null
+                    : _number > 0 ? (from > end - _number ? end : from + _number)
+                    : (from < start - _number ? start : from + _number),
         };
         return wanted is { } offset ? Math.Clamp(offset, start, end) : null;
     }

@@ -5,12 +5,12 @@ using Milena.Model;
 
 namespace Milena.Operations.Groups;
 
-/// <summary>Finds when the first records that groups have not read yet were written, by reading them.</summary>
+/// <summary>Finds the timestamps of the groups' first unread records by reading these records.</summary>
 internal static class UnreadRecords
 {
     private const int MostReaders = 4;
 
-    /// <summary>Of a group with thousands of partitions, those with the most unread records tell its lag: the others are not read for it.</summary>
+    /// <summary>A group may have thousands of partitions. Only this many are read, those with the greatest lag.</summary>
     private const int MostPartitions = 256;
 
     /// <summary>As <see cref="MostPartitions"/>, for each of several groups.</summary>
@@ -19,18 +19,23 @@ internal static class UnreadRecords
     /// <summary>A page does not wait longer for a leader that does not answer.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    /// <summary>What lies between the place and the end may be nothing but markers of transactions, which no reader is given.</summary>
+    /// <summary>How often to check whether the reader has reached the end: only transaction markers may be left, which it never receives.</summary>
     private static readonly TimeSpan LookForEnd = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A batch of usual size from each partition. Larger ones come whole, one in an answer.</summary>
-    private static readonly ConsumerOptions Small = new() { MaxPartitionBytes = 32 << 10, MaxBytes = 1 << 20, MaxWaitingBytes = 4 << 20, MaxWait = TimeSpan.FromMilliseconds(100) };
+    /// <summary>Fetches about one batch of usual size per partition. Larger batches still arrive whole, one per response.</summary>
+    private static readonly ConsumerOptions Small =
+        new() { MaxPartitionBytes = 32 << 10, MaxBytes = 1 << 20, MaxWaitingBytes = 4 << 20, MaxWait = TimeSpan.FromMilliseconds(100) };
 
-    public static async Task<IReadOnlyList<GroupLag>> FindTimesAsync(MilenaClient client, IReadOnlyCollection<GroupLag> lags, CancellationToken cancellation)
+    public static async Task<IReadOnlyList<GroupLag>> FindTimesAsync(
+        MilenaClient client, IReadOnlyCollection<GroupLag> lags, CancellationToken cancellation)
     {
         var places = lags
-            .SelectMany(lag => lag.Partitions.Where(partition => partition.Records > 0).OrderByDescending(partition => partition.Records).Take(lags.Count > 1 ? MostPartitionsOfEach : MostPartitions))
+            .SelectMany(lag =>
+                lag.Partitions.Where(partition => partition.Records > 0)
+                    .OrderByDescending(partition => partition.Records)
+                    .Take(lags.Count > 1 ? MostPartitionsOfEach : MostPartitions))
             .Select(partition => new Place(partition.Partition, partition.Committed, partition.End!.Value));
-        // A reader has one place in each partition, and several groups may have several there.
+        // A consumer has one position per partition, so different offsets in the same partition need separate consumers.
         var readers = places.DistinctBy(place => (place.Partition, place.Offset)).GroupBy(place => place.Partition)
             .SelectMany(some => some.Select((place, reader) => (place, reader)))
             .GroupBy(one => one.reader, one => one.place);
@@ -38,16 +43,26 @@ internal static class UnreadRecords
         await Parallel.ForEachAsync(
             readers,
             new ParallelOptions { MaxDegreeOfParallelism = MostReaders, CancellationToken = cancellation },
-            async (some, stopping) => await ReadAsync(client, some.ToDictionary(place => place.Partition), times, stopping).ConfigureAwait(false)).ConfigureAwait(false);
+            async (some, stopping) =>
+                await ReadAsync(client, some.ToDictionary(place => place.Partition), times, stopping).ConfigureAwait(false)).ConfigureAwait(false);
         return
         [
             .. lags.Select(lag => new GroupLag(
                 lag.Group,
-                [.. lag.Partitions.Select(partition => times.TryGetValue((partition.Partition, partition.Committed), out var time) ? partition with { UnreadSince = time } : partition)])),
+                [
+                    .. lag.Partitions.Select(partition =>
+                        times.TryGetValue((partition.Partition, partition.Committed), out var time)
+                            ? partition with { UnreadSince = time }
+                            : partition)
+                ])),
         ];
     }
 
-    private static async Task ReadAsync(MilenaClient client, Dictionary<TopicPartition, Place> open, ConcurrentDictionary<(TopicPartition, long), DateTimeOffset> times, CancellationToken cancellation)
+    private static async Task ReadAsync(
+        MilenaClient client,
+        Dictionary<TopicPartition, Place> open,
+        ConcurrentDictionary<(TopicPartition, long), DateTimeOffset> times,
+        CancellationToken cancellation)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         patience.CancelAfter(Patience);
@@ -61,7 +76,7 @@ internal static class UnreadRecords
                 if (open.Remove(partition, out var place))
                 {
                     consumer.Unassign(partition);
-                    // Records without a time have one before 1970.
+                    // Records without a timestamp show a time before 1970.
                     if (time > DateTimeOffset.UnixEpoch)
                     {
                         times[(partition, place.Offset)] = time.Value;
@@ -75,11 +90,12 @@ internal static class UnreadRecords
         }
         catch (ClientException)
         {
-            // A topic was deleted meanwhile, or may not be read: the lag in records is known all the same.
+            // A topic was deleted, or may not be read. The lag in records is still known.
         }
     }
 
-    private static async Task<(TopicPartition Partition, DateTimeOffset? Time)> NextAsync(Consumer<bool, bool> consumer, Dictionary<TopicPartition, Place> open, CancellationTokenSource patience)
+    private static async Task<(TopicPartition Partition, DateTimeOffset? Time)> NextAsync(
+        Consumer<bool, bool> consumer, Dictionary<TopicPartition, Place> open, CancellationTokenSource patience)
     {
         try
         {
@@ -103,7 +119,7 @@ internal static class UnreadRecords
 
     private readonly record struct Place(TopicPartition Partition, long Offset, long End);
 
-    /// <summary>Leaves keys and values alone, which may be large.</summary>
+    /// <summary>Skips deserializing keys and values, which may be large.</summary>
     private sealed class Nothing : ISerde<bool>
     {
         public static readonly Nothing Instance = new();

@@ -2,11 +2,11 @@ using Milena.Model;
 
 namespace Milena.Operations.Partitions;
 
-/// <summary>Shares partitions out among brokers: evenly, with few copies that move, and with replicas in different racks where there are enough.</summary>
+/// <summary>Distributes partitions among brokers: evenly, moving few replicas, and across racks if there are enough.</summary>
 public static class ReassignmentPlan
 {
-    /// <param name="partitions">The present replicas of each, the preferred leader first.</param>
-    /// <param name="brokers">Those that may hold them, with their racks.</param>
+    /// <param name="partitions">The current replicas of each partition, the preferred leader first.</param>
+    /// <param name="brokers">The brokers that may hold them, with their racks.</param>
     /// <param name="replicas">How many brokers are to hold each partition; null for as many as now.</param>
     /// <returns>The new replicas of those partitions that change.</returns>
     /// <exception cref="ArgumentException">There are fewer brokers than replicas.</exception>
@@ -36,12 +36,16 @@ public static class ReassignmentPlan
             while (chosen.Count < Wanted(now))
             {
                 var racks = chosen.Select(broker => brokers[broker]).ToHashSet();
-                var next = brokers.Keys.Except(chosen).OrderBy(broker => brokers[broker] is { } rack && racks.Contains(rack)).ThenBy(broker => holds[broker]).ThenBy(broker => broker).First();
+                var next = brokers.Keys.Except(chosen)
+                    .OrderBy(broker => brokers[broker] is { } rack && racks.Contains(rack))
+                    .ThenBy(broker => holds[broker])
+                    .ThenBy(broker => broker)
+                    .First();
                 holds[next]++;
                 chosen.Add(next);
             }
 
-            // The first replica leads. A leader that can stay does, unless another broker leads much less.
+            // The first replica is the preferred leader. Keep the current one if possible, unless another broker leads far fewer partitions.
             var leader = chosen.MinBy(broker => (leads[broker] - (broker == now[0] ? 1 : 0), chosen.IndexOf(broker)));
             leads[leader]++;
             int[] ordered = [leader, .. chosen.Where(broker => broker != leader)];
@@ -54,6 +58,7 @@ public static class ReassignmentPlan
         return plan;
     }
 
-    private static IEnumerable<KeyValuePair<TopicPartition, IReadOnlyList<int>>> InOrder(IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> partitions) =>
+    private static IEnumerable<KeyValuePair<TopicPartition, IReadOnlyList<int>>> InOrder(
+        IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> partitions) =>
         partitions.OrderBy(one => one.Key.Topic, StringComparer.Ordinal).ThenBy(one => one.Key.Partition);
 }

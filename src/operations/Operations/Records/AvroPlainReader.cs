@@ -5,8 +5,8 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Records;
 
-/// <summary>Reads Avro data as people read it: a union's value stands alone, and logical types are dates, times and decimal numbers.</summary>
-/// <remarks>For reading only: what Avro's own JSON encoding tells apart by names of branches looks the same here.</remarks>
+/// <summary>Reads Avro data as plain JSON: a union's value has no wrapper, and logical types become dates, times and decimal numbers.</summary>
+/// <remarks>For display only: values that Avro's JSON encoding distinguishes by branch name look the same here.</remarks>
 internal sealed class AvroPlainReader(AvroType type) : IJsonReader
 {
     public void Read(ReadOnlySpan<byte> data, Utf8JsonWriter json)
@@ -155,9 +155,12 @@ internal sealed class AvroPlainReader(AvroType type) : IJsonReader
 
     private static void WriteBytes(AvroType type, Utf8JsonWriter json, ReadOnlySpan<byte> bytes, string? logical)
     {
-        // Longer ones cost more to write than their bytes suggest, and have no use.
+        // Longer decimals are disproportionately slow to format, and have no practical use.
         const int maxDecimal = 60;
-        if (logical == "decimal" && bytes.Length is > 0 and <= maxDecimal && int.TryParse(type.Properties.GetValueOrDefault("scale")?.Text ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out var scale) && scale <= 150)
+        if (logical == "decimal"
+            && bytes.Length is > 0 and <= maxDecimal
+            && int.TryParse(type.Properties.GetValueOrDefault("scale")?.Text ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out var scale)
+            && scale <= 150)
         {
             var unscaled = new BigInteger(bytes, isUnsigned: false, isBigEndian: true);
             var digits = BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture).PadLeft(scale + 1, '0');

@@ -8,8 +8,8 @@ internal static class CborReader
 {
     private const byte Break = 0xff;
 
-    /// <param name="anyValue">Whether a single number or text counts, too.</param>
-    /// <returns>Null where the bytes are no CBOR, or texts and bytes in it come in pieces, which is rare.</returns>
+    /// <param name="anyValue">Whether a single number or string is accepted too.</param>
+    /// <returns>Null if the bytes are not CBOR, or have strings of indefinite length, which are rare.</returns>
     public static string? ToJson(ReadOnlySpan<byte> data, bool anyValue) =>
         data.Length > 0 && (anyValue || data[0] >> 5 is 4 or 5) ? PackedReader.ToJson(data, Read) : null;
 
@@ -40,7 +40,7 @@ internal static class CborReader
                 json.WriteStartObject();
                 return ReadItems(ref from, json, isEndless ? null : number, isMap: true, depth) && End(json.WriteEndObject);
             case 6 when !isEndless:
-                // A tag says what the value means; the value says enough for people.
+                // Ignore the tag: the value alone is enough for display.
                 return Read(ref from, json, depth + 1);
             case 7:
                 return ReadSimple(minor, number, json);

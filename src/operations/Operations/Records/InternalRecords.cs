@@ -7,13 +7,14 @@ using Milena.Protocol;
 
 namespace Milena.Operations.Records;
 
-/// <summary>Says what the records mean that a cluster and its services keep for themselves.</summary>
+/// <summary>Explains the records in the internal topics of a cluster and its services.</summary>
 internal static class InternalRecords
 {
     private const string Offsets = "__consumer_offsets";
     private const string Transactions = "__transaction_state";
 
-    private static readonly string[] TransactionStates = ["empty", "open", "about to commit", "about to abort", "committed", "aborted", "dead", "fenced"];
+    private static readonly string[] TransactionStates =
+        ["empty", "open", "about to commit", "about to abort", "committed", "aborted", "dead", "fenced"];
 
     private delegate void Writing(Utf8JsonWriter json);
 
@@ -33,12 +34,15 @@ internal static class InternalRecords
         var (version, data) = value is { Length: >= 2 } ? (BinaryPrimitives.ReadInt16BigEndian(value), value.AsMemory(2)) : ((short)-1, default);
         if (topic == Transactions)
         {
-            return type == TransactionLogKey.ApiKey && TransactionLogKey.TryRead(body, 0, out var id) ? OfTransaction(id.TransactionalId, version, data) : null;
+            return type == TransactionLogKey.ApiKey && TransactionLogKey.TryRead(body, 0, out var id)
+                ? OfTransaction(id.TransactionalId, version, data)
+                : null;
         }
 
         return type switch
         {
-            LegacyOffsetCommitKey.ApiKey or OffsetCommitKey.ApiKey when OffsetCommitKey.TryRead(body, 0, out var offset) => OfOffset(offset, version, data),
+            LegacyOffsetCommitKey.ApiKey or OffsetCommitKey.ApiKey when OffsetCommitKey.TryRead(body, 0, out var offset) =>
+                OfOffset(offset, version, data),
             GroupMetadataKey.ApiKey when GroupMetadataKey.TryRead(body, 0, out var group) => OfGroup(group.Group, version, data),
             _ => null,
         };
@@ -54,13 +58,15 @@ internal static class InternalRecords
             using var valueJson = value is null ? null : JsonDocument.Parse(value);
             return topic == "_schemas" && keyJson.RootElement.ValueKind == JsonValueKind.Object
                 ? OfRegistry(keyJson.RootElement, valueJson?.RootElement)
-                : topic.EndsWith("connect-offsets", StringComparison.Ordinal) && keyJson.RootElement is { ValueKind: JsonValueKind.Array } parts && parts.GetArrayLength() == 2
+                : topic.EndsWith("connect-offsets", StringComparison.Ordinal)
+                    && keyJson.RootElement is { ValueKind: JsonValueKind.Array } parts
+                    && parts.GetArrayLength() == 2
                     ? $"{parts[0]} has {(value is null ? "forgotten its place in" : $"read up to {value} of")} {parts[1].GetRawText()}"
                     : null;
         }
         catch (JsonException)
         {
-            // Anybody may write to these topics.
+            // Any client may write to these topics, so a record need not be JSON.
             return null;
         }
     }
@@ -93,7 +99,9 @@ internal static class InternalRecords
         try
         {
             using var json = JsonDocument.Parse(value);
-            return json.RootElement.ValueKind == JsonValueKind.Object && json.RootElement.TryGetProperty("state", out var state) ? state.ToString() : null;
+            return json.RootElement.ValueKind == JsonValueKind.Object && json.RootElement.TryGetProperty("state", out var state)
+                ? state.ToString()
+                : null;
         }
         catch (JsonException)
         {
@@ -107,7 +115,8 @@ internal static class InternalRecords
         return (key.TryGetProperty("keytype", out var type) ? type.ToString() : "") switch
         {
             "SCHEMA" when key.TryGetProperty("version", out var version) => value is { ValueKind: JsonValueKind.Object } schema
-                ? $"{subject} version {version}{(schema.TryGetProperty("id", out var id) ? $" is schema {id}" : "")}{(schema.TryGetProperty("deleted", out var gone) && gone.ValueKind == JsonValueKind.True ? ", deleted" : "")}"
+                ? $"{subject} version {version}{(schema.TryGetProperty("id", out var id) ? $" is schema {id}" : "")}"
+                    + $"{(schema.TryGetProperty("deleted", out var gone) && gone.ValueKind == JsonValueKind.True ? ", deleted" : "")}"
                 : $"{subject} version {version} is deleted for good",
             "CONFIG" => value is { ValueKind: JsonValueKind.Object } config && config.TryGetProperty("compatibilityLevel", out var level)
                 ? $"{subject ?? "all subjects"}: compatibility {level}"
@@ -143,7 +152,8 @@ internal static class InternalRecords
     {
         var keyJson = Json(json => json.WriteString("group", group));
         return version >= 0 && GroupMetadataValue.TryRead(data, version, out var value)
-            ? ($"group {group}, generation {value.Generation}: {value.Members.Count} {(value.Members.Count == 1 ? "member" : "members")}", keyJson, Json(json =>
+            ? ($"group {group}, generation {value.Generation}: {value.Members.Count} {(value.Members.Count == 1 ? "member" : "members")}", keyJson,
+                Json(json =>
             {
                 json.WriteString("protocolType", value.ProtocolType);
                 json.WriteNumber("generation", value.Generation);
@@ -173,7 +183,9 @@ internal static class InternalRecords
             return ($"transactional id {id} is forgotten", keyJson, null);
         }
 
-        var state = value.TransactionStatus >= 0 && value.TransactionStatus < TransactionStates.Length ? TransactionStates[value.TransactionStatus] : $"in state {value.TransactionStatus}";
+        var state = value.TransactionStatus >= 0 && value.TransactionStatus < TransactionStates.Length
+            ? TransactionStates[value.TransactionStatus]
+            : $"in state {value.TransactionStatus}";
         return ($"transaction of {id} is {state}", keyJson, Json(json =>
         {
             json.WriteString("state", state);
@@ -195,7 +207,8 @@ internal static class InternalRecords
     }
 
     private static string Moment(long timestamp) =>
-        DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(timestamp, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())).ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
+        DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(timestamp, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
+            .ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
 
     private static string Json(Writing write)
     {

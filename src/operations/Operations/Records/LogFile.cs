@@ -14,14 +14,16 @@ public sealed record LogBatch(long Position, RecordBatchHeader Header, string? P
     internal ReadOnlyMemory<byte> Bytes { get; init; }
 }
 
-/// <summary>Reads the files in which brokers keep the records of a partition, also of brokers that do not run. One batch is in memory at a time.</summary>
+/// <summary>
+/// Reads the files in which brokers keep the records of a partition, also of brokers that do not run. One batch is in memory at a time.
+/// </summary>
 public static class LogFile
 {
     /// <summary>The batches of a file, up to the first byte that cannot be part of one.</summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static async IAsyncEnumerable<LogBatch> ReadAsync(string path, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        // A running broker writes to its newest file.
+        // Share write access, because a running broker writes to its newest file.
         await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
         await foreach (var batch in ReadAsync(file, () => file.Length, cancellation).ConfigureAwait(false))
         {
@@ -31,7 +33,8 @@ public static class LogFile
 
     /// <inheritdoc cref="ReadAsync(string, CancellationToken)"/>
     /// <param name="length">Of the whole file, which may still grow.</param>
-    internal static async IAsyncEnumerable<LogBatch> ReadAsync(Stream file, Func<long> length, [EnumeratorCancellation] CancellationToken cancellation)
+    internal static async IAsyncEnumerable<LogBatch> ReadAsync(
+        Stream file, Func<long> length, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var head = new byte[RecordBatchHeader.Size];
         for (var position = 0L; ;)
@@ -45,32 +48,44 @@ public static class LogFile
 
             if (read < head.Length || RecordBatchHeader.TryRead(head, out var header) != ErrorCode.None)
             {
-                yield return new LogBatch(position, default, read < head.Length ? "The file ends within the head of a batch." : $"There is no batch of the current format (magic {head[RecordBatchHeader.MagicAt]}).");
+                yield return new LogBatch(
+                    position,
+                    default,
+                    read < head.Length
+                        ? "The file ends within the head of a batch."
+                        : $"There is no batch of the current format (magic {head[RecordBatchHeader.MagicAt]}).");
                 yield break;
             }
 
             if (header.SizeInBytes > length() - position)
             {
-                yield return new LogBatch(position, header, $"The batch has {header.SizeInBytes} bytes, and the file only {length() - position} more.");
+                yield return new LogBatch(
+                    position, header, $"The batch has {header.SizeInBytes} bytes, and the file only {length() - position} more.");
                 yield break;
             }
 
             var bytes = new byte[header.SizeInBytes];
             head.CopyTo(bytes, 0);
             await file.ReadExactlyAsync(bytes.AsMemory(head.Length), cancellation).ConfigureAwait(false);
-            yield return new LogBatch(position, header, RecordBatchHeader.ComputeCrc(bytes) == header.Crc ? null : "The checksum is wrong: the batch is damaged.") { Bytes = bytes };
+            yield return new LogBatch(
+                position,
+                header,
+                RecordBatchHeader.ComputeCrc(bytes) == header.Crc ? null : "The checksum is wrong: the batch is damaged.")
+            { Bytes = bytes };
             position += header.SizeInBytes;
         }
     }
 
-    /// <summary>The records of a batch. Markers of transactions are none.</summary>
+    /// <summary>The records of a batch, without transaction markers.</summary>
     /// <exception cref="FormatException">The batch cannot be unpacked, or a record in it is damaged.</exception>
-    public static async Task<IReadOnlyList<ShownRecord>> DecodeAsync(LogBatch batch, string topic, int partition, RecordDecoder decoder, CancellationToken cancellation = default)
+    public static async Task<IReadOnlyList<ShownRecord>> DecodeAsync(
+        LogBatch batch, string topic, int partition, RecordDecoder decoder, CancellationToken cancellation = default)
     {
         var shown = new List<ShownRecord>();
         foreach (var record in batch.Header.IsControl ? [] : RecordsOf(batch, topic, partition))
         {
-            shown.Add(await decoder.DecodeAsync(new RawRecord(record), PartFormat.Automatic, PartFormat.Automatic, cancellation).ConfigureAwait(false));
+            shown.Add(
+                await decoder.DecodeAsync(new RawRecord(record), PartFormat.Automatic, PartFormat.Automatic, cancellation).ConfigureAwait(false));
         }
 
         return shown;
@@ -84,7 +99,8 @@ public static class LogFile
         PooledBytes? unpacked = null;
         try
         {
-            if (header.Codec != CompressionCodec.None && !Compression.TryDecompress(header.Codec, packed, Compression.MaxDecompressedBound, out unpacked, out var reason))
+            if (header.Codec != CompressionCodec.None
+                && !Compression.TryDecompress(header.Codec, packed, Compression.MaxDecompressedBound, out unpacked, out var reason))
             {
                 throw new FormatException($"The batch cannot be unpacked: {reason}");
             }

@@ -5,7 +5,7 @@ namespace Milena.Operations.Records;
 /// <summary>Reads MessagePack as JSON. Source of the format: github.com/msgpack/msgpack, spec.md.</summary>
 internal static class MessagePackReader
 {
-    /// <param name="anyValue">Whether a single number or text counts, too.</param>
+    /// <param name="anyValue">Whether a single number or string is accepted too.</param>
     /// <returns>Null where the bytes are no MessagePack.</returns>
     public static string? ToJson(ReadOnlySpan<byte> data, bool anyValue) =>
         data.Length > 0 && (anyValue || data[0] is (>= 0x80 and <= 0x9f) or (>= 0xdc and <= 0xdf)) ? PackedReader.ToJson(data, Read) : null;
@@ -38,7 +38,9 @@ internal static class MessagePackReader
                 return from.TryTakeNumber(1 << (int)(type - 0xc4), out var length) && from.TryWriteBytes((long)length, json);
             case >= 0xc7 and <= 0xc9:
                 // An extension has a type of its own before its bytes.
-                return from.TryTakeNumber(1 << (int)(type - 0xc7), out var extension) && from.TryTake(1, out _) && from.TryWriteBytes((long)extension, json);
+                return from.TryTakeNumber(1 << (int)(type - 0xc7), out var extension)
+                    && from.TryTake(1, out _)
+                    && from.TryWriteBytes((long)extension, json);
             case 0xca or 0xcb:
                 return from.TryWriteDecimal(type == 0xca ? 4 : 8, json);
             case >= 0xcc and <= 0xcf when from.TryTakeNumber(1 << (int)(type - 0xcc), out var number):
@@ -96,7 +98,7 @@ internal static class MessagePackReader
         return true;
     }
 
-    /// <summary>Names are texts or numbers; JSON has no others.</summary>
+    /// <summary>Reads a map key. Only strings and numbers can become JSON names.</summary>
     private static bool ReadName(ref PackedReader from, Utf8JsonWriter json)
     {
         if (!from.TryTakeNumber(1, out var type))
@@ -111,6 +113,7 @@ internal static class MessagePackReader
         }
 
         var length = type & 31;
-        return (type is >= 0xa0 and <= 0xbf || (type is >= 0xd9 and <= 0xdb && from.TryTakeNumber(1 << (int)(type - 0xd9), out length))) && from.TryWriteText((long)length, json, isName: true);
+        return (type is >= 0xa0 and <= 0xbf || (type is >= 0xd9 and <= 0xdb && from.TryTakeNumber(1 << (int)(type - 0xd9), out length)))
+            && from.TryWriteText((long)length, json, isName: true);
     }
 }

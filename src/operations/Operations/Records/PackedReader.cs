@@ -5,8 +5,8 @@ using System.Text.Json;
 
 namespace Milena.Operations.Records;
 
-/// <summary>What MessagePack and CBOR have in common: bytes that are read one after the other, and become JSON. Everything is checked against the bytes that are there.</summary>
-/// <remarks>A method that returns false has met bytes that are no such data.</remarks>
+/// <summary>Reads bytes in sequence and writes them as JSON, for MessagePack and CBOR. Every length is checked against the remaining bytes.</summary>
+/// <remarks>A method returns false if the bytes are not valid in the format.</remarks>
 internal ref struct PackedReader(ReadOnlySpan<byte> data)
 {
     public const int MaxDepth = 200;
@@ -19,7 +19,7 @@ internal ref struct PackedReader(ReadOnlySpan<byte> data)
 
     public delegate bool Reading(ref PackedReader from, Utf8JsonWriter json, int depth);
 
-    /// <returns>Null where the bytes are no such data, or something follows it.</returns>
+    /// <returns>Null if the bytes are not valid in the format, or more bytes follow the value.</returns>
     public static string? ToJson(ReadOnlySpan<byte> data, Reading read)
     {
         var from = new PackedReader(data);
@@ -48,7 +48,7 @@ internal ref struct PackedReader(ReadOnlySpan<byte> data)
         return true;
     }
 
-    /// <summary>A big-endian number without a sign.</summary>
+    /// <summary>Reads an unsigned big-endian number.</summary>
     /// <param name="size">1, 2, 4 or 8 bytes.</param>
     public bool TryTakeNumber(int size, out ulong number)
     {

@@ -2,9 +2,9 @@ namespace Milena.Operations.Records;
 
 /// <summary>How far one partition is searched, and what was found there and not yet returned.</summary>
 /// <param name="low">The first offset to search.</param>
-/// <param name="high">The one behind the last.</param>
+/// <param name="high">The offset after the last one to search.</param>
 /// <param name="isBackwards">Whether the search begins at the end.</param>
-/// <param name="maxFound">More than this are not kept: the whole search returns no more.</param>
+/// <param name="maxFound">The most records to keep, since the whole search returns no more.</param>
 internal sealed class PartitionSearch(int partition, long low, long high, bool isBackwards, int maxFound)
 {
     private const long MaxWindow = 100_000;
@@ -24,12 +24,15 @@ internal sealed class PartitionSearch(int partition, long low, long high, bool i
 
     public int Partition => partition;
 
-    /// <summary>Whether nothing is left to search; something may still be found.</summary>
+    /// <summary>Whether the whole range was searched. Found records may still wait to be taken.</summary>
     public bool IsSearched => _low >= _high;
 
     public bool HasFound => _found.Count > 0;
 
-    /// <summary>No record that comes out of this partition later lies on the wrong side of this time, as far as records lie in the order of time. Null while nothing is known.</summary>
+    /// <summary>
+    /// A bound for the timestamps of the records still to come, in the direction of the search, if the partition is ordered by
+    /// time. Null while unknown.
+    /// </summary>
     public DateTimeOffset? Time => HasFound ? First.Time : _reached;
 
     private ShownRecord First => isBackwards ? _found.Last!.Value : _found.First!.Value;
@@ -40,9 +43,11 @@ internal sealed class PartitionSearch(int partition, long low, long high, bool i
         : _hasLeftOut && _returned is { } returned ? (isBackwards ? returned : returned + 1)
         : isBackwards ? _high : _low;
 
-    /// <summary>What to read next. Stretches double, so that a search among many records takes few steps, and one for few records reads few.</summary>
-    /// <param name="firstSize">Of the first stretch.</param>
-    /// <param name="maxBytes">Of a stretch, as far as can be told from the records before.</param>
+    /// <summary>
+    /// Returns the next offset range to read. Ranges double, so that a long search takes few steps and a short one reads few records.
+    /// </summary>
+    /// <param name="firstSize">The number of offsets in the first range.</param>
+    /// <param name="maxBytes">The size limit of a range, estimated from the records read so far.</param>
     public (long From, long To) Advance(long firstSize, long maxBytes)
     {
         _nextSize = _nextSize == 0 ? firstSize : Math.Min(_nextSize * 2, MaxWindow);
@@ -54,9 +59,9 @@ internal sealed class PartitionSearch(int partition, long low, long high, bool i
         return _window = isBackwards ? (Math.Max(_low, _high - _nextSize), _high) : (_low, Math.Min(_high, _low + _nextSize));
     }
 
-    /// <param name="record">Of the stretch, in the order of offsets.</param>
+    /// <param name="record">The next record of the range, in offset order.</param>
     /// <param name="isWanted">Whether the filter accepts it.</param>
-    /// <returns>Whether more of the stretch are to be read.</returns>
+    /// <returns>Whether to read more of the range.</returns>
     public bool Add(ShownRecord record, bool isWanted)
     {
         _read++;
@@ -73,7 +78,7 @@ internal sealed class PartitionSearch(int partition, long low, long high, bool i
 
         if (!isBackwards)
         {
-            // What was read of a stretch counts, even when the search ends within it.
+            // A forward search keeps its progress, even if it ends within the range.
             _low = record.Offset + 1;
             _reached = _reached > record.Time ? _reached : record.Time;
             Keep();
@@ -84,7 +89,7 @@ internal sealed class PartitionSearch(int partition, long low, long high, bool i
         return true;
     }
 
-    /// <summary>The stretch was read to its end.</summary>
+    /// <summary>Called when the range was read to its end.</summary>
     public void Complete()
     {
         if (isBackwards)
@@ -99,7 +104,7 @@ internal sealed class PartitionSearch(int partition, long low, long high, bool i
         }
     }
 
-    /// <summary>The search ends within a stretch.</summary>
+    /// <summary>Called when the search ends within a range.</summary>
     public void Abandon()
     {
         if (isBackwards)

@@ -14,7 +14,7 @@ namespace Milena.Operations.Records;
 /// <param name="registry">Null where there is none: data with a schema is then shown as bytes.</param>
 public sealed class RecordDecoder(ISchemaRegistry? registry)
 {
-    /// <summary>Letters of all languages stand as they are: the text is data, and is never put into a page as markup.</summary>
+    /// <summary>Non-ASCII letters are not escaped. That is safe, because the text is never put into a page as markup.</summary>
     internal static readonly JsonWriterOptions PlainJson = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private const int MaxJsonDepth = 1000;
@@ -26,11 +26,15 @@ public sealed class RecordDecoder(ISchemaRegistry? registry)
     internal async ValueTask<ShownRecord> DecodeAsync(RawRecord raw, PartFormat keyFormat, PartFormat valueFormat, CancellationToken cancellation)
     {
         var record = raw.Record;
-        var headers = record.Headers.Select(header => new ShownHeader(header.Key, header.Value is null ? null : Texts.Read(header.Value) ?? $"0x{Convert.ToHexStringLower(header.Value)}")).ToList();
+        var headers = record.Headers
+            .Select(header =>
+                new ShownHeader(header.Key, header.Value is null ? null : Texts.Read(header.Value) ?? $"0x{Convert.ToHexStringLower(header.Value)}"))
+            .ToList();
         var shown = new ShownRecord(
             record.Topic, record.Partition, record.Offset, record.Timestamp, null, null, headers, raw.Bytes)
         { Damage = raw.Damage };
-        if (keyFormat == PartFormat.Automatic && valueFormat == PartFormat.Automatic && record.Key is { } id && InternalRecords.IsBinary(record.Topic) && InternalRecords.Read(record.Topic, id, record.Value) is { } known)
+        if (keyFormat == PartFormat.Automatic && valueFormat == PartFormat.Automatic && record.Key is { } id && InternalRecords.IsBinary(record.Topic)
+            && InternalRecords.Read(record.Topic, id, record.Value) is { } known)
         {
             return shown with
             {
@@ -55,7 +59,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry)
         };
     }
 
-    private async ValueTask<ShownPart?> DecodeAsync(ConsumedRecord<byte[], byte[]> record, bool isKey, PartFormat format, CancellationToken cancellation)
+    private async ValueTask<ShownPart?> DecodeAsync(
+        ConsumedRecord<byte[], byte[]> record, bool isKey, PartFormat format, CancellationToken cancellation)
     {
         if ((isKey ? record.Key : record.Value) is not { } bytes)
         {
@@ -68,7 +73,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry)
         }
 
         var header = record.Headers.LastOrDefault(header => header.Key == (isKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader)).Value;
-        if ((header is null || !SchemaFrame.TryRead(header, SchemaFormat.Avro, out var frame, out _)) && !SchemaFrame.TryRead(bytes, SchemaFormat.Avro, out frame, out _))
+        if ((header is null || !SchemaFrame.TryRead(header, SchemaFormat.Avro, out var frame, out _))
+            && !SchemaFrame.TryRead(bytes, SchemaFormat.Avro, out frame, out _))
         {
             return format == PartFormat.Automatic ? Guess(bytes) : Bytes(bytes, "No id of a schema stands before the data or in a header.");
         }
@@ -79,8 +85,10 @@ public sealed class RecordDecoder(ISchemaRegistry? registry)
             return Read(bytes, header, registered, schema);
         }
 
-        // Numbers may begin with zeros as well: only a registry can tell them from data with a schema.
-        return header is null && bytes.Length == sizeof(long) && format == PartFormat.Automatic ? Guess(bytes) : Bytes(bytes, schema.Problem!) with { SchemaId = frame!.Id };
+        // An 8-byte number may also begin with a zero byte. If the registry supplies no schema, assume that it is a number.
+        return header is null && bytes.Length == sizeof(long) && format == PartFormat.Automatic
+            ? Guess(bytes)
+            : Bytes(bytes, schema.Problem!) with { SchemaId = frame!.Id };
     }
 
     private static ShownPart Read(byte[] bytes, byte[]? header, RegisteredSchema registered, KnownSchema schema)
@@ -103,11 +111,19 @@ public sealed class RecordDecoder(ISchemaRegistry? registry)
                 schema.ReaderOf(frame!.MessageIndexes).Read(bytes.AsSpan(start), json);
             }
 
-            return new ShownPart(format, Encoding.UTF8.GetString(buffer.WrittenSpan), bytes.Length) { SchemaId = registered.Id, SchemaName = registered.Schema.Name };
+            return new ShownPart(format, Encoding.UTF8.GetString(buffer.WrittenSpan), bytes.Length)
+            {
+                SchemaId = registered.Id,
+                SchemaName = registered.Schema.Name
+            };
         }
         catch (Exception e) when (e is FormatException or InvalidOperationException)
         {
-            return Bytes(bytes, $"The data does not fit schema {registered.Id}: {e.Message}") with { SchemaId = registered.Id, SchemaName = registered.Schema.Name };
+            return Bytes(bytes, $"The data does not fit schema {registered.Id}: {e.Message}") with
+            {
+                SchemaId = registered.Id,
+                SchemaName = registered.Schema.Name
+            };
         }
     }
 
@@ -146,24 +162,35 @@ public sealed class RecordDecoder(ISchemaRegistry? registry)
             return new ShownPart(IsJson(bytes) ? PartFormat.Json : PartFormat.Text, text, bytes.Length);
         }
 
-        return ReadPacked(bytes, PartFormat.MessagePack, anyValue: false) ?? ReadPacked(bytes, PartFormat.Cbor, anyValue: false) ?? ReadNumber(bytes, null) ?? Bytes(bytes, "The bytes are neither text nor a known format.");
+        return ReadPacked(bytes, PartFormat.MessagePack, anyValue: false)
+            ?? ReadPacked(bytes, PartFormat.Cbor, anyValue: false)
+            ?? ReadNumber(bytes, null)
+            ?? Bytes(bytes, "The bytes are neither text nor a known format.");
     }
 
     private static ShownPart As(byte[] bytes, PartFormat format) => format switch
     {
         PartFormat.Text => new ShownPart(format, Encoding.UTF8.GetString(bytes), bytes.Length),
-        PartFormat.Json => IsJson(bytes, anyValue: true) ? new ShownPart(format, Encoding.UTF8.GetString(bytes), bytes.Length) : Bytes(bytes, "The data is no JSON."),
+        PartFormat.Json =>
+            IsJson(bytes, anyValue: true)
+                ? new ShownPart(format, Encoding.UTF8.GetString(bytes), bytes.Length)
+                : Bytes(bytes, "The data is no JSON."),
         PartFormat.Base64 => new ShownPart(format, Convert.ToBase64String(bytes), bytes.Length),
         PartFormat.Integer or PartFormat.Decimal => ReadNumber(bytes, format) ?? Bytes(bytes, $"{bytes.Length} bytes are no such number."),
         PartFormat.MessagePack or PartFormat.Cbor => ReadPacked(bytes, format, anyValue: true) ?? Bytes(bytes, $"The data is no {format}."),
         _ => Bytes(bytes, null),
     };
 
-    private static ShownPart Bytes(byte[] bytes, string? problem) => new(PartFormat.Hex, Convert.ToHexStringLower(bytes), bytes.Length) { Problem = problem };
+    private static ShownPart Bytes(byte[] bytes, string? problem) =>
+        new(PartFormat.Hex, Convert.ToHexStringLower(bytes), bytes.Length) { Problem = problem };
 
-    /// <param name="anyValue">Whether the data may also be something else than an object or array: nearly all bytes are a number or text in these formats.</param>
+    /// <param name="anyValue">
+    /// Whether to accept values other than an object or array. Nearly any bytes are a valid number or string in these formats.
+    /// </param>
     private static ShownPart? ReadPacked(byte[] bytes, PartFormat format, bool anyValue) =>
-        (format == PartFormat.Cbor ? CborReader.ToJson(bytes, anyValue) : MessagePackReader.ToJson(bytes, anyValue)) is { } json ? new ShownPart(format, json, bytes.Length) : null;
+        (format == PartFormat.Cbor ? CborReader.ToJson(bytes, anyValue) : MessagePackReader.ToJson(bytes, anyValue)) is { } json
+            ? new ShownPart(format, json, bytes.Length)
+            : null;
 
     private static bool IsJson(ReadOnlySpan<byte> bytes, bool anyValue = false)
     {
@@ -194,8 +221,9 @@ public sealed class RecordDecoder(ISchemaRegistry? registry)
         (long Integer, double Decimal)? read = bytes.Length switch
         {
             2 when wanted != PartFormat.Decimal => (BinaryPrimitives.ReadInt16BigEndian(bytes), double.NaN),
-            // Among four bytes, integers and decimal numbers look too much alike to be guessed.
-            4 => (BinaryPrimitives.ReadInt32BigEndian(bytes), wanted == PartFormat.Decimal ? BinaryPrimitives.ReadSingleBigEndian(bytes) : double.NaN),
+            // Four bytes are read as a float only on request: integers and floats look too alike to guess.
+            4 =>
+                (BinaryPrimitives.ReadInt32BigEndian(bytes), wanted == PartFormat.Decimal ? BinaryPrimitives.ReadSingleBigEndian(bytes) : double.NaN),
             8 => (BinaryPrimitives.ReadInt64BigEndian(bytes), BinaryPrimitives.ReadDoubleBigEndian(bytes)),
             _ => null,
         };
@@ -204,10 +232,13 @@ public sealed class RecordDecoder(ISchemaRegistry? registry)
             return null;
         }
 
-        // Usual decimal numbers are huge as integers, and usual integers tiny as decimal numbers.
+        // The bits of a typical double make a huge integer, and those of a typical integer a tiny double.
         var isDecimal = wanted == PartFormat.Decimal || (wanted is null && Math.Abs(number) is >= small and <= large);
         return isDecimal
-            ? new ShownPart(PartFormat.Decimal, bytes.Length == 4 ? ((float)number).ToString(CultureInfo.InvariantCulture) : number.ToString(CultureInfo.InvariantCulture), bytes.Length)
+            ? new ShownPart(
+                PartFormat.Decimal,
+                bytes.Length == 4 ? ((float)number).ToString(CultureInfo.InvariantCulture) : number.ToString(CultureInfo.InvariantCulture),
+                bytes.Length)
             : new ShownPart(PartFormat.Integer, integer.ToString(CultureInfo.InvariantCulture), bytes.Length);
     }
 
@@ -221,7 +252,9 @@ public sealed class RecordDecoder(ISchemaRegistry? registry)
         public bool IsOutdated => Schema is null && Environment.TickCount64 - _since > ProblemsLast.TotalMilliseconds;
 
         public IJsonReader ReaderOf(IReadOnlyList<int> messageIndexes) => _readers.GetOrAdd(
-            string.Join(',', messageIndexes), (_, schema) => schema is AvroSchema avro ? new AvroPlainReader(avro.Type) : schema.CreateJsonCodec(messageIndexes), Schema!.Schema);
+            string.Join(',', messageIndexes),
+            (_, schema) => schema is AvroSchema avro ? new AvroPlainReader(avro.Type) : schema.CreateJsonCodec(messageIndexes),
+            Schema!.Schema);
     }
 }
 

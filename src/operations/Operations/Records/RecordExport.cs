@@ -10,12 +10,12 @@ public static class RecordExport
 {
     public const string CsvHead = "partition,offset,time,key,value,headers\r\n";
 
-    /// <summary>What a spreadsheet takes as the beginning of a formula; the last four are the wide forms that it also knows.</summary>
+    /// <summary>The characters that start a formula in a spreadsheet. The last four are their full-width forms.</summary>
     private const string FormulaStarts = "=+-@\uff1d\uff0b\uff0d\uff20";
 
     private static readonly JsonWriterOptions Lenient = new() { Encoder = RecordDecoder.PlainJson.Encoder, SkipValidation = true };
 
-    /// <summary>The record as one line of JSON, without the line's end. Keys and values with fields are objects, and all others texts.</summary>
+    /// <summary>The record as one line of JSON, without a line ending. Structured keys and values are objects; all others are strings.</summary>
     public static string JsonLine(ShownRecord record)
     {
         var buffer = new ArrayBufferWriter<byte>();
@@ -51,12 +51,13 @@ public static class RecordExport
     /// <summary>The record as a row under <see cref="CsvHead"/>. No text in it becomes a formula when a spreadsheet opens the file.</summary>
     public static string CsvLine(ShownRecord record) => string.Create(
         CultureInfo.InvariantCulture,
-        $"{record.Partition},{record.Offset},{Moment(record.Time)},{Cell(record.Key?.Text)},{Cell(record.Value?.Text)},{Cell(string.Join('\n', record.Headers.Select(header => $"{header.Name}={header.Value}")))}\r\n");
+        $"{record.Partition},{record.Offset},{Moment(record.Time)},{Cell(record.Key?.Text)},{Cell(record.Value?.Text)},"
+            + $"{Cell(string.Join('\n', record.Headers.Select(header => $"{header.Name}={header.Value}")))}\r\n");
 
-    /// <summary>A text that no spreadsheet takes for a formula. Numbers stay as they are.</summary>
+    /// <summary>Escapes a string so that no spreadsheet treats it as a formula. Numbers stay unchanged.</summary>
     /// <remarks>
-    /// An apostrophe before what would begin a formula makes it a text. Spreadsheets in many languages separate cells at semicolons, and some files are opened with tabs: then a cell may
-    /// begin within the text, so that a sign after those is treated in the same way.
+    /// An apostrophe is put before a character that would start a formula. The same is done after semicolons and tabs: many locales and import
+    /// settings split cells there, so a cell may begin inside the string.
     /// </remarks>
     public static string WithoutFormula(string text)
     {
@@ -96,7 +97,7 @@ public static class RecordExport
         }
         else if (part is { IsJson: true, IsCut: false })
         {
-            // Data may have line ends between its members, and the result is one line.
+            // Write the JSON again, because it may contain line breaks and the result must be one line.
             using var document = JsonDocument.Parse(part.Text, new JsonDocumentOptions { MaxDepth = 1000 });
             document.WriteTo(json);
         }

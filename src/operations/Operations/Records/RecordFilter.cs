@@ -1,6 +1,6 @@
 namespace Milena.Operations.Records;
 
-/// <summary>Which records are wanted. All that is given must hold; texts are compared without regard to case.</summary>
+/// <summary>Selects records. All given criteria must hold; strings are compared without regard to case.</summary>
 /// <param name="Key">The key contains this text.</param>
 /// <param name="Value">The value contains this text.</param>
 /// <param name="Header">A header, written <c>name=value</c>, contains this text.</param>
@@ -17,5 +17,6 @@ public sealed record RecordFilter(string? Key = null, string? Value = null, stri
         && (string.IsNullOrEmpty(Header) || record.Headers.Any(header => Contains($"{header.Name}={header.Value}", Header)))
         && (Condition is null || Condition.Holds(record));
 
-    private static bool Contains(string? text, string? part) => string.IsNullOrEmpty(part) || (text is not null && text.Contains(part, StringComparison.OrdinalIgnoreCase));
+    private static bool Contains(string? text, string? part) =>
+        string.IsNullOrEmpty(part) || (text is not null && text.Contains(part, StringComparison.OrdinalIgnoreCase));
 }

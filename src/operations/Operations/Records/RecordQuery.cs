@@ -45,7 +45,7 @@ public sealed record RecordQuery(string Topic)
     /// <summary>A search ends after this time.</summary>
     public TimeSpan MaxTime { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Longer texts of keys, values and headers are cut to so many characters after they were searched.</summary>
+    /// <summary>Keys, values and headers are cut to this many characters, after the filter was applied.</summary>
     public int MaxText { get; init; } = int.MaxValue;
 
     /// <summary>Where an earlier search ended (<see cref="RecordPage.Next"/>), for the records that follow.</summary>
@@ -70,11 +70,12 @@ public enum SearchEnd
 
 /// <summary>What a search has done until now.</summary>
 /// <param name="Records">How many it has read.</param>
-/// <param name="Bytes">Of their keys, values and headers.</param>
+/// <param name="Bytes">The size of their keys, values and headers.</param>
 /// <param name="Reached">The time of the record that was read last in the search's direction; null before the first.</param>
 public sealed record SearchProgress(long Records, long Bytes, int Found, DateTimeOffset? Reached);
 
 /// <param name="Records">In the order of time as far as it is known: records of one partition keep the order of their offsets.</param>
-/// <param name="Next">For each partition where a further search goes on.</param>
+/// <param name="Next">The offset at which a further search continues, for each partition.</param>
 /// <param name="Unavailable">Partitions that do not answer. The others were read.</param>
-public sealed record RecordPage(IReadOnlyList<ShownRecord> Records, SearchProgress Progress, SearchEnd End, IReadOnlyDictionary<int, long> Next, IReadOnlyList<int> Unavailable);
+public sealed record RecordPage(
+    IReadOnlyList<ShownRecord> Records, SearchProgress Progress, SearchEnd End, IReadOnlyDictionary<int, long> Next, IReadOnlyList<int> Unavailable);

@@ -2,21 +2,23 @@ using Milena.Client;
 
 namespace Milena.Operations.Records;
 
-/// <summary>Records that have come since the last look.</summary>
+/// <summary>The records that have arrived since the previous step.</summary>
 /// <param name="Records">The newest last.</param>
 /// <param name="Arrived">How many have come.</param>
-/// <param name="Searched">How many of them were read: a topic may be faster than a view of it.</param>
+/// <param name="Searched">How many of them were read. A topic may be written faster than it can be shown.</param>
 public sealed record TailStep(IReadOnlyList<ShownRecord> Records, long Arrived, long Searched);
 
-/// <summary>Follows a topic in steps. What a step reads is bounded, however much comes, so that a busy topic costs the cluster no more than a quiet one.</summary>
+/// <summary>
+/// Follows a topic in steps. What a step reads is bounded, however much comes, so that a busy topic costs the cluster no more than a quiet one.
+/// </summary>
 public sealed class RecordTail : IAsyncDisposable
 {
-    /// <summary>How long between two looks.</summary>
+    /// <summary>The interval between two checks for new records.</summary>
     internal static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
-    /// <summary>Records that a filter may look through in a step, for each that is to be shown.</summary>
+    /// <summary>How many records a step may pass through the filter for each record to show.</summary>
     private const int FilteredForOne = 100;
 
     private const int MaxStepBytes = 8 << 20;
@@ -31,7 +33,7 @@ public sealed class RecordTail : IAsyncDisposable
     internal RecordTail(TopicReader reader, WindowReader windows, RecordDecoder decoder, RecordQuery query, Dictionary<int, long> positions) =>
         (_reader, _windows, _decoder, _query, _positions) = (reader, windows, decoder, query, positions);
 
-    /// <summary>Waits until something has come, or two seconds have passed without.</summary>
+    /// <summary>Waits for new records, for at most two seconds.</summary>
     /// <exception cref="ClientException">The cluster does not answer.</exception>
     public async Task<TailStep> NextAsync(CancellationToken cancellation = default)
     {
@@ -54,7 +56,7 @@ public sealed class RecordTail : IAsyncDisposable
 
     private async Task<TailStep> ReadAsync(Dictionary<int, long> ends, CancellationToken cancellation)
     {
-        // The newest of each partition, with equal shares for all that have news.
+        // Read the newest records, and share the budget equally among the partitions that have new ones.
         var budget = Math.Min(_query.MaxRecords * (_query.Filter.IsEmpty ? 1L : FilteredForOne), (long)(MaxStepBytes / _recordBytes));
         var share = Math.Max(1, budget / ends.Count);
         var (records, searched, bytes) = (new List<ShownRecord>(), 0L, 0L);

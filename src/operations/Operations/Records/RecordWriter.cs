@@ -60,11 +60,19 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
 
             case PartFormat.Integer:
                 var integer = new byte[sizeof(long)];
-                BinaryPrimitives.WriteInt64BigEndian(integer, long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var whole) ? whole : throw new FormatException($"'{text}' is no whole number of 64 bits."));
+                BinaryPrimitives.WriteInt64BigEndian(
+                    integer,
+                    long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var whole)
+                        ? whole
+                        : throw new FormatException($"'{text}' is no whole number of 64 bits."));
                 return integer;
             case PartFormat.Decimal:
                 var number = new byte[sizeof(double)];
-                BinaryPrimitives.WriteDoubleBigEndian(number, double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var real) ? real : throw new FormatException($"'{text}' is no number."));
+                BinaryPrimitives.WriteDoubleBigEndian(
+                    number,
+                    double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var real)
+                        ? real
+                        : throw new FormatException($"'{text}' is no number."));
                 return number;
             case PartFormat.Hex:
                 return Convert.FromHexString(text.Trim());
@@ -105,7 +113,7 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
             var (place, problem) = colon > 0 && e.Message[0] == '/' ? (e.Message[..colon].TrimEnd('/'), e.Message[(colon + 2)..]) : ("", e.Message);
             while (!places.ContainsKey(place))
             {
-                // Something within a value that the form has as one.
+                // The error is inside a value that the form shows as one field. Try its parent.
                 place = place[..Math.Max(0, place.LastIndexOf('/'))];
             }
 
@@ -119,12 +127,24 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
     /// <param name="partition">Null for the one that the key belongs to.</param>
     /// <exception cref="ClientException">The cluster refuses the record.</exception>
     public async Task<RecordPosition> SendAsync(
-        string topic, byte[]? key, byte[]? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null, int? partition = null, CancellationToken cancellation = default) =>
+        string topic,
+        byte[]? key,
+        byte[]? value,
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
+        int? partition = null,
+        CancellationToken cancellation = default) =>
         await client.SendAsync(topic, key, value, headers, partition, null, cancellation).ConfigureAwait(false);
 
-    /// <summary>As <see cref="SendAsync"/>, without waiting for the cluster; <see cref="FlushAsync"/> tells whether all were written.</summary>
+    /// <summary>
+    /// Like <see cref="SendAsync"/>, but does not wait for the cluster. <see cref="FlushAsync"/> reports whether all records were written.
+    /// </summary>
     public ValueTask PostAsync(
-        string topic, byte[]? key, byte[]? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null, int? partition = null, CancellationToken cancellation = default) =>
+        string topic,
+        byte[]? key,
+        byte[]? value,
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
+        int? partition = null,
+        CancellationToken cancellation = default) =>
         client.PostAsync(topic, key, value, headers, partition, null, cancellation);
 
     /// <exception cref="ClientException">A record was refused.</exception>

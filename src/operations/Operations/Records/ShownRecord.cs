@@ -4,10 +4,10 @@ using System.Text.Unicode;
 
 namespace Milena.Operations.Records;
 
-/// <summary>What a key or value is.</summary>
+/// <summary>The format of a key or value.</summary>
 public enum PartFormat
 {
-    /// <summary>Only in questions: whatever fits.</summary>
+    /// <summary>Only in queries: detect the format of each record.</summary>
     Automatic,
     Text,
     Json,
@@ -25,27 +25,30 @@ public enum PartFormat
     Hex,
     Base64,
 
-    /// <summary>A record that a cluster keeps for itself.</summary>
+    /// <summary>A record of an internal topic.</summary>
     Internal,
 }
 
 /// <summary>A record as people read it.</summary>
 /// <param name="Key">Null where it has none.</param>
 /// <param name="Value">Null for a tombstone.</param>
-/// <param name="Bytes">Of key, value and headers.</param>
+/// <param name="Bytes">The size of key, value and headers.</param>
 public sealed record ShownRecord(
     string Topic, int Partition, long Offset, DateTimeOffset Time, ShownPart? Key, ShownPart? Value, IReadOnlyList<ShownHeader> Headers, int Bytes)
 {
-    /// <summary>What a record says that a cluster keeps for itself, in a sentence; null for others.</summary>
+    /// <summary>A sentence that explains a record of an internal topic; null for other records.</summary>
     public string? Meaning { get; init; }
 
-    /// <summary>Why there is neither key nor value, where the broker's batch is damaged.</summary>
+    /// <summary>Set if the batch is damaged: why the record has neither key nor value.</summary>
     public string? Damage { get; init; }
 
     /// <summary>Whether a text was cut.</summary>
     public bool IsCut => Key is { IsCut: true } || Value is { IsCut: true } || Headers.Any(header => header.IsCut);
 
-    internal ShownRecord Cut(int length) => length == int.MaxValue ? this : this with { Key = Key?.Cut(length), Value = Value?.Cut(length), Headers = [.. Headers.Select(header => header.Cut(length))] };
+    internal ShownRecord Cut(int length) =>
+        length == int.MaxValue
+            ? this
+            : this with { Key = Key?.Cut(length), Value = Value?.Cut(length), Headers = [.. Headers.Select(header => header.Cut(length))] };
 }
 
 /// <summary>A key or value.</summary>
@@ -53,7 +56,9 @@ public sealed record ShownRecord(
 public sealed record ShownPart(PartFormat Format, string Text, int Bytes)
 {
     /// <summary>Whether <see cref="Text"/> is JSON, unless it is cut.</summary>
-    public bool IsJson => Format is PartFormat.Json or PartFormat.Avro or PartFormat.Protobuf or PartFormat.JsonSchema or PartFormat.MessagePack or PartFormat.Cbor or PartFormat.Internal;
+    public bool IsJson =>
+        Format is PartFormat.Json or PartFormat.Avro or PartFormat.Protobuf or PartFormat.JsonSchema or PartFormat.MessagePack or PartFormat.Cbor
+            or PartFormat.Internal;
 
     /// <summary>The id in the registry; null where the data names none.</summary>
     public int? SchemaId { get; init; }
@@ -72,17 +77,19 @@ public sealed record ShownPart(PartFormat Format, string Text, int Bytes)
 /// <param name="Value">Null where the header has none.</param>
 public sealed record ShownHeader(string Name, string? Value, bool IsCut = false)
 {
-    internal ShownHeader Cut(int length) => Value is null || Value.Length <= length ? this : this with { Value = Texts.Cut(Value, length), IsCut = true };
+    internal ShownHeader Cut(int length) =>
+        Value is null || Value.Length <= length ? this : this with { Value = Texts.Cut(Value, length), IsCut = true };
 }
 
 internal static class Texts
 {
-    private static readonly SearchValues<byte> Controls = SearchValues.Create([.. Enumerable.Range(0, 32).Append(127).Select(one => (byte)one).Except("\t\n\r"u8.ToArray())]);
+    private static readonly SearchValues<byte> Controls = SearchValues.Create(
+        [.. Enumerable.Range(0, 32).Append(127).Select(one => (byte)one).Except("\t\n\r"u8.ToArray())]);
 
-    /// <summary>The first characters, without half of one at the end.</summary>
+    /// <summary>The first characters, without splitting a surrogate pair.</summary>
     public static string Cut(string text, int length) => text[..(length > 0 && char.IsHighSurrogate(text[length - 1]) ? length - 1 : length)];
 
-    /// <summary>The text that bytes are in UTF-8; null where they are none that people can read. Colours for a terminal, which logs have, may stand in it.</summary>
+    /// <summary>Decodes UTF-8; null if the bytes are not readable text. Terminal colour codes are allowed, because logs have them.</summary>
     public static string? Read(ReadOnlySpan<byte> bytes) => !HasControls(bytes) && Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : null;
 
     private static bool HasControls(ReadOnlySpan<byte> bytes)

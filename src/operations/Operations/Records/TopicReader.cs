@@ -12,7 +12,7 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry)
 {
     private const int StretchBytes = 32 << 20;
 
-    /// <summary>Records of the first stretch where a filter leaves most of them out.</summary>
+    /// <summary>The size of the first range when there is a filter, which rejects most records.</summary>
     private const int FirstFiltered = 500;
 
     private readonly RecordDecoder _decoder = new(registry);
@@ -25,7 +25,8 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry)
         var since = Stopwatch.GetTimestamp();
         var isBackwards = query.Start == RecordStart.Newest;
         var (bounds, unavailable) = await BoundsAsync(query, cancellation).ConfigureAwait(false);
-        var searches = bounds.Select(one => new PartitionSearch(one.Key, one.Value.From, one.Value.To, isBackwards, query.MaxRecords)).ToDictionary(one => one.Partition);
+        var searches = bounds.Select(one => new PartitionSearch(one.Key, one.Value.From, one.Value.To, isBackwards, query.MaxRecords))
+            .ToDictionary(one => one.Partition);
         var (found, state, end) = (new List<ShownRecord>(), new SearchProgress(0, 0, 0, null), SearchEnd.Complete);
         await using var windows = new WindowReader(client, query.Topic, searches.Count);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -49,14 +50,17 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry)
                 break;
             }
 
-            // All that have nothing to offer are read at once.
+            // Read all partitions that have no found record in one go.
             var empty = searches.Values.Where(one => !one.HasFound && !one.IsSearched).ToList();
             var firstSize = query.Filter.IsEmpty ? Math.Min(query.MaxRecords, (2L * query.MaxRecords / searches.Count) + 1) : FirstFiltered;
             var maxBytes = Math.Min(StretchBytes, Math.Max(1, query.MaxBytes - state.Bytes)) / empty.Count;
             try
             {
                 await windows.ReadAsync(
-                    empty.ToDictionary(one => one.Partition, one => one.Advance(firstSize, maxBytes)), AddAsync, partition => searches[partition].Complete(), deadline.Token).ConfigureAwait(false);
+                    empty.ToDictionary(one => one.Partition, one => one.Advance(firstSize, maxBytes)),
+                    AddAsync,
+                    partition => searches[partition].Complete(),
+                    deadline.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
             {
@@ -68,7 +72,7 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry)
             progress?.Report(state with { Found = found.Count + searches.Values.Count(one => one.HasFound) });
         }
 
-        // What was found before a bound was reached is shown, although an older or newer record may lie in what was not searched.
+        // Return the records found before a limit was reached, although the unsearched part may hold records that sort before them.
         while (found.Count < query.MaxRecords && Choose(searches.Values.Where(one => one.HasFound), isBackwards) is { } next)
         {
             found.Add(next.Take());
@@ -76,7 +80,11 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry)
 
         var isRest = searches.Values.Any(one => one.HasFound || !one.IsSearched);
         return new RecordPage(
-            found, state with { Found = found.Count }, isRest && end == SearchEnd.Complete ? SearchEnd.Records : end, searches.ToDictionary(one => one.Key, one => one.Value.Next), unavailable);
+            found,
+            state with { Found = found.Count },
+            isRest && end == SearchEnd.Complete ? SearchEnd.Records : end,
+            searches.ToDictionary(one => one.Key, one => one.Value.Next),
+            unavailable);
 
         async ValueTask<bool> AddAsync(RawRecord raw)
         {
@@ -84,7 +92,7 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry)
             state = state with { Records = state.Records + 1, Bytes = state.Bytes + record.Bytes, Reached = record.Time };
             if (state.Bytes - StretchBytes >= query.MaxBytes)
             {
-                // The sizes of records were not as those before let expect.
+                // The records are much larger than estimated from earlier ones. Stop reading.
                 await deadline.CancelAsync().ConfigureAwait(false);
             }
 
@@ -92,10 +100,13 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry)
         }
     }
 
-    /// <summary>Reads records as they lie in the partitions, in no order between these. <see cref="RecordStart.Newest"/> begins with the next record that comes.</summary>
-    /// <param name="follow">Goes on with records that come later. Otherwise reading ends with the last record that is there now.</param>
+    /// <summary>
+    /// Reads records in offset order, with no order between partitions. <see cref="RecordStart.Newest"/> begins with the next record written.
+    /// </summary>
+    /// <param name="follow">Whether to continue with records written later. Otherwise reading ends at the current end offsets.</param>
     /// <exception cref="ClientException">There is no such topic, or the cluster does not answer.</exception>
-    public async IAsyncEnumerable<ShownRecord> StreamAsync(RecordQuery query, bool follow, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public async IAsyncEnumerable<ShownRecord> StreamAsync(
+        RecordQuery query, bool follow, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         var (bounds, unavailable) = await BoundsAsync(query, cancellation).ConfigureAwait(false);
         if (unavailable.Count > 0)
@@ -105,7 +116,9 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry)
 
         var left = query.MaxRecords;
         await using var windows = new WindowReader(client, query.Topic, bounds.Count);
-        var stretches = bounds.ToDictionary(one => one.Key, one => (query is { Start: RecordStart.Newest, From: null } ? one.Value.To : one.Value.From, follow ? long.MaxValue : one.Value.To));
+        var stretches = bounds.ToDictionary(
+            one => one.Key,
+            one => (query is { Start: RecordStart.Newest, From: null } ? one.Value.To : one.Value.From, follow ? long.MaxValue : one.Value.To));
         await foreach (var raw in windows.StreamAsync(stretches, _ => { }, cancellation).ConfigureAwait(false))
         {
             var record = await _decoder.DecodeAsync(raw, query.KeyFormat, query.ValueFormat, cancellation).ConfigureAwait(false);
@@ -120,12 +133,13 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry)
         }
     }
 
-    /// <summary>Follows a topic from now on, for a view that shows what it can.</summary>
+    /// <summary>Follows a topic from now on, for a live view that may skip records.</summary>
     /// <exception cref="ClientException">There is no such topic, or the cluster does not answer.</exception>
     public async Task<RecordTail> FollowAsync(RecordQuery query, CancellationToken cancellation = default)
     {
         var (bounds, _) = await BoundsAsync(query with { Start = RecordStart.Newest, From = null }, cancellation).ConfigureAwait(false);
-        return new RecordTail(this, new WindowReader(client, query.Topic, bounds.Count), _decoder, query, bounds.ToDictionary(one => one.Key, one => one.Value.To));
+        return new RecordTail(
+            this, new WindowReader(client, query.Topic, bounds.Count), _decoder, query, bounds.ToDictionary(one => one.Key, one => one.Value.To));
     }
 
     /// <summary>One record, whole.</summary>
@@ -133,15 +147,28 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry)
     public async Task<ShownRecord?> FindAsync(RecordQuery query, int partition, long offset, CancellationToken cancellation = default)
     {
         var page = await SearchAsync(
-            query with { Start = RecordStart.Offset, Offset = offset, Partitions = [partition], Filter = RecordFilter.None, MaxRecords = 1, MaxText = int.MaxValue, From = null }, null, cancellation).ConfigureAwait(false);
+            query with
+            {
+                Start = RecordStart.Offset,
+                Offset = offset,
+                Partitions = [partition],
+                Filter = RecordFilter.None,
+                MaxRecords = 1,
+                MaxText = int.MaxValue,
+                From = null
+            },
+            null,
+            cancellation).ConfigureAwait(false);
         return page.Records is [var record] && record.Offset == offset ? record : null;
     }
 
-    /// <summary>The offset behind the last record of each partition that answers.</summary>
-    internal async Task<IReadOnlyDictionary<int, long>> EndsAsync(string topic, IReadOnlyCollection<int> partitions, CancellationToken cancellation) =>
-        (await OffsetsAsync(topic, partitions, OffsetSpec.Latest, cancellation).ConfigureAwait(false)).ToDictionary(one => one.Key, one => one.Value ?? 0);
+    /// <summary>The end offset of each partition that answers.</summary>
+    internal async Task<IReadOnlyDictionary<int, long>> EndsAsync(
+        string topic, IReadOnlyCollection<int> partitions, CancellationToken cancellation) =>
+        (await OffsetsAsync(topic, partitions, OffsetSpec.Latest, cancellation).ConfigureAwait(false))
+            .ToDictionary(one => one.Key, one => one.Value ?? 0);
 
-    /// <summary>The partition whose turn it is: one with a record, or one that must be searched first.</summary>
+    /// <summary>Chooses the next partition in time order. It either has a found record, or must be searched first.</summary>
     private static PartitionSearch? Choose(IEnumerable<PartitionSearch> searches, bool isBackwards)
     {
         PartitionSearch? chosen = null;
@@ -161,7 +188,8 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry)
         return chosen;
     }
 
-    private async Task<(Dictionary<int, (long From, long To)> Bounds, IReadOnlyList<int> Unavailable)> BoundsAsync(RecordQuery query, CancellationToken cancellation)
+    private async Task<(
+        Dictionary<int, (long From, long To)> Bounds, IReadOnlyList<int> Unavailable)> BoundsAsync(RecordQuery query, CancellationToken cancellation)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(query.MaxRecords, 1);
         ArgumentOutOfRangeException.ThrowIfNegative(query.Offset);
@@ -175,12 +203,15 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry)
 
         var starts = OffsetsAsync(query.Topic, partitions, OffsetSpec.Earliest, cancellation);
         var ends = OffsetsAsync(query.Topic, partitions, OffsetSpec.Latest, cancellation);
-        var times = query is { Start: RecordStart.Time, From: null } ? OffsetsAsync(query.Topic, partitions, OffsetSpec.At(query.Time), cancellation) : null;
+        var times = query is { Start: RecordStart.Time, From: null }
+            ? OffsetsAsync(query.Topic, partitions, OffsetSpec.At(query.Time), cancellation)
+            : null;
         await Task.WhenAll(starts, ends, times ?? Task.CompletedTask).ConfigureAwait(false);
         var bounds = new Dictionary<int, (long From, long To)>();
         foreach (var partition in partitions)
         {
-            if (!(await starts.ConfigureAwait(false)).TryGetValue(partition, out var start) || !(await ends.ConfigureAwait(false)).TryGetValue(partition, out var end))
+            if (!(await starts.ConfigureAwait(false)).TryGetValue(partition, out var start)
+                || !(await ends.ConfigureAwait(false)).TryGetValue(partition, out var end))
             {
                 continue;
             }
@@ -205,10 +236,12 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry)
         return (bounds, [.. partitions.Where(partition => !bounds.ContainsKey(partition))]);
     }
 
-    /// <returns>Without partitions that do not answer; null where no record is as late.</returns>
-    private async Task<IReadOnlyDictionary<int, long?>> OffsetsAsync(string topic, IReadOnlyCollection<int> partitions, OffsetSpec spec, CancellationToken cancellation)
+    /// <returns>Omits partitions that do not answer. An offset is null if no record has the requested time or a later one.</returns>
+    private async Task<IReadOnlyDictionary<int, long?>> OffsetsAsync(
+        string topic, IReadOnlyCollection<int> partitions, OffsetSpec spec, CancellationToken cancellation)
     {
-        var found = await client.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => new TopicPartition(topic, partition), _ => spec), cancellation: cancellation).ConfigureAwait(false);
+        var found = await client.Admin.ListOffsetsAsync(
+            partitions.ToDictionary(partition => new TopicPartition(topic, partition), _ => spec), cancellation: cancellation).ConfigureAwait(false);
         return found.Values.ToDictionary(one => one.Key.Partition, one => one.Value.Offset);
     }
 }

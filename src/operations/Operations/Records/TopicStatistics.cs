@@ -40,7 +40,8 @@ public sealed record TopicStatistics(
     /// <exception cref="Client.ClientException">There is no such topic, or the cluster does not answer.</exception>
     public static async Task<TopicStatistics> TakeAsync(TopicReader reader, string topic, CancellationToken cancellation = default)
     {
-        var page = await reader.SearchAsync(new RecordQuery(topic) { MaxRecords = MostRecords, MaxBytes = MostBytes, MaxText = 200 }, null, cancellation).ConfigureAwait(false);
+        var page = await reader.SearchAsync(
+            new RecordQuery(topic) { MaxRecords = MostRecords, MaxBytes = MostBytes, MaxText = 200 }, null, cancellation).ConfigureAwait(false);
         return Of(page.Records, page.End == SearchEnd.Complete);
     }
 
@@ -58,7 +59,12 @@ public sealed record TopicStatistics(
             records.Count(record => record.Value is null),
             keys.Count,
             [.. keys.Where(key => key.Value > 1).OrderByDescending(key => key.Value).ThenBy(key => key.Key, StringComparer.Ordinal).Take(MostKeys)],
-            [.. records.Where(record => record.Value is not null).CountBy(record => record.Value!.SchemaName is { } schema ? $"{record.Value.Format}: {schema}" : $"{record.Value.Format}").OrderByDescending(format => format.Value).Take(MostKeys)],
+            [
+                .. records.Where(record => record.Value is not null)
+                    .CountBy(record => record.Value!.SchemaName is { } schema ? $"{record.Value.Format}: {schema}" : $"{record.Value.Format}")
+                    .OrderByDescending(format => format.Value)
+                    .Take(MostKeys)
+            ],
             [.. records.CountBy(record => record.Partition).OrderBy(partition => partition.Key)]);
     }
 }

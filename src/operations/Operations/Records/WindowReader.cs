@@ -4,13 +4,13 @@ using Milena.Model;
 
 namespace Milena.Operations.Records;
 
-/// <summary>Reads given stretches of partitions, again and again over the same connections.</summary>
+/// <summary>Reads offset ranges of partitions. Repeated calls reuse the same connections.</summary>
 /// <param name="readCommitted">Whether records of aborted transactions are left out.</param>
 internal sealed class WindowReader(MilenaClient client, string topic, int partitions, bool readCommitted = false) : IAsyncDisposable
 {
     private const int MaxAnswerBytes = 16 << 20;
 
-    /// <summary>How long nothing may come before it is looked whether anything can: the end of a stretch may hold no record any more.</summary>
+    /// <summary>How long to wait for records before checking the positions: the end of a range may no longer hold any record.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     private readonly Consumer<byte[], byte[]> _consumer = client.CreateConsumer<byte[], byte[]>(options: new ConsumerOptions
@@ -22,15 +22,18 @@ internal sealed class WindowReader(MilenaClient client, string topic, int partit
         ReadCommitted = readCommitted,
     });
 
-    /// <summary>What is still to be read: the offset behind the last record of each partition.</summary>
+    /// <summary>The exclusive end offset of each range that is still being read.</summary>
     private readonly Dictionary<int, long> _open = [];
 
-    /// <summary>Reads stretches whose records are counted or searched, and then returns.</summary>
-    /// <param name="windows">The first offset of each partition, and the one behind the last.</param>
+    /// <summary>Reads the ranges and passes on each record, to be counted or searched.</summary>
+    /// <param name="windows">The first offset and the exclusive end offset of each partition.</param>
     /// <param name="take">Gets the records of each partition in their order. Returns false when no more of this partition are wanted.</param>
     /// <param name="done">Called for each partition that was read to its end, or as far as it was wanted.</param>
     public async Task ReadAsync(
-        IReadOnlyDictionary<int, (long From, long To)> windows, Func<RawRecord, ValueTask<bool>> take, Action<int> done, CancellationToken cancellation)
+        IReadOnlyDictionary<int, (long From, long To)> windows,
+        Func<RawRecord, ValueTask<bool>> take,
+        Action<int> done,
+        CancellationToken cancellation)
     {
         await foreach (var record in StreamAsync(windows, done, cancellation).ConfigureAwait(false))
         {
@@ -100,7 +103,7 @@ internal sealed class WindowReader(MilenaClient client, string topic, int partit
 
     private bool HasPassed(int partition, long to) => _consumer.Position(new TopicPartition(topic, partition)) >= to;
 
-    /// <returns>Empty when the stretches hold no more records.</returns>
+    /// <returns>Empty when the ranges hold no more records.</returns>
     private async ValueTask<IReadOnlyList<RawRecord>> NextAsync(CancellationToken cancellation)
     {
         using var noMore = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -123,9 +126,14 @@ internal sealed class WindowReader(MilenaClient client, string topic, int partit
         }
         catch (UnreadableRecordException e)
         {
-            // A damaged batch would come again and again.
+            // Skip the damaged batch, which would otherwise be fetched forever.
             _consumer.Seek(e.Partition, e.NextOffset);
-            return [new RawRecord(new ConsumedRecord<byte[], byte[]>(topic, e.Partition.Partition, e.Offset, e.Timestamp ?? default, e.Key, e.Value, e.Headers), e.Message)];
+            return
+            [
+                new RawRecord(
+                    new ConsumedRecord<byte[], byte[]>(topic, e.Partition.Partition, e.Offset, e.Timestamp ?? default, e.Key, e.Value, e.Headers),
+                    e.Message)
+            ];
         }
     }
 }

@@ -29,7 +29,7 @@ internal static class JsonPlaces
         }
         catch (JsonException)
         {
-            // What was found before the mistake stands.
+            // Keep the position that was found before the syntax error.
         }
 
         return found is { } place ? bytes.AsSpan(0, (int)place).Count((byte)'\n') : null;

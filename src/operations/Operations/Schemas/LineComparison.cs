@@ -9,7 +9,9 @@ public readonly record struct ComparedLine(int? Old, int? New, bool IsSame);
 /// <summary>Sets two texts side by side, so that the lines which both have are next to each other.</summary>
 public static class LineComparison
 {
-    /// <summary>What differs between texts of more lines than this is set side by side as it comes: the comparison takes memory for each pair of lines.</summary>
+    /// <summary>
+    /// The comparison needs memory for each pair of lines. With more pairs than this, the differing part is shown side by side without alignment.
+    /// </summary>
     private const int MostPairs = 4_000_000;
 
     public static IReadOnlyList<ComparedLine> Compare(IReadOnlyList<string> old, IReadOnlyList<string> now)
@@ -33,10 +35,11 @@ public static class LineComparison
         return lines;
     }
 
-    private static void AddMiddle(List<ComparedLine> lines, IReadOnlyList<string> old, IReadOnlyList<string> now, (int From, int To) left, (int From, int To) right)
+    private static void AddMiddle(
+        List<ComparedLine> lines, IReadOnlyList<string> old, IReadOnlyList<string> now, (int From, int To) left, (int From, int To) right)
     {
         var (height, width) = (left.To - left.From, right.To - right.From);
-        // common[i, j]: how many lines the rests from i and j on have in common, in their order.
+        // common[i, j] is the length of the longest common subsequence of the lines from i and from j.
         var common = (long)(height + 1) * (width + 1) <= MostPairs ? new int[height + 1, width + 1] : null;
         for (var i = height - 1; common is not null && i >= 0; i--)
         {
@@ -71,7 +74,8 @@ public static class LineComparison
         {
             while (removed.Count + added.Count > 0)
             {
-                lines.Add(new ComparedLine(removed.TryDequeue(out var before) ? before : null, added.TryDequeue(out var after) ? after : null, false));
+                lines.Add(
+                    new ComparedLine(removed.TryDequeue(out var before) ? before : null, added.TryDequeue(out var after) ? after : null, false));
             }
         }
     }

@@ -27,7 +27,7 @@ internal static class ProtoPlaces
         return found;
     }
 
-    /// <summary>Numbers of fields count within their own message, not within those that are nested in it.</summary>
+    /// <summary>Finds the first matching line. A search for a field number skips nested messages, which have their own numbers.</summary>
     private static int? FindIn(string[] lines, string pattern, int from, int to, bool isNumber)
     {
         for (var line = from; line < to; line++)
@@ -46,7 +46,7 @@ internal static class ProtoPlaces
         return null;
     }
 
-    /// <returns>The line behind the one that closes the block which begins in a line.</returns>
+    /// <returns>The line after the end of the block that begins in the given line.</returns>
     private static int EndOfBlock(string[] lines, int first)
     {
         var depth = 0;

@@ -3,14 +3,14 @@ using System.Text.Json;
 
 namespace Milena.Operations.Schemas;
 
-/// <summary>Lays schemas out for people, one thing a line.</summary>
+/// <summary>Formats schemas for reading, one item per line.</summary>
 public static class SchemaLayout
 {
     private const string Protobuf = "PROTOBUF";
 
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>The same schema in lines. A text that is no JSON stays as it is, so that its mistake can be seen.</summary>
+    /// <summary>Formats a schema. Invalid JSON stays unchanged, so that its error can be seen.</summary>
     /// <param name="type">AVRO, JSON or PROTOBUF.</param>
     public static string Format(string type, string text)
     {
@@ -36,7 +36,7 @@ public static class SchemaLayout
     public static int? FindLine(string type, string text, string path)
     {
         var steps = path.TrimStart('#').Split('/', StringSplitOptions.RemoveEmptyEntries);
-        // A field of an Avro record begins with a bracket on a line of its own: its name tells more.
+        // Point to the name of an Avro field, because the field's first line holds only a brace.
         return steps is [.., "fields", _] ? JsonPlaces.FindLine(text, [.. steps, "name"])
             : steps.Length == 0 ? 0
             : type == Protobuf ? ProtoPlaces.FindLine(text, steps) : JsonPlaces.FindLine(text, steps);

@@ -19,7 +19,9 @@ internal static partial class SchemaProblems
         }
 
         var place = Place().Match(reason);
-        return place.Success ? new SchemaProblem(reason, place.Groups["path"].Value, place.Groups["side"].Value != "old") : new SchemaProblem(reason, null, true);
+        return place.Success
+            ? new SchemaProblem(reason, place.Groups["path"].Value, place.Groups["side"].Value != "old")
+            : new SchemaProblem(reason, null, true);
     }
 
     [GeneratedRegex(@"^\{(?:oldSchemaVersion|oldSchema|validateFields|compatibility): ")]
@@ -28,7 +30,7 @@ internal static partial class SchemaProblems
     [GeneratedRegex("""description:(?<quote>['"])(?<text>.*?)\k<quote>(?:, additionalInfo:(?<other>['"])(?<info>.*)\k<other>)?\}?$""")]
     private static partial Regex Problem();
 
-    /// <summary>A path in quotes, and the first schema that is named behind it.</summary>
+    /// <summary>Matches a quoted path, and the first "new" or "old" after it.</summary>
     [GeneratedRegex(@"path:? '(?<path>#?/[^']*)'(?:.*?\b(?<side>new|old)\b)?")]
     private static partial Regex Place();
 }

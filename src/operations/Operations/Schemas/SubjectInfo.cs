@@ -12,15 +12,17 @@ public sealed record SubjectSummary(string Subject, string Type, int Versions, i
 public sealed record SubjectPage(IReadOnlyList<SubjectSummary> Subjects, int Total);
 
 /// <param name="Level">As the registry names it: BACKWARD, FULL_TRANSITIVE and so on.</param>
-/// <param name="IsOwn">False where the subject has none of its own, and that of all subjects counts.</param>
+/// <param name="IsOwn">False if the subject has no level of its own, and the global level applies.</param>
 public sealed record SubjectCompatibility(string Level, bool IsOwn);
 
 /// <summary>A version of a subject.</summary>
 /// <param name="Text">As it was registered. <see cref="SchemaLayout"/> makes it readable.</param>
 public sealed record SubjectVersion(string Subject, int Version, int Id, string Type, string Text, IReadOnlyList<SchemaReference> References);
 
-/// <summary>What a registry has against a schema.</summary>
+/// <summary>A reason why a registry rejects a schema.</summary>
 /// <param name="Reason">In the registry's words.</param>
-/// <param name="Path">Where in a schema, as the registry names places: <c>/fields/1</c>, <c>#/properties/id</c>, <c>#/User/2</c>; null where it does not say.</param>
+/// <param name="Path">
+/// Where in a schema, as the registry names places: <c>/fields/1</c>, <c>#/properties/id</c>, <c>#/User/2</c>; null where it does not say.
+/// </param>
 /// <param name="IsInNew">Whether the path is one of the new schema, and not of the registered one.</param>
 public sealed record SchemaProblem(string Reason, string? Path, bool IsInNew);

@@ -4,8 +4,10 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Schemas;
 
-/// <summary>Looks after the subjects of a schema registry with Confluent's HTTP API.</summary>
-/// <remarks>All calls throw a <see cref="ServiceException"/> when the registry refuses, and an <see cref="HttpRequestException"/> when it does not answer.</remarks>
+/// <summary>Manages the subjects of a schema registry through Confluent's HTTP API.</summary>
+/// <remarks>
+/// All calls throw a <see cref="ServiceException"/> when the registry refuses, and an <see cref="HttpRequestException"/> when it does not answer.
+/// </remarks>
 public sealed class SubjectRegistry(HttpClient http, Uri registry)
 {
     private const string Avro = "AVRO";
@@ -14,26 +16,29 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     private readonly JsonService _service = new(http, registry, "The schema registry", "application/vnd.schemaregistry.v1+json");
 
     /// <summary>How new versions may differ from those before them, as the registry names it.</summary>
-    public static IReadOnlyList<string> Levels { get; } = ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"];
+    public static IReadOnlyList<string> Levels { get; } =
+        ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"];
 
-    /// <summary>A page of the subjects whose names have a text in them, by name. Only those of the page are looked at.</summary>
+    /// <summary>A page of the subjects whose names contain a string, ordered by name. Details are requested only for that page.</summary>
     public async Task<SubjectPage> FindSubjectsAsync(string text, int skip, int take, CancellationToken cancellation = default)
     {
         var names = Texts(await _service.GetAsync("subjects", cancellation).ConfigureAwait(false))
             .Where(name => name.Contains(text, StringComparison.OrdinalIgnoreCase)).Order(StringComparer.Ordinal).ToList();
         var page = names.Skip(skip).Take(take).ToList();
         var found = new SubjectSummary?[page.Count];
-        await Parallel.ForAsync(0, page.Count, new ParallelOptions { MaxDegreeOfParallelism = MostRequests, CancellationToken = cancellation }, async (at, stopping) =>
+        await Parallel.ForAsync(
+            0, page.Count, new ParallelOptions { MaxDegreeOfParallelism = MostRequests, CancellationToken = cancellation }, async (at, stopping) =>
         {
             try
             {
                 var latest = await GetVersionAsync(page[at], null, stopping).ConfigureAwait(false);
                 var versions = await ListVersionsAsync(page[at], stopping).ConfigureAwait(false);
-                found[at] = new SubjectSummary(page[at], latest.Type, versions.Count, latest.Version, await GetCompatibilityAsync(page[at], stopping).ConfigureAwait(false));
+                found[at] = new SubjectSummary(
+                    page[at], latest.Type, versions.Count, latest.Version, await GetCompatibilityAsync(page[at], stopping).ConfigureAwait(false));
             }
             catch (ServiceException e) when (e.IsNotFound)
             {
-                // It was deleted while the page was made.
+                // The subject was deleted after it was listed.
             }
         }).ConfigureAwait(false);
         return new SubjectPage([.. found.OfType<SubjectSummary>()], names.Count);
@@ -41,20 +46,32 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
 
     /// <summary>The numbers of a subject's versions, the oldest first.</summary>
     public async Task<IReadOnlyList<int>> ListVersionsAsync(string subject, CancellationToken cancellation = default) =>
-        [.. ((await _service.GetAsync($"subjects/{Encode(subject)}/versions", cancellation).ConfigureAwait(false))?.AsArray() ?? []).Select(version => version!.GetValue<int>())];
+        [
+            .. ((await _service.GetAsync($"subjects/{Encode(subject)}/versions", cancellation).ConfigureAwait(false))?.AsArray() ?? [])
+                .Select(version => version!.GetValue<int>())
+        ];
 
     /// <param name="version">Null for the latest.</param>
     public async Task<SubjectVersion> GetVersionAsync(string subject, int? version, CancellationToken cancellation = default)
     {
-        var answer = (await _service.GetAsync($"subjects/{Encode(subject)}/versions/{version?.ToString(provider: null) ?? "latest"}", cancellation).ConfigureAwait(false))!;
+        var answer = (await _service.GetAsync($"subjects/{Encode(subject)}/versions/{version?.ToString(provider: null) ?? "latest"}", cancellation)
+            .ConfigureAwait(false))!;
         return new SubjectVersion(
-            subject, answer["version"]!.GetValue<int>(), answer["id"]!.GetValue<int>(), (string?)answer["schemaType"] ?? Avro, (string)answer["schema"]!, ReferencesIn(answer["references"]));
+            subject,
+            answer["version"]!.GetValue<int>(),
+            answer["id"]!.GetValue<int>(),
+            (string?)answer["schemaType"] ?? Avro,
+            (string)answer["schema"]!,
+            ReferencesIn(answer["references"]));
     }
 
-    /// <summary>The versions of subjects that refer to one.</summary>
-    public async Task<IReadOnlyList<(string Subject, int Version)>> ListReferrersAsync(string subject, int version, CancellationToken cancellation = default)
+    /// <summary>The subject versions that reference the given version.</summary>
+    public async Task<IReadOnlyList<(string Subject, int Version)>> ListReferrersAsync(
+        string subject, int version, CancellationToken cancellation = default)
     {
-        var ids = (await _service.GetAsync($"subjects/{Encode(subject)}/versions/{version}/referencedby", cancellation).ConfigureAwait(false))?.AsArray() ?? [];
+        var ids =
+            (await _service.GetAsync($"subjects/{Encode(subject)}/versions/{version}/referencedby", cancellation).ConfigureAwait(false))?.AsArray()
+            ?? [];
         var referrers = new List<(string, int)>();
         foreach (var id in ids.Select(id => id!.GetValue<int>()))
         {
@@ -66,10 +83,15 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     }
 
     /// <summary>Finds out whether a schema could be registered. Registers nothing.</summary>
-    /// <param name="against">The version to compare with, as the subject's compatibility asks for; null for all that it asks for.</param>
-    /// <returns>What stands against the schema; empty where nothing does.</returns>
+    /// <param name="against">The version to compare with; null for all versions that the subject's compatibility level requires.</param>
+    /// <returns>The problems; empty if the schema can be registered.</returns>
     public async Task<IReadOnlyList<SchemaProblem>> CheckAsync(
-        string subject, string type, string text, IReadOnlyList<SchemaReference> references, int? against = null, CancellationToken cancellation = default)
+        string subject,
+        string type,
+        string text,
+        IReadOnlyList<SchemaReference> references,
+        int? against = null,
+        CancellationToken cancellation = default)
     {
         var path = $"compatibility/subjects/{Encode(subject)}/versions{(against is { } version ? $"/{version}" : "")}?verbose=true";
         try
@@ -81,40 +103,48 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
             }
 
             var problems = SchemaProblems.Read(Texts(answer["messages"]));
-            return problems.Count > 0 ? problems : [new SchemaProblem("The schema is not compatible, and the registry does not say why.", null, true)];
+            return problems.Count > 0
+                ? problems
+                : [new SchemaProblem("The schema is not compatible, and the registry does not say why.", null, true)];
         }
         catch (ServiceException e) when (e.Code is 422 or (>= 42200 and < 42300))
         {
-            // No schema at all.
+            // The schema is invalid.
             return [new SchemaProblem(e.Message, null, true)];
         }
     }
 
-    /// <summary>Registers a schema as the next version of a subject, which begins with its first.</summary>
+    /// <summary>Registers a schema as the next version of a subject. The first version creates the subject.</summary>
     /// <returns>The schema's id.</returns>
-    public async Task<int> RegisterAsync(string subject, string type, string text, IReadOnlyList<SchemaReference> references, CancellationToken cancellation = default) =>
-        (await _service.SendAsync(HttpMethod.Post, $"subjects/{Encode(subject)}/versions", Body(type, text, references), cancellation).ConfigureAwait(false))!["id"]!.GetValue<int>();
+    public async Task<int> RegisterAsync(
+        string subject, string type, string text, IReadOnlyList<SchemaReference> references, CancellationToken cancellation = default) =>
+        (await _service.SendAsync(HttpMethod.Post, $"subjects/{Encode(subject)}/versions", Body(type, text, references), cancellation)
+            .ConfigureAwait(false))!["id"]!.GetValue<int>();
 
     /// <param name="version">Null for the whole subject.</param>
     /// <remarks>Schemas stay readable by their ids, since records may need them.</remarks>
     public Task DeleteAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
-        _service.SendAsync(HttpMethod.Delete, $"subjects/{Encode(subject)}{(version is { } number ? $"/versions/{number}" : "")}", null, cancellation);
+        _service.SendAsync(
+            HttpMethod.Delete, $"subjects/{Encode(subject)}{(version is { } number ? $"/versions/{number}" : "")}", null, cancellation);
 
-    /// <param name="subject">Null for what counts where a subject has none of its own.</param>
+    /// <param name="subject">Null for the global level, which applies to subjects without their own.</param>
     public async Task<SubjectCompatibility> GetCompatibilityAsync(string? subject, CancellationToken cancellation = default)
     {
         try
         {
-            return new SubjectCompatibility(LevelIn(await _service.GetAsync(subject is null ? "config" : $"config/{Encode(subject)}", cancellation).ConfigureAwait(false)), IsOwn: true);
+            return new SubjectCompatibility(
+                LevelIn(await _service.GetAsync(subject is null ? "config" : $"config/{Encode(subject)}", cancellation).ConfigureAwait(false)),
+                IsOwn: true);
         }
         catch (ServiceException e) when (subject is not null && e.IsNotFound)
         {
-            return new SubjectCompatibility(LevelIn(await _service.GetAsync($"config/{Encode(subject)}?defaultToGlobal=true", cancellation).ConfigureAwait(false)), IsOwn: false);
+            return new SubjectCompatibility(
+                LevelIn(await _service.GetAsync($"config/{Encode(subject)}?defaultToGlobal=true", cancellation).ConfigureAwait(false)), IsOwn: false);
         }
     }
 
     /// <param name="subject">As in <see cref="GetCompatibilityAsync"/>.</param>
-    /// <param name="level">One of <see cref="Levels"/>; null takes the subject's own away.</param>
+    /// <param name="level">One of <see cref="Levels"/>; null removes the subject's own level.</param>
     public Task SetCompatibilityAsync(string? subject, string? level, CancellationToken cancellation = default)
     {
         var path = subject is null ? "config" : $"config/{Encode(subject)}";
@@ -127,7 +157,7 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
 
     private static JsonObject Body(string type, string text, IReadOnlyList<SchemaReference> references)
     {
-        // Older registries know no other member than the text, and take Avro alone.
+        // Send optional members only if needed: older registries know only "schema", and accept only Avro.
         var body = new JsonObject { ["schema"] = text };
         if (type != Avro)
         {
@@ -136,14 +166,18 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
 
         if (references.Count > 0)
         {
-            body["references"] = new JsonArray([.. references.Select(one => new JsonObject { ["name"] = one.Name, ["subject"] = one.Subject, ["version"] = one.Version })]);
+            body["references"] = new JsonArray(
+                [.. references.Select(one => new JsonObject { ["name"] = one.Name, ["subject"] = one.Subject, ["version"] = one.Version })]);
         }
 
         return body;
     }
 
     private static IReadOnlyList<SchemaReference> ReferencesIn(JsonNode? references) =>
-        [.. (references as JsonArray ?? []).Select(one => new SchemaReference((string)one!["name"]!, (string)one["subject"]!, one["version"]!.GetValue<int>()))];
+        [
+            .. (references as JsonArray ?? [])
+                .Select(one => new SchemaReference((string)one!["name"]!, (string)one["subject"]!, one["version"]!.GetValue<int>()))
+        ];
 
     private static IEnumerable<string> Texts(JsonNode? array) => (array as JsonArray ?? []).Select(text => (string?)text).OfType<string>();
 

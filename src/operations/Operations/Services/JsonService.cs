@@ -7,7 +7,7 @@ namespace Milena.Operations.Services;
 
 /// <summary>An HTTP service that answers in JSON, as schema registries and workers for connectors do.</summary>
 /// <param name="name">For messages: "The schema registry".</param>
-/// <param name="mediaType">That of requests.</param>
+/// <param name="mediaType">The media type of requests.</param>
 internal sealed class JsonService(HttpClient http, Uri address, string name, string mediaType)
 {
     private readonly Uri _address = new(address.AbsoluteUri.TrimEnd('/') + "/");
@@ -32,7 +32,9 @@ internal sealed class JsonService(HttpClient http, Uri address, string name, str
             throw new ServiceException(code, (error?["message"] as JsonValue)?.ToString() ?? $"{name} answers with status {(int)answer.StatusCode}.");
         }
 
-        return isJson ? node : throw new ServiceException((int)answer.StatusCode, $"{name} answers with something else than JSON. Is {_address} its address?");
+        return isJson
+            ? node
+            : throw new ServiceException((int)answer.StatusCode, $"{name} answers with something else than JSON. Is {_address} its address?");
     }
 
     public Task<JsonNode?> GetAsync(string path, CancellationToken cancellation) => SendAsync(HttpMethod.Get, path, null, cancellation);

@@ -15,17 +15,22 @@ internal static class SqlAnswers
         {
             if (Answers.PropertyOf(result.Json, name) is { ValueKind: JsonValueKind.Object } described)
             {
-                return (Texts("Column", "Type", "Key"), [.. Answers.ColumnsOf(Answers.PropertyOf(described, "fields")).Select(column => new[] { column.Name, column.Type, column.IsKey ? "KEY" : "" })]);
+                return (Texts("Column", "Type", "Key"),
+                    [
+                        .. Answers.ColumnsOf(Answers.PropertyOf(described, "fields"))
+                            .Select(column => new[] { column.Name, column.Type, column.IsKey ? "KEY" : "" })
+                    ]);
             }
         }
 
-        // Lists of streams, topics, properties and so on are alike: objects with a few texts and numbers.
+        // Lists of streams, topics, properties and so on all have one shape: objects with a few strings and numbers.
         foreach (var list in result.Json.EnumerateObject().Where(property => property.Name != "warnings").Select(property => property.Value))
         {
             if (list.ValueKind == JsonValueKind.Array && list.EnumerateArray().FirstOrDefault() is { ValueKind: JsonValueKind.Object } first)
             {
                 string[] names = [.. first.EnumerateObject().Where(property => IsShort(property.Value)).Select(property => property.Name)];
-                return (Texts([.. names.Select(TitleOf)]), [.. list.EnumerateArray().Select(item => names.Select(name => TextOf(Answers.PropertyOf(item, name))).ToArray())]);
+                return (Texts([.. names.Select(TitleOf)]),
+                    [.. list.EnumerateArray().Select(item => names.Select(name => TextOf(Answers.PropertyOf(item, name))).ToArray())]);
             }
         }
 
@@ -35,17 +40,19 @@ internal static class SqlAnswers
     /// <summary>What the server says, with its warnings.</summary>
     public static string? MessageOf(SqlResult result)
     {
-        IEnumerable<string> sentences = [result.Message ?? "", .. Answers.ListOf(Answers.PropertyOf(result.Json, "warnings"), warning => Answers.TextOf(warning, "message"))];
+        IEnumerable<string> sentences =
+            [result.Message ?? "", .. Answers.ListOf(Answers.PropertyOf(result.Json, "warnings"), warning => Answers.TextOf(warning, "message"))];
         var text = string.Join('\n', sentences.Where(sentence => sentence.Length > 0));
         return text.Length > 0 ? text : null;
     }
 
-    /// <summary>A value for people: texts as they are, others as JSON.</summary>
+    /// <summary>Formats a value for display: strings unquoted, other values as JSON.</summary>
     public static string? TextOf(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Undefined or JsonValueKind.Null => null,
         JsonValueKind.String => value.GetString(),
-        JsonValueKind.Array when value.EnumerateArray().All(item => item.ValueKind == JsonValueKind.String) => string.Join(", ", value.EnumerateArray().Select(item => item.GetString())),
+        JsonValueKind.Array when value.EnumerateArray().All(item => item.ValueKind == JsonValueKind.String) =>
+            string.Join(", ", value.EnumerateArray().Select(item => item.GetString())),
         _ => value.GetRawText(),
     };
 
@@ -58,6 +65,9 @@ internal static class SqlAnswers
 
     private static SqlColumn[] Texts(params string[] names) => [.. names.Select(name => new SqlColumn(name, "STRING"))];
 
-    /// <summary>keyFormat is Key format.</summary>
-    private static string TitleOf(string name) => string.Concat(name.Select((letter, at) => at == 0 ? char.ToUpperInvariant(letter).ToString() : char.IsUpper(letter) ? $" {char.ToLowerInvariant(letter)}" : letter.ToString()));
+    /// <summary>Turns <c>keyFormat</c> into "Key format".</summary>
+    private static string TitleOf(string name) =>
+        string.Concat(
+            name.Select((letter, at) =>
+                at == 0 ? char.ToUpperInvariant(letter).ToString() : char.IsUpper(letter) ? $" {char.ToLowerInvariant(letter)}" : letter.ToString()));
 }

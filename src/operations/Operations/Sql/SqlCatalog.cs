@@ -4,39 +4,51 @@ using Milena.Client.Sql;
 namespace Milena.Operations.Sql;
 
 /// <summary>A stream or table.</summary>
-/// <param name="Statement">The one that made it.</param>
-public sealed record CatalogSource(string Name, bool IsTable, string Topic, string KeyFormat, string ValueFormat, bool IsWindowed, IReadOnlyList<SqlColumn> Columns, string Statement)
+/// <param name="Statement">The statement that created it.</param>
+public sealed record CatalogSource(
+    string Name,
+    bool IsTable,
+    string Topic,
+    string KeyFormat,
+    string ValueFormat,
+    bool IsWindowed,
+    IReadOnlyList<SqlColumn> Columns,
+    string Statement)
 {
-    /// <summary>The name as a statement has it.</summary>
+    /// <summary>The name as written in a statement, quoted if necessary.</summary>
     public string InSql => SqlNames.Quoted(Name);
 }
 
-/// <summary>A query that runs on the servers until it is ended.</summary>
+/// <summary>A persistent query: it runs on the servers until it is terminated.</summary>
 /// <param name="State">Such as <c>RUNNING</c>, <c>PAUSED</c> or <c>ERROR</c>.</param>
 /// <param name="Reads">Names of streams and tables.</param>
 /// <param name="Writes">As <paramref name="Reads"/>.</param>
-/// <param name="Group">The group of consumers that it reads with.</param>
+/// <param name="Group">The consumer group that it reads with.</param>
 /// <param name="Failure">Why it failed last; null if it has not.</param>
-public sealed record CatalogQuery(string Id, string Statement, string State, IReadOnlyList<string> Reads, IReadOnlyList<string> Writes, string? Group, QueryFailure? Failure)
+public sealed record CatalogQuery(
+    string Id, string Statement, string State, IReadOnlyList<string> Reads, IReadOnlyList<string> Writes, string? Group, QueryFailure? Failure)
 {
     public bool HasFailed => State is "ERROR" or "UNRESPONSIVE";
 }
 
-/// <param name="Time">Null where the server does not tell.</param>
+/// <param name="Time">Null if the server does not report it.</param>
 public sealed record QueryFailure(string Message, DateTimeOffset? Time);
 
-/// <summary>What a SQL server has: streams, tables and the queries that go on.</summary>
+/// <summary>The streams, tables and persistent queries of a SQL server.</summary>
 public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyList<CatalogQuery> Queries)
 {
     public static SqlCatalog Empty { get; } = new([], []);
 
-    /// <exception cref="SqlClientException">The server refuses to tell.</exception>
+    /// <exception cref="SqlClientException">The server refuses the request.</exception>
     public static async Task<SqlCatalog> LoadAsync(SqlClient sql, CancellationToken cancellation = default)
     {
         var answers = await sql.ExecuteAsync("SHOW STREAMS EXTENDED; SHOW TABLES EXTENDED; SHOW QUERIES EXTENDED;", cancellation);
         var sources = answers.SelectMany(answer => Answers.ListOf(Answers.PropertyOf(answer.Json, "sourceDescriptions"), SourceOf));
-        var queries = answers.SelectMany(answer => Answers.ListOf(Answers.PropertyOf(answer.Json, "queryDescriptions"), query => query)).Where(query => Answers.TextOf(query, "queryType") == "PERSISTENT");
-        return new SqlCatalog([.. sources.OrderBy(source => source.Name, StringComparer.Ordinal)], [.. queries.Select(QueryOf).OrderBy(query => query.Id, StringComparer.Ordinal)]);
+        var queries = answers.SelectMany(answer => Answers.ListOf(Answers.PropertyOf(answer.Json, "queryDescriptions"), query => query))
+            .Where(query => Answers.TextOf(query, "queryType") == "PERSISTENT");
+        return new SqlCatalog(
+            [.. sources.OrderBy(source => source.Name, StringComparer.Ordinal)],
+            [.. queries.Select(QueryOf).OrderBy(query => query.Id, StringComparer.Ordinal)]);
     }
 
     private static CatalogSource SourceOf(JsonElement source) => new(
@@ -59,5 +71,8 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
         Answers.ListOf(Answers.PropertyOf(query, "queryErrors"), FailureOf).MaxBy(failure => failure.Time));
 
     private static QueryFailure FailureOf(JsonElement failure) => new(
-        Answers.TextOf(failure, "errorMessage"), Answers.PropertyOf(failure, "timestamp") is { ValueKind: JsonValueKind.Number } time ? DateTimeOffset.FromUnixTimeMilliseconds(time.GetInt64()) : null);
+        Answers.TextOf(failure, "errorMessage"),
+        Answers.PropertyOf(failure, "timestamp") is { ValueKind: JsonValueKind.Number } time
+            ? DateTimeOffset.FromUnixTimeMilliseconds(time.GetInt64())
+            : null);
 }

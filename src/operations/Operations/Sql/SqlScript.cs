@@ -3,7 +3,7 @@ using Milena.Client.Sql;
 
 namespace Milena.Operations.Sql;
 
-/// <param name="Start">Where it stands in the text that it comes from.</param>
+/// <param name="Start">The position of the statement in the script.</param>
 public sealed record ScriptStatement(string Text, int Start);
 
 /// <summary>A part of a text.</summary>
@@ -50,7 +50,9 @@ public static partial class SqlScript
     /// <returns>Null where it points nowhere.</returns>
     public static TextPlace? FindError(string statement, string message)
     {
-        if (LineAndColumn().Match(message) is { Success: true } place && int.TryParse(place.Groups[1].Value, out var line) && int.TryParse(place.Groups[2].Value, out var column))
+        if (LineAndColumn().Match(message) is { Success: true } place
+            && int.TryParse(place.Groups[1].Value, out var line)
+            && int.TryParse(place.Groups[2].Value, out var column))
         {
             var start = 0;
             for (; line > 1 && statement.IndexOf('\n', start) is >= 0 and var end; line--)
@@ -59,13 +61,15 @@ public static partial class SqlScript
             }
 
             start = Math.Min(start + Math.Max(column - 1, 0), Math.Max(statement.Length - 1, 0));
-            return new TextPlace(start, WordAt().Match(statement, start) is { Success: true, Length: > 0 } word ? word.Length : Math.Min(1, statement.Length));
+            return new TextPlace(
+                start, WordAt().Match(statement, start) is { Success: true, Length: > 0 } word ? word.Length : Math.Min(1, statement.Length));
         }
 
-        // Other messages name what they are about, with capitals as the server keeps names.
+        // Messages without a position name the identifier, in upper case as the server stores it.
         foreach (var name in Capitals().Matches(message).Select(match => match.Value))
         {
-            if (Regex.Match(statement, $@"(?<!\w){Regex.Escape(name)}(?!\w)", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant) is { Success: true } found)
+            if (Regex.Match(
+                statement, $@"(?<!\w){Regex.Escape(name)}(?!\w)", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant) is { Success: true } found)
             {
                 return new TextPlace(found.Index, found.Length);
             }
@@ -74,11 +78,13 @@ public static partial class SqlScript
         return null;
     }
 
-    /// <summary>The message without the line and column of its statement, which users do not count in a text of several statements.</summary>
+    /// <summary>Removes the line and column from a message. They are relative to one statement, and mislead in a script of several.</summary>
     public static string WithoutPlace(string message) =>
-        LineAndColumn().Match(message) is { Success: true, Index: 0 } place && message[place.Length..].TrimStart(':', ' ') is { Length: > 0 } rest ? $"{char.ToUpperInvariant(rest[0])}{rest[1..]}" : message;
+        LineAndColumn().Match(message) is { Success: true, Index: 0 } place && message[place.Length..].TrimStart(':', ' ') is { Length: > 0 } rest
+            ? $"{char.ToUpperInvariant(rest[0])}{rest[1..]}"
+            : message;
 
-    /// <summary>As Milena writes it, or ksqlDB.</summary>
+    /// <summary>Matches a position as Milena or ksqlDB writes it.</summary>
     [GeneratedRegex(@"line (\d+)(?:, column |:)(\d+)")]
     private static partial Regex LineAndColumn();
 

@@ -14,7 +14,7 @@ public sealed partial class SqlSession(SqlClient sql)
     private readonly Dictionary<string, string> _properties = [];
     private readonly LinkedList<StatementRun> _runs = new();
 
-    /// <summary>Whether new queries that go on read what is there already.</summary>
+    /// <summary>Whether new push and persistent queries also read the existing records.</summary>
     public bool ReadsFromBeginning
     {
         get => _properties.GetValueOrDefault(OffsetReset) == "earliest";
@@ -34,7 +34,7 @@ public sealed partial class SqlSession(SqlClient sql)
     }
 
     /// <summary>Returns when all statements have ended, or one has failed.</summary>
-    /// <returns>Where the mistake stands in the text, if the server tells.</returns>
+    /// <returns>The position of the error in the text, if the server reports it.</returns>
     public async Task<TextPlace?> RunAsync(string text, CancellationToken cancellation)
     {
         lock (_runs)
@@ -48,7 +48,9 @@ public sealed partial class SqlSession(SqlClient sql)
             Keep(run);
             if (!await run.RunAsync(cancellation))
             {
-                return run.Output.Failure is SqlClientException failure && SqlScript.FindError(statement.Text, failure.Message) is { } place ? place with { Start = statement.Start + place.Start } : null;
+                return run.Output.Failure is SqlClientException failure && SqlScript.FindError(statement.Text, failure.Message) is { } place
+                    ? place with { Start = statement.Start + place.Start }
+                    : null;
             }
 
             if (Set().Match(statement.Text) is { Success: true } set)

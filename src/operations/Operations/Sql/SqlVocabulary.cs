@@ -6,23 +6,29 @@ namespace Milena.Operations.Sql;
 /// <param name="Phrases">Words of SQL.</param>
 public sealed record SqlVocabulary(IReadOnlyList<string> Phrases, IReadOnlyList<string> Functions, IReadOnlyList<KnownSource> Sources)
 {
-    /// <summary>Of more streams and tables than this, the others are typed in full.</summary>
+    /// <summary>At most this many streams and tables are offered for completion.</summary>
     private const int MostSources = 500;
 
-    /// <exception cref="SqlClientException">The server refuses to tell.</exception>
+    /// <exception cref="SqlClientException">The server refuses the request.</exception>
     public static async Task<IReadOnlyList<string>> LoadFunctionsAsync(SqlClient sql, CancellationToken cancellation = default) =>
-        [.. (await sql.ExecuteAsync("LIST FUNCTIONS;", cancellation)).SelectMany(answer => Answers.ListOf(Answers.PropertyOf(answer.Json, "functions"), function => Answers.TextOf(function, "name")))];
+        [
+            .. (await sql.ExecuteAsync("LIST FUNCTIONS;", cancellation))
+                .SelectMany(answer => Answers.ListOf(Answers.PropertyOf(answer.Json, "functions"), function => Answers.TextOf(function, "name")))
+        ];
 
     public static SqlVocabulary Of(SqlCatalog catalog, IReadOnlyList<string> functions) => new(
         SqlWords.Phrases,
         functions,
         [.. catalog.Sources.Take(MostSources).Select(source => new KnownSource(
-            source.Name, source.InSql, source.IsTable ? "table" : "stream", [.. source.Columns.Select(column => new KnownColumn(SqlNames.Quoted(column.Name), column.Type))]))]);
+            source.Name,
+            source.InSql,
+            source.IsTable ? "table" : "stream",
+            [.. source.Columns.Select(column => new KnownColumn(SqlNames.Quoted(column.Name), column.Type))]))]);
 }
 
-/// <param name="InSql">The name as a statement has it.</param>
-/// <param name="About">What it is.</param>
+/// <param name="InSql">The name as written in a statement.</param>
+/// <param name="About">"stream" or "table".</param>
 public sealed record KnownSource(string Name, string InSql, string About, IReadOnlyList<KnownColumn> Columns);
 
-/// <param name="Name">As a statement has it.</param>
+/// <param name="Name">The name as written in a statement.</param>
 public sealed record KnownColumn(string Name, string Type);

@@ -5,13 +5,21 @@ using Milena.Client.Sql;
 
 namespace Milena.Operations.Sql;
 
-/// <summary>What a statement has given so far.</summary>
+/// <summary>The output of a statement so far.</summary>
 /// <param name="Columns">Empty until they are known, and for statements without rows.</param>
-/// <param name="Rows">Those that are kept: the newest first where the query goes on, otherwise the first ones. A value is null where SQL has NULL.</param>
+/// <param name="Rows">The rows that are kept: the newest first for a push query or PRINT, otherwise the first rows. SQL's NULL is null.</param>
 /// <param name="Count">How many rows came.</param>
 /// <param name="IsCut">Whether there are more rows than were read.</param>
-/// <param name="Message">What the server says, of statements without rows.</param>
-public sealed record StatementOutput(IReadOnlyList<SqlColumn> Columns, IReadOnlyList<IReadOnlyList<string?>> Rows, long Count, bool IsCut, bool IsRunning, TimeSpan Elapsed, string? Message, Exception? Failure);
+/// <param name="Message">The server's message, for statements without rows.</param>
+public sealed record StatementOutput(
+    IReadOnlyList<SqlColumn> Columns,
+    IReadOnlyList<IReadOnlyList<string?>> Rows,
+    long Count,
+    bool IsCut,
+    bool IsRunning,
+    TimeSpan Elapsed,
+    string? Message,
+    Exception? Failure);
 
 /// <summary>Runs a statement, and keeps a bounded part of what it gives.</summary>
 public sealed partial class StatementRun(SqlClient sql, string statement)
@@ -21,7 +29,7 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     /// <summary>Longer values are cut, and end with an ellipsis.</summary>
     public const int LongestValue = 4000;
 
-    /// <summary>Of all rows together.</summary>
+    /// <summary>The limit for all kept rows together.</summary>
     private const int MostCharacters = 8 << 20;
 
     private readonly Lock _lock = new();
@@ -36,10 +44,10 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
 
     public string Statement => statement;
 
-    /// <summary>Whether it goes on until it is stopped, unless it has a limit.</summary>
+    /// <summary>True for a push query or PRINT, which runs until it is stopped or reaches its limit.</summary>
     public bool GoesOn { get; } = EmitsChanges().IsMatch(statement) || Prints().IsMatch(statement);
 
-    /// <summary>May be asked at any time.</summary>
+    /// <summary>The output so far. Can be read while the statement runs.</summary>
     public StatementOutput Output
     {
         get
@@ -52,12 +60,15 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     }
 
     /// <summary>Returns at the end of the statement, or when it was cancelled. A failure is part of the output.</summary>
-    /// <returns>Whether statements behind it may run.</returns>
+    /// <returns>Whether the following statements may run.</returns>
     public async Task<bool> RunAsync(CancellationToken cancellation)
     {
         try
         {
-            await (Asks().IsMatch(statement) ? QueryAsync(cancellation) : Prints().IsMatch(statement) ? PrintAsync(cancellation) : ExecuteAsync(cancellation));
+            await (
+                Asks().IsMatch(statement) ? QueryAsync(cancellation)
+                    : Prints().IsMatch(statement) ? PrintAsync(cancellation)
+                    : ExecuteAsync(cancellation));
             return true;
         }
         catch (Exception) when (cancellation.IsCancellationRequested)

@@ -18,11 +18,13 @@ public static class TopicChanges
                 name,
                 described.Partitions.Count,
                 described.Partitions.Max(partition => partition.Replicas.Count),
-                TopicQuery.OwnOf(settings).Where(setting => setting.Value is not null).ToDictionary(setting => setting.Name, setting => setting.Value!),
+                TopicQuery.OwnOf(settings)
+                    .Where(setting => setting.Value is not null)
+                    .ToDictionary(setting => setting.Name, setting => setting.Value!),
                 cancellation).ConfigureAwait(false);
         }
 
-        /// <summary>Deletes all records that a topic has now, and keeps the topic. Offsets go on from where they were.</summary>
+        /// <summary>Deletes all current records of a topic, and keeps the topic. Offsets are not reset.</summary>
         /// <exception cref="ClientException">There is no such topic, or its <c>cleanup.policy</c> is <c>compact</c> alone.</exception>
         public async Task EmptyTopicAsync(string topic, CancellationToken cancellation = default)
         {

@@ -7,7 +7,7 @@ namespace Milena.Operations.Topics;
 /// <summary>One topic, with what each of its partitions holds.</summary>
 public sealed record TopicDetails(string Name, Guid Id, bool IsInternal, IReadOnlyList<PartitionDetails> Partitions)
 {
-    /// <summary>The offsets between the beginnings and the ends. A compacted topic has fewer records than that.</summary>
+    /// <summary>The number of offsets between log start and log end. A compacted topic has fewer records than that.</summary>
     public long Records => Partitions.Sum(partition => partition.Records ?? 0);
 
     /// <summary>The size of one copy of each partition.</summary>
@@ -20,20 +20,23 @@ public sealed record TopicDetails(string Name, Guid Id, bool IsInternal, IReadOn
     {
         var topic = await admin.DescribeTopicAsync(name, cancellation: cancellation).ConfigureAwait(false);
         var all = topic.Partitions.Select(partition => new TopicPartition(name, partition.Partition)).ToList();
-        var led = topic.Partitions.Where(partition => partition.Leader is not null).Select(partition => new TopicPartition(name, partition.Partition)).ToList();
+        var led = topic.Partitions.Where(partition => partition.Leader is not null)
+            .Select(partition => new TopicPartition(name, partition.Partition))
+            .ToList();
         var brokers = topic.Partitions.SelectMany(partition => partition.Replicas.Except(partition.OfflineReplicas)).Distinct().ToList();
         var numbers = await Numbers.AskAsync(admin, led, brokers, all, cancellation).ConfigureAwait(false);
         return new TopicDetails(name, topic.Id, topic.IsInternal, [.. topic.Partitions.Select(partition =>
         {
             var one = new TopicPartition(name, partition.Partition);
-            return new PartitionDetails(partition, numbers.First?.GetValueOrDefault(one)?.Offset, numbers.End?.GetValueOrDefault(one)?.Offset, numbers.SizeOf(one));
+            return new PartitionDetails(
+                partition, numbers.First?.GetValueOrDefault(one)?.Offset, numbers.End?.GetValueOrDefault(one)?.Offset, numbers.SizeOf(one));
         })]);
     }
 }
 
-/// <param name="First">The first offset that is left; null where the leader did not tell.</param>
-/// <param name="End">One behind the last record; null where the leader did not tell.</param>
-/// <param name="Bytes">The size of one copy; null where no broker told.</param>
+/// <param name="First">The log start offset; null if the leader did not report it.</param>
+/// <param name="End">The offset after the last record; null if the leader did not report it.</param>
+/// <param name="Bytes">The size of one replica; null if no broker reported it.</param>
 public sealed record PartitionDetails(PartitionDescription State, long? First, long? End, long? Bytes)
 {
     public long? Records => End - First;

@@ -16,18 +16,25 @@ public enum TopicOrder
 
 /// <summary>Which topics of a cluster are wanted.</summary>
 /// <param name="Search">A part of the name, in any case; null for all.</param>
-/// <param name="IncludeInternal">Whether those are wanted too that programs keep their own state in.</param>
-/// <param name="OnlyTrouble">Whether only those are wanted that have partitions without a leader or without enough replicas.</param>
+/// <param name="IncludeInternal">Whether to include topics in which programs keep their own state.</param>
+/// <param name="OnlyTrouble">Whether to include only topics with leaderless or under-replicated partitions.</param>
 public sealed record TopicQuery(
-    string? Search = null, bool IncludeInternal = false, bool OnlyTrouble = false, TopicOrder Order = TopicOrder.Name, bool IsDescending = false, int Skip = 0, int Take = 50)
+    string? Search = null,
+    bool IncludeInternal = false,
+    bool OnlyTrouble = false,
+    TopicOrder Order = TopicOrder.Name,
+    bool IsDescending = false,
+    int Skip = 0,
+    int Take = 50)
 {
-    /// <summary>Finds them, and asks for the settings of those alone that are on this page.</summary>
+    /// <summary>Finds the topics, and requests settings only for those on this page.</summary>
     public async Task<TopicPage> FindAsync(ClusterSurvey cluster, AdminClient admin, CancellationToken cancellation = default)
     {
         var matching = cluster.Topics.Where(Matches).ToList();
         var wanted = IncludeInternal ? matching : matching.FindAll(topic => !topic.IsInternal);
         var page = Sort(wanted).Skip(Skip).Take(Take).ToList();
-        var settings = await admin.DescribeConfigsAsync(page.Select(topic => ConfigResource.Topic(topic.Name)), cancellation: cancellation).ConfigureAwait(false);
+        var settings = await admin.DescribeConfigsAsync(page.Select(topic => ConfigResource.Topic(topic.Name)), cancellation: cancellation)
+            .ConfigureAwait(false);
         return new TopicPage(wanted.Count, matching.Count - wanted.Count, [.. page.Select(topic => new TopicRow(
             topic,
             // A topic that was deleted since the survey has none.
@@ -39,7 +46,8 @@ public sealed record TopicQuery(
         [.. settings.Values.Where(setting => setting.Source == ConfigSource.Topic).OrderBy(setting => setting.Name, StringComparer.Ordinal)];
 
     private bool Matches(TopicState topic) =>
-        (string.IsNullOrEmpty(Search) || topic.Name.Contains(Search, StringComparison.OrdinalIgnoreCase)) && (!OnlyTrouble || topic.WithoutLeader + topic.UnderReplicated > 0);
+        (string.IsNullOrEmpty(Search) || topic.Name.Contains(Search, StringComparison.OrdinalIgnoreCase))
+            && (!OnlyTrouble || topic.WithoutLeader + topic.UnderReplicated > 0);
 
     private IEnumerable<TopicState> Sort(IEnumerable<TopicState> topics)
     {
@@ -52,7 +60,7 @@ public sealed record TopicQuery(
             _ => null,
         };
 
-        // They come in the order of their names, and equals stay in it.
+        // The topics arrive ordered by name, and the stable sort keeps that order among equals.
         return (number, IsDescending) switch
         {
             (null, false) => topics,
@@ -67,5 +75,5 @@ public sealed record TopicQuery(
 /// <param name="HiddenInternal">Internal topics that match but were not wanted.</param>
 public sealed record TopicPage(int Total, int HiddenInternal, IReadOnlyList<TopicRow> Rows);
 
-/// <param name="OwnSettings">Those that were made for this topic.</param>
+/// <param name="OwnSettings">The settings that were set on the topic itself.</param>
 public sealed record TopicRow(TopicState Topic, IReadOnlyList<ConfigEntry> OwnSettings);

@@ -9,9 +9,12 @@ namespace Milena.Operations.Topics;
 /// <param name="Committed">The offset of the next record that the group reads, for each partition.</param>
 public sealed record TopicReader(string Group, string State, IReadOnlyDictionary<int, long> Committed)
 {
-    /// <summary>How many records of the topic the group has not read yet, without partitions that did not tell their end.</summary>
+    /// <summary>How many records of the topic the group has not read yet, not counting partitions whose end offset is unknown.</summary>
     public long LagIn(TopicDetails topic) =>
-        topic.Partitions.Sum(partition => partition.End is { } end && Committed.TryGetValue(partition.State.Partition, out var next) ? Math.Max(0, end - Math.Max(next, partition.First ?? 0)) : 0);
+        topic.Partitions.Sum(partition =>
+            partition.End is { } end && Committed.TryGetValue(partition.State.Partition, out var next)
+                ? Math.Max(0, end - Math.Max(next, partition.First ?? 0))
+                : 0);
 }
 
 public static class TopicReaders
@@ -19,8 +22,8 @@ public static class TopicReaders
     extension(AdminClient admin)
     {
         /// <summary>The groups that read a topic, in the order of their names. Those whose offsets this client may not see are left out.</summary>
-        /// <remarks>Brokers keep offsets by group, so that all groups have to be asked for theirs.</remarks>
-        /// <exception cref="ClientException">A broker does not say which groups it looks after.</exception>
+        /// <remarks>Brokers store offsets by group, so the offsets of all groups must be requested.</remarks>
+        /// <exception cref="ClientException">A broker does not list its groups.</exception>
         public async Task<IReadOnlyList<TopicReader>> ListReadersAsync(string topic, CancellationToken cancellation = default)
         {
             var groups = await admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);

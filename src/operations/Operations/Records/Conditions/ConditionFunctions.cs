@@ -5,7 +5,7 @@ namespace Milena.Operations.Records.Conditions;
 /// <summary>The functions of conditions, by the names that ksqlDB and other databases give them.</summary>
 internal static class ConditionFunctions
 {
-    /// <summary>Names, how many arguments there can be, and what is done with them.</summary>
+    /// <summary>Each function's names, its least and greatest number of arguments, and its implementation.</summary>
     private static readonly (string[] Names, int Fewest, int Most, Func<IReadOnlyList<ConditionValue?>, ConditionValue?> Function)[] All =
     [
         (["LOWER", "LCASE"], 1, 1, values => Text(values, text => text.ToLowerInvariant())),
@@ -20,7 +20,11 @@ internal static class ConditionFunctions
         (["CEIL", "CEILING"], 1, 1, values => Number(values, Math.Ceiling)),
         (["ROUND"], 1, 1, values => Number(values, number => Math.Round(number, MidpointRounding.AwayFromZero))),
         (["ARRAY_LENGTH"], 1, 1, values => Items(values[0]) is { } items ? ConditionValue.Of(items.Count) : null),
-        (["ARRAY_CONTAINS"], 2, 2, values => Items(values[0]) is { } items && values[1] is { } wanted ? ConditionValue.Of(items.Exists(item => item?.CompareTo(wanted) == 0)) : null),
+        (["ARRAY_CONTAINS"], 2, 2,
+            values =>
+                Items(values[0]) is { } items && values[1] is { } wanted
+                    ? ConditionValue.Of(items.Exists(item => item?.CompareTo(wanted) == 0))
+                    : null),
         (["NOW", "UNIX_TIMESTAMP"], 0, 0, _ => ConditionValue.Of(DateTimeOffset.UtcNow)),
     ];
 
@@ -38,9 +42,11 @@ internal static class ConditionFunctions
             : throw new FormatException($"{name.ToUpperInvariant()} has {(found.Fewest == found.Most ? $"{found.Fewest}" : found.Most == int.MaxValue ? $"{found.Fewest} or more" : $"{found.Fewest} or {found.Most}")} argument{(found.Most == 1 ? "" : "s")}, and not {arguments.Count}.");
     }
 
-    private static ConditionValue? Text(IReadOnlyList<ConditionValue?> values, Func<string, string> change) => values[0] is { } value ? ConditionValue.Of(change(value.Text)) : null;
+    private static ConditionValue? Text(IReadOnlyList<ConditionValue?> values, Func<string, string> change) =>
+        values[0] is { } value ? ConditionValue.Of(change(value.Text)) : null;
 
-    private static ConditionValue? Number(IReadOnlyList<ConditionValue?> values, Func<decimal, decimal> change) => values[0]?.AsNumber() is { } number ? ConditionValue.Of(change(number)) : null;
+    private static ConditionValue? Number(IReadOnlyList<ConditionValue?> values, Func<decimal, decimal> change) =>
+        values[0]?.AsNumber() is { } number ? ConditionValue.Of(change(number)) : null;
 
     /// <summary>Counts from 1, and from the end where the number is negative.</summary>
     private static ConditionValue? Substring(IReadOnlyList<ConditionValue?> values)
@@ -75,7 +81,7 @@ internal static class ConditionFunctions
         }
         catch (JsonException)
         {
-            // A text that only begins like an array.
+            // The string only begins like an array.
             return null;
         }
     }

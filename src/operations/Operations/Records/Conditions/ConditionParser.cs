@@ -5,7 +5,7 @@ namespace Milena.Operations.Records.Conditions;
 /// <summary>Reads the text of a <see cref="RecordCondition"/>.</summary>
 internal sealed class ConditionParser(string text) : ConditionReader(text)
 {
-    /// <summary>Parentheses within parentheses are read by recursion.</summary>
+    /// <summary>Limits nesting, because parentheses are parsed recursively.</summary>
     private const int MaxDepth = 100;
 
     private const int MaxLength = 10_000;
@@ -32,7 +32,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         return Condition(condition);
     }
 
-    /// <summary>Conditions are often copied with the word before them, which can also be the name of a field.</summary>
+    /// <summary>Skips a leading WHERE, which is often copied with a condition, unless the word is the name of a field.</summary>
     private void SkipWhere()
     {
         if (TryWord("where") && !(char.IsLetterOrDigit(Peek()) || Peek() is '(' or '"' or '`' or '\''))
@@ -93,7 +93,9 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         if (TryWord("between"))
         {
             var low = ReadSum(isRight: true);
-            var both = TryWord("and") ? new And(new Comparison(left, ">=", low), new Comparison(left, "<=", ReadSum(isRight: true))) : throw Expected("'and'");
+            var both = TryWord("and")
+                ? new And(new Comparison(left, ">=", low), new Comparison(left, "<=", ReadSum(isRight: true)))
+                : throw Expected("'and'");
             return isWanted ? both : new And(new Not(new IsNull(left)), new Not(both));
         }
 
@@ -106,7 +108,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         return meaning is null ? left : new Comparison(left, meaning, ReadSum(isRight: true));
     }
 
-    /// <param name="isRight">Whether it stands behind a comparison: there, double quotes are around a text; elsewhere around a name.</param>
+    /// <param name="isRight">Whether this is the right side of a comparison. There, double quotes enclose a string; elsewhere, a name.</param>
     private Expression ReadSum(bool isRight)
     {
         var left = ReadProduct(isRight);
@@ -159,17 +161,20 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
             : ReadNamed(isRight));
     }
 
-    /// <returns>Null where there is none; names of fields can also begin with a digit.</returns>
+    /// <returns>Null if there is no number here. Field names can also begin with a digit.</returns>
     private Literal? TryReadNumber()
     {
         var end = At;
-        while (end < All.Length && (char.IsLetterOrDigit(All[end]) || All[end] == '.' || (All[end] is '-' or '+' && (end == At || All[end - 1] is 'e' or 'E'))))
+        while (end < All.Length
+            && (char.IsLetterOrDigit(All[end]) || All[end] == '.' || (All[end] is '-' or '+' && (end == At || All[end - 1] is 'e' or 'E'))))
         {
             end++;
         }
 
         var word = All[At..end];
-        if (word is [] or [>= 'A', ..] || !double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) || !double.IsFinite(number))
+        if (word is [] or [>= 'A', ..]
+            || !double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+            || !double.IsFinite(number))
         {
             return null;
         }
@@ -218,7 +223,10 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         }
 
         var start = At;
-        while (At < All.Length && (char.IsLetterOrDigit(All[At]) || All[At] is '_' or '@' or '$' || (All[At] == '-' && !All.AsSpan(At).StartsWith("->", StringComparison.Ordinal))))
+        while (At < All.Length
+            && (char.IsLetterOrDigit(All[At])
+                || All[At] is '_' or '@' or '$'
+                || (All[At] == '-' && !All.AsSpan(At).StartsWith("->", StringComparison.Ordinal))))
         {
             At++;
         }
@@ -250,7 +258,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         return expression;
     }
 
-    /// <summary>A field alone is no condition: most likely a text was meant, and would be searched for in vain.</summary>
+    /// <summary>Rejects a field name alone as a condition. The user most likely meant a string, and the search would find nothing.</summary>
     private Expression Condition(Expression expression) =>
         expression is Test or Call ? expression : throw Expected("a comparison, such as = or like,");
 }

@@ -2,14 +2,14 @@ using System.Text;
 
 namespace Milena.Operations.Records.Conditions;
 
-/// <summary>The words, signs and quoted texts of a condition.</summary>
+/// <summary>Reads the words, operators and quoted strings of a condition.</summary>
 internal abstract class ConditionReader(string text)
 {
     protected string All { get; } = text;
 
     protected int At { get; set; }
 
-    /// <summary>A text between two quotes of the same kind, where two of them in a row stand for one.</summary>
+    /// <summary>Reads a quoted string. Inside it, a doubled quote stands for one.</summary>
     protected string ReadQuoted()
     {
         var (start, quote, read) = (At, All[At++], new StringBuilder());
@@ -61,7 +61,8 @@ internal abstract class ConditionReader(string text)
     {
         Peek();
         var end = At + word.Length;
-        if (!All.AsSpan(At).StartsWith(word, StringComparison.OrdinalIgnoreCase) || (end < All.Length && (char.IsLetterOrDigit(All[end]) || All[end] is '_' or '.' or '[')))
+        if (!All.AsSpan(At).StartsWith(word, StringComparison.OrdinalIgnoreCase)
+            || (end < All.Length && (char.IsLetterOrDigit(All[end]) || All[end] is '_' or '.' or '[')))
         {
             return false;
         }
@@ -76,6 +77,7 @@ internal abstract class ConditionReader(string text)
         var start = at ?? At;
         return new FormatException(start >= All.Length
             ? $"The condition ends where {what} is expected."
-            : $"At character {start + 1} of the condition, '{Texts.Cut(All[start..], Math.Min(20, All.Length - start))}' stands where {what} is expected.");
+            : $"At character {start + 1} of the condition, "
+                + $"'{Texts.Cut(All[start..], Math.Min(20, All.Length - start))}' stands where {what} is expected.");
     }
 }

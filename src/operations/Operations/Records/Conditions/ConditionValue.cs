@@ -4,7 +4,7 @@ namespace Milena.Operations.Records.Conditions;
 
 /// <summary>A value within a condition.</summary>
 /// <param name="IsNumber">Whether the record or the condition has it as a number.</param>
-/// <param name="Time">Set where it is a moment.</param>
+/// <param name="Time">Set if the value is a timestamp.</param>
 internal sealed record ConditionValue(string Text, bool IsNumber = false, DateTimeOffset? Time = null)
 {
     private static readonly ConditionValue True = new("true");
@@ -23,14 +23,16 @@ internal sealed record ConditionValue(string Text, bool IsNumber = false, DateTi
     {
         if (IsNumber || other.IsNumber)
         {
-            // A number is compared as one also where a record has it as text: keys often are, and 64-bit numbers of Protobuf.
+            // Compare numerically even if the record has the number as a string, as keys and Protobuf's 64-bit numbers often are.
             return CompareNumbers(other) ?? (other.IsNumber ? null : string.CompareOrdinal(Text, other.Text));
         }
 
-        return (Time is not null || other.Time is not null) && AsTime() is { } time && other.AsTime() is { } otherTime ? time.CompareTo(otherTime) : string.CompareOrdinal(Text, other.Text);
+        return (Time is not null || other.Time is not null) && AsTime() is { } time && other.AsTime() is { } otherTime
+            ? time.CompareTo(otherTime)
+            : string.CompareOrdinal(Text, other.Text);
     }
 
-    /// <returns>For a moment its milliseconds since 1970, as fields often have it; null for what is no number.</returns>
+    /// <returns>For a timestamp, milliseconds since 1970, as fields often store it. Null if the value is not a number.</returns>
     public decimal? AsNumber() =>
         decimal.TryParse(Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var exact) ? exact
         : Time is { } time ? time.ToUnixTimeMilliseconds()
@@ -40,12 +42,17 @@ internal sealed record ConditionValue(string Text, bool IsNumber = false, DateTi
 
     /// <returns>Null where the text does not begin with a date.</returns>
     public static DateTimeOffset? ReadTime(string text) =>
-        text.Length >= 10 && text[4] == '-' && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time : null;
+        text.Length >= 10
+            && text[4] == '-'
+            && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
+            ? time
+            : null;
 
     private int? CompareNumbers(ConditionValue other) =>
-        // 64-bit ids are more than a double can tell apart, and some numbers are larger than a decimal holds.
+        // Try decimal first, because a double cannot distinguish 64-bit ids. Use double for numbers too large for a decimal.
         AsNumber() is { } exact && other.AsNumber() is { } otherExact ? exact.CompareTo(otherExact)
-        : double.TryParse(Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && double.TryParse(other.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var otherNumber)
+        : double.TryParse(Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+            && double.TryParse(other.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var otherNumber)
             ? number.CompareTo(otherNumber)
             : null;
 }

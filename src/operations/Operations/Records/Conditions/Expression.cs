@@ -1,6 +1,6 @@
 namespace Milena.Operations.Records.Conditions;
 
-/// <summary>A part of a condition: something that a record gives a value.</summary>
+/// <summary>A part of a condition, which is evaluated for a record.</summary>
 internal abstract record Expression
 {
     /// <returns>Null for null, for what is missing, and for what cannot be computed.</returns>
@@ -9,7 +9,7 @@ internal abstract record Expression
     public bool Holds(RecordValues record) => Of(record) is { Text: "true" };
 }
 
-/// <summary>An expression that is true or false, and can stand beside AND and OR.</summary>
+/// <summary>An expression that is true or false, and can be an operand of AND and OR.</summary>
 internal abstract record Test : Expression
 {
     public sealed override ConditionValue Of(RecordValues record) => ConditionValue.Of(IsTrue(record));
@@ -38,11 +38,12 @@ internal sealed record Arithmetic(string Operator, Expression Left, Expression R
 
         try
         {
-            return ConditionValue.Of(Operator switch { "+" => left + right, "-" => left - right, "*" => left * right, "/" => left / right, _ => left % right });
+            return ConditionValue.Of(
+                Operator switch { "+" => left + right, "-" => left - right, "*" => left * right, "/" => left / right, _ => left % right });
         }
         catch (ArithmeticException)
         {
-            // A division by zero, or a number that is too large, is unknown as in SQL, and ends no search.
+            // Division by zero and overflow give null (SQL's unknown), and do not end the search.
             return null;
         }
     }
@@ -103,9 +104,10 @@ internal sealed record Contains(Expression Text, Expression Part, bool IsWanted)
 /// <summary>As in SQL: <c>%</c> stands for any text, <c>_</c> for one character, and case counts.</summary>
 internal sealed record Like(Expression Text, Expression Pattern, bool IsWanted) : Test
 {
-    protected override bool IsTrue(RecordValues record) => Text.Of(record) is { } text && Pattern.Of(record) is { } pattern && Matches(text.Text, pattern.Text) == IsWanted;
+    protected override bool IsTrue(RecordValues record) =>
+        Text.Of(record) is { } text && Pattern.Of(record) is { } pattern && Matches(text.Text, pattern.Text) == IsWanted;
 
-    /// <summary>Only the last <c>%</c> is ever tried again, so that the time never exceeds the product of both lengths.</summary>
+    /// <summary>Backtracks only to the last <c>%</c>, so that the time never exceeds the product of both lengths.</summary>
     private static bool Matches(string text, string pattern)
     {
         var (at, next, star, tried) = (0, 0, -1, 0);

@@ -17,7 +17,8 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
     {
         "key" or "rowkey" => Find(record.Key, path, 1),
         "value" => Find(record.Value, path, 1),
-        "headers" when path.Count == 2 => record.Headers.LastOrDefault(header => header.Name == path[1].Name)?.Value is { } text ? ConditionValue.Of(text) : null,
+        "headers" when path.Count == 2 =>
+            record.Headers.LastOrDefault(header => header.Name == path[1].Name)?.Value is { } text ? ConditionValue.Of(text) : null,
         "partition" or "rowpartition" when path.Count == 1 => ConditionValue.Of(record.Partition),
         "offset" or "rowoffset" when path.Count == 1 => ConditionValue.Of(record.Offset),
         "timestamp" or "rowtime" when path.Count == 1 => ConditionValue.Of(record.Time),
@@ -87,7 +88,7 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
             return true;
         }
 
-        // As in SQL, case only counts where the exact name is there.
+        // No name matches exactly, so ignore case, as SQL does.
         foreach (var other in json.EnumerateObject())
         {
             if (other.Name.Equals(name, StringComparison.OrdinalIgnoreCase))

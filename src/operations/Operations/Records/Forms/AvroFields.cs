@@ -47,7 +47,7 @@ internal static class AvroFields
         };
     }
 
-    /// <summary>A date or time as Avro counts it; a plain number stays.</summary>
+    /// <summary>Converts a date or time to Avro's number for the logical type. A plain number stays unchanged.</summary>
     private static string NumberOf(string text, string logical)
     {
         if (long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number))
@@ -57,10 +57,16 @@ internal static class AvroFields
 
         long? ticks = logical.StartsWith("time-", StringComparison.Ordinal)
             ? TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var time) ? time.Ticks : null
-            : DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var moment) ? moment.UtcTicks - DateTime.UnixEpoch.Ticks : null;
+            : DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var moment)
+                ? moment.UtcTicks - DateTime.UnixEpoch.Ticks
+            : null;
         if (ticks is not { } found)
         {
-            throw new FormatException(text.Length == 0 ? "A date or time is missing." : $"'{text}' is no {(logical.StartsWith("time-", StringComparison.Ordinal) ? "time, such as 18:30" : "date, such as 2026-01-31 18:30")}.");
+            throw new FormatException(
+                text.Length == 0
+                    ? "A date or time is missing."
+                    : $"'{text}' is no "
+                        + $"{(logical.StartsWith("time-", StringComparison.Ordinal) ? "time, such as 18:30" : "date, such as 2026-01-31 18:30")}.");
         }
 
         var unit = logical switch
@@ -74,18 +80,24 @@ internal static class AvroFields
         return (unit == 0 ? found * 100 : Math.DivRem(found, unit).Quotient).ToString(CultureInfo.InvariantCulture);
     }
 
-    /// <summary>A decimal number as Avro has it: without its point, in the fewest bytes or in those of a fixed.</summary>
+    /// <summary>Encodes an Avro decimal: the unscaled value in the fewest bytes, or padded to the size of a fixed.</summary>
     private static string DecimalOf(string text, AvroType type)
     {
         const int maxScale = 150;
-        if (!int.TryParse(type.Properties.GetValueOrDefault("scale")?.Text ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out var scale) || scale > maxScale)
+        if (!int.TryParse(type.Properties.GetValueOrDefault("scale")?.Text ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out var scale)
+            || scale > maxScale)
         {
             throw new FormatException("The schema gives the number no scale that can be written.");
         }
 
         var point = text.IndexOf('.', StringComparison.Ordinal);
         var fraction = point < 0 ? "" : text[(point + 1)..].TrimEnd('0');
-        if (fraction.Length > scale || !BigInteger.TryParse($"{(point < 0 ? text : text[..point])}{fraction.PadRight(scale, '0')}", NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled))
+        if (fraction.Length > scale
+            || !BigInteger.TryParse(
+                $"{(point < 0 ? text : text[..point])}{fraction.PadRight(scale, '0')}",
+                NumberStyles.AllowLeadingSign,
+                CultureInfo.InvariantCulture,
+                out var unscaled))
         {
             throw new FormatException($"'{text}' is no number with up to {scale} digits behind the point.");
         }

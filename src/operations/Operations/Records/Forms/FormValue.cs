@@ -3,10 +3,10 @@ using System.Text.Json;
 
 namespace Milena.Operations.Records.Forms;
 
-/// <summary>What is typed for a field, until it becomes JSON.</summary>
+/// <summary>The user's input for a form field, before it is converted to JSON.</summary>
 public sealed class FormValue
 {
-    /// <summary>Values that are made at once. A schema may need more, or have types that hold themselves: those begin closed.</summary>
+    /// <summary>Limits the values created at once. Further objects of a large or recursive schema start closed.</summary>
     private const int MaxOpened = 1000;
 
     private const int MaxDepth = 30;
@@ -24,7 +24,12 @@ public sealed class FormValue
     {
         (Field, _opened, _depth) = (field, opened, depth);
         opened.Count++;
-        Text = field.Kind switch { FieldKind.YesNo when !field.IsOptional => "false", FieldKind.Choice when !field.IsOptional => field.Choices.FirstOrDefault() ?? "", _ => "" };
+        Text = field.Kind switch
+        {
+            FieldKind.YesNo when !field.IsOptional => "false",
+            FieldKind.Choice when !field.IsOptional => field.Choices.FirstOrDefault() ?? "",
+            _ => ""
+        };
         if (field.Kind == FieldKind.Object && !field.IsOptional && opened.Count < MaxOpened && depth < MaxDepth)
         {
             Open();
@@ -44,16 +49,16 @@ public sealed class FormValue
 
     public SchemaField Field { get; }
 
-    /// <summary>Of fields without parts. An optional field is left out where it is empty.</summary>
+    /// <summary>The input of a field without parts. An optional field is omitted if this is empty.</summary>
     public string Text { get; set; }
 
-    /// <summary>Of a value in a map.</summary>
+    /// <summary>The key, if this is a value in a map.</summary>
     public string Name { get; set; } = "";
 
     /// <summary>What is wrong with the value; null where nothing is.</summary>
     public string? Problem { get; private set; }
 
-    /// <summary>Of a union, which of its parts has the value.</summary>
+    /// <summary>For a union, the index of the selected branch.</summary>
     public int Branch
     {
         get;
@@ -66,13 +71,13 @@ public sealed class FormValue
         }
     }
 
-    /// <summary>Of a union, the value.</summary>
+    /// <summary>For a union, the value of the selected branch.</summary>
     public FormValue Chosen => _chosen ??= new FormValue(Field.Parts[Branch], _opened, _depth + 1);
 
-    /// <summary>Whether an object is there. One that is not has no parts to fill in.</summary>
+    /// <summary>Whether an object is present. An absent object has no parts to fill in.</summary>
     public bool IsGiven { get; private set; }
 
-    /// <summary>Of objects, lists and maps.</summary>
+    /// <summary>The members of an object, list or map.</summary>
     public List<FormValue> Parts { get; } = [];
 
     /// <summary>Gives an object its parts, or takes them away.</summary>
@@ -193,11 +198,18 @@ public sealed class FormValue
                 case FieldKind.WholeNumber when Int128.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number):
                     json.WriteRawValue(number.ToString(CultureInfo.InvariantCulture));
                     break;
-                case FieldKind.DecimalNumber when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number):
-                    json.WriteRawValue(decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var exact) ? exact.ToString(CultureInfo.InvariantCulture) : number.ToString("R", CultureInfo.InvariantCulture));
+                case FieldKind.DecimalNumber
+                    when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number):
+                    json.WriteRawValue(
+                        decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var exact)
+                            ? exact.ToString(CultureInfo.InvariantCulture)
+                            : number.ToString("R", CultureInfo.InvariantCulture));
                     break;
                 case FieldKind.WholeNumber or FieldKind.DecimalNumber:
-                    throw new FormatException(text.Length == 0 ? "A number is missing." : $"'{text}' is no {(Field.Kind == FieldKind.WholeNumber ? "whole number" : "number")}.");
+                    throw new FormatException(
+                        text.Length == 0
+                            ? "A number is missing."
+                            : $"'{text}' is no {(Field.Kind == FieldKind.WholeNumber ? "whole number" : "number")}.");
                 case FieldKind.YesNo:
                     json.WriteBooleanValue(text == "true");
                     break;
@@ -232,7 +244,7 @@ public sealed class FormValue
         }
     }
 
-    /// <summary>Takes a default of the schema over.</summary>
+    /// <summary>Fills the value from a default in the schema.</summary>
     private void Fill(JsonElement json)
     {
         switch (Field.Kind)
@@ -264,7 +276,7 @@ public sealed class FormValue
 
                 break;
             case FieldKind.Union:
-                // Avro's defaults are those of the first branch, but for newer schemas, where null may stand for another one.
+                // An Avro default belongs to the first branch, except that newer schemas may give null for another branch.
                 Branch = json.ValueKind == JsonValueKind.Null ? NullBranch : 0;
                 Chosen.Fill(json);
                 break;
@@ -276,7 +288,7 @@ public sealed class FormValue
         }
     }
 
-    /// <summary>Counts what one step has made.</summary>
+    /// <summary>Counts the values that one step has created.</summary>
     private sealed class Opened
     {
         public int Count { get; set; }

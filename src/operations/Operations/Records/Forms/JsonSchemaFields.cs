@@ -7,7 +7,8 @@ internal static class JsonSchemaFields
 {
     public static SchemaField Of(string name, JsonSchemaNode node, bool isOptional)
     {
-        // A type beside an enum, or properties beside a condition, are several statements of one schema: the one that says most makes the field.
+        // A schema may combine several constraints, such as a type and an enum, or properties and a condition. The most
+        // specific one decides the field.
         var all = node.Kind == JsonSchemaKind.AllOf ? node.Parts : [node];
         var main = all.FirstOrDefault(one => one.Kind is JsonSchemaKind.Enum or JsonSchemaKind.Const)
             ?? all.FirstOrDefault(one => one.Kind == JsonSchemaKind.Object)
@@ -26,22 +27,26 @@ internal static class JsonSchemaFields
 
     private static (FieldKind, Func<IReadOnlyList<SchemaField>>?) KindOf(JsonSchemaNode node) => node.Kind switch
     {
-        JsonSchemaKind.Enum when node.Json["enum"] is { Items: var items } && items.All(item => item.Kind == JsonKind.Text) => (FieldKind.Choice, null),
+        JsonSchemaKind.Enum when node.Json["enum"] is { Items: var items } && items.All(item => item.Kind == JsonKind.Text) =>
+            (FieldKind.Choice, null),
         JsonSchemaKind.String => (FieldKind.Text, null),
         JsonSchemaKind.Number => (node.IsInteger ? FieldKind.WholeNumber : FieldKind.DecimalNumber, null),
         JsonSchemaKind.Boolean => (FieldKind.YesNo, null),
         JsonSchemaKind.Null => (FieldKind.Null, null),
-        JsonSchemaKind.Array when node.Json["items"] is { Kind: JsonKind.Object } items => (FieldKind.List, () => [Of("", node.At(items), isOptional: false)]),
+        JsonSchemaKind.Array when node.Json["items"] is { Kind: JsonKind.Object } items =>
+            (FieldKind.List, () => [Of("", node.At(items), isOptional: false)]),
         JsonSchemaKind.Object when node.Json["properties"] is { Members: { Count: > 0 } properties } => (FieldKind.Object, () =>
         {
             var required = node.Json["required"]?.Items.Select(item => item.Text).ToHashSet() ?? [];
             return [.. properties.Select(one => Of(one.Key, node.At(one.Value), !required.Contains(one.Key)))];
         }
         ),
-        JsonSchemaKind.Object when node.Json["additionalProperties"] is { Kind: JsonKind.Object } values => (FieldKind.Map, () => [Of("", node.At(values), isOptional: false)]),
+        JsonSchemaKind.Object when node.Json["additionalProperties"] is { Kind: JsonKind.Object } values =>
+            (FieldKind.Map, () => [Of("", node.At(values), isOptional: false)]),
         JsonSchemaKind.OneOf or JsonSchemaKind.AnyOf => (FieldKind.Union, () => [.. node.Parts.Select(part => Of("", part, isOptional: false))]),
         _ => (FieldKind.Json, null),
     };
 
-    private static string NameOf(JsonSchemaNode node) => node.Kind == JsonSchemaKind.Number && node.IsInteger ? "integer" : node.Kind.ToString().ToLowerInvariant();
+    private static string NameOf(JsonSchemaNode node) =>
+        node.Kind == JsonSchemaKind.Number && node.IsInteger ? "integer" : node.Kind.ToString().ToLowerInvariant();
 }

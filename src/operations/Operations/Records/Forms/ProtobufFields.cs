@@ -9,8 +9,14 @@ internal static class ProtobufFields
 
     private static SchemaField OfMessage(string name, ProtoShape message, bool isOptional, string? description) => message.Form switch
     {
-        ProtoForm.Fields => new SchemaField(name, FieldKind.Object, message.Name, () => [.. message.Fields.Select(Of)]) { IsOptional = isOptional, Description = description },
-        ProtoForm.Timestamp => new SchemaField(name, FieldKind.Text, "timestamp, such as 2026-01-31T18:30:00Z") { IsOptional = isOptional, Description = description },
+        ProtoForm.Fields =>
+            new SchemaField(name, FieldKind.Object, message.Name, () => [.. message.Fields.Select(Of)])
+            {
+                IsOptional = isOptional,
+                Description = description
+            },
+        ProtoForm.Timestamp =>
+            new SchemaField(name, FieldKind.Text, "timestamp, such as 2026-01-31T18:30:00Z") { IsOptional = isOptional, Description = description },
         ProtoForm.Duration => new SchemaField(name, FieldKind.Text, "duration, such as 1.5s") { IsOptional = isOptional, Description = description },
         ProtoForm.FieldMask => new SchemaField(name, FieldKind.Text, message.Name) { IsOptional = isOptional, Description = description },
         _ => new SchemaField(name, FieldKind.Json, message.Name) { IsOptional = isOptional, Description = description },
@@ -24,7 +30,9 @@ internal static class ProtobufFields
             return new SchemaField(field.Name, FieldKind.Map, "map", () => [OfOne("", value, isOptional: false)]) { IsOptional = true };
         }
 
-        return field.IsRepeated ? new SchemaField(field.Name, FieldKind.List, "repeated", () => [OfOne("", field, isOptional: false)]) { IsOptional = true } : OfOne(field.Name, field, !field.IsRequired);
+        return field.IsRepeated
+            ? new SchemaField(field.Name, FieldKind.List, "repeated", () => [OfOne("", field, isOptional: false)]) { IsOptional = true }
+            : OfOne(field.Name, field, !field.IsRequired);
     }
 
     private static SchemaField OfOne(string name, ProtoFieldShape field, bool isOptional)
@@ -32,7 +40,9 @@ internal static class ProtobufFields
         var description = field.OneOf >= 0 ? $"Only one field of oneof {field.OneOf + 1} may have a value." : null;
         if (field.IsMessage)
         {
-            return field.Message is { } message ? OfMessage(name, message, isOptional, description) : new SchemaField(name, FieldKind.Json, "message") { IsOptional = isOptional, Description = description };
+            return field.Message is { } message
+                ? OfMessage(name, message, isOptional, description)
+                : new SchemaField(name, FieldKind.Json, "message") { IsOptional = isOptional, Description = description };
         }
 
         var kind = field.Kind switch
@@ -43,7 +53,8 @@ internal static class ProtobufFields
             ProtoKind.String or ProtoKind.Bytes => FieldKind.Text,
             _ => FieldKind.WholeNumber,
         };
-        return new SchemaField(name, kind, field.Kind == ProtoKind.Bytes ? "bytes in base64" : field.Enum?.Name ?? field.Kind.ToString().ToLowerInvariant())
+        return new SchemaField(
+            name, kind, field.Kind == ProtoKind.Bytes ? "bytes in base64" : field.Enum?.Name ?? field.Kind.ToString().ToLowerInvariant())
         {
             IsOptional = isOptional,
             Description = description,

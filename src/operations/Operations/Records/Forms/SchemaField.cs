@@ -2,7 +2,7 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Records.Forms;
 
-/// <summary>How people give a value.</summary>
+/// <summary>The kind of input that a form field takes.</summary>
 public enum FieldKind
 {
     Text,
@@ -19,10 +19,10 @@ public enum FieldKind
     /// <summary>A value for each of <see cref="SchemaField.Parts"/>.</summary>
     Object,
 
-    /// <summary>Any number of values, each as the only one of <see cref="SchemaField.Parts"/>.</summary>
+    /// <summary>Any number of values, described by the single entry of <see cref="SchemaField.Parts"/>.</summary>
     List,
 
-    /// <summary>As a list, each value with a name.</summary>
+    /// <summary>Like a list, but each value has a name.</summary>
     Map,
 
     /// <summary>A value for one of <see cref="SchemaField.Parts"/>.</summary>
@@ -34,7 +34,7 @@ public enum FieldKind
 
 /// <summary>A part of a schema, as a form shows it. Also the schema itself, whose name is empty.</summary>
 /// <param name="type">What the schema calls the type.</param>
-/// <param name="parts">Found when they are needed: a type may hold itself.</param>
+/// <param name="parts">Evaluated on demand, because a type may be recursive.</param>
 public sealed class SchemaField(string name, FieldKind kind, string type, Func<IReadOnlyList<SchemaField>>? parts = null)
 {
     private readonly Lazy<IReadOnlyList<SchemaField>> _parts = new(parts ?? (() => []));
@@ -47,7 +47,7 @@ public sealed class SchemaField(string name, FieldKind kind, string type, Func<I
 
     public string? Description { get; init; }
 
-    /// <summary>Whether the field may be missing. An empty text then means that it is.</summary>
+    /// <summary>Whether the field may be omitted. Empty input then omits it.</summary>
     public bool IsOptional { get; init; }
 
     /// <summary>In JSON; null where there is none.</summary>
@@ -57,14 +57,14 @@ public sealed class SchemaField(string name, FieldKind kind, string type, Func<I
 
     public IReadOnlyList<SchemaField> Parts => _parts.Value;
 
-    /// <summary>Under which name a union's value stands in JSON; null where it stands alone.</summary>
+    /// <summary>The name that wraps a union's value in JSON; null if the value has no wrapper.</summary>
     internal string? Branch { get; init; }
 
     /// <summary>Turns what is typed into the JSON that the schema's codec reads; null where both are the same.</summary>
     internal Func<string, string>? Convert { get; init; }
 
     /// <summary>The fields of a registered schema.</summary>
-    /// <remarks>Of a Protobuf file the first message.</remarks>
+    /// <remarks>For a Protobuf file, the fields of its first message.</remarks>
     public static SchemaField Of(ParsedSchema schema) => schema switch
     {
         AvroSchema avro => AvroFields.Of("", avro.Type),
