@@ -1,12 +1,14 @@
 namespace Milena.Cli;
 
-/// <summary>The words behind a command, told apart: options with their values, and the rest in order.</summary>
+/// <summary>The arguments after a command, split into options with their values and positional words.</summary>
 public sealed class Arguments
 {
     private readonly List<KeyValuePair<string, string>> _options = [];
     private readonly List<string> _words = [];
 
-    /// <param name="options">The options that the command knows, such as <c>--subject</c>. Each takes a value, as its next word or behind an equals sign.</param>
+    /// <param name="options">
+    /// The options that the command knows, such as <c>--subject</c>. Each takes a value, as the next word or after an equals sign.
+    /// </param>
     /// <exception cref="CommandException">An option is unknown, or lacks its value.</exception>
     public Arguments(IReadOnlyList<string> arguments, params string[] options)
     {
@@ -26,12 +28,14 @@ public sealed class Arguments
                 throw new CommandException($"Unknown option '{name}'. Try --help behind the command");
             }
 
-            var value = equals >= 0 ? argument[(equals + 1)..] : ++at < arguments.Count ? arguments[at] : throw new CommandException($"The option {name} needs a value.");
+            var value = equals >= 0 ? argument[(equals + 1)..]
+                : ++at < arguments.Count ? arguments[at]
+                : throw new CommandException($"The option {name} needs a value.");
             _options.Add(new(name, value));
         }
     }
 
-    /// <summary>Those that belong to no option.</summary>
+    /// <summary>The positional words, which belong to no option.</summary>
     public IReadOnlyList<string> Words => _words;
 
     /// <summary>All values of an option that may be given several times.</summary>
@@ -41,7 +45,8 @@ public sealed class Arguments
     public string? Find(string option) => All(option).LastOrDefault();
 
     /// <exception cref="CommandException">The option is missing or empty.</exception>
-    public string Get(string option) => Find(option) is { Length: > 0 } value ? value : throw new CommandException($"The option {option} is missing.");
+    public string Get(string option) =>
+        Find(option) is { Length: > 0 } value ? value : throw new CommandException($"The option {option} is missing.");
 
     /// <exception cref="CommandException">There are words beside the options.</exception>
     public void NoWords()
@@ -52,8 +57,8 @@ public sealed class Arguments
         }
     }
 
-    /// <summary>The one word that a command takes beside its options.</summary>
-    /// <param name="what">Its name in the message.</param>
+    /// <summary>The single positional word of a command.</summary>
+    /// <param name="what">The word's name in error messages.</param>
     /// <exception cref="CommandException">There is none, or more than one.</exception>
     public string TheWord(string what) => _words switch
     {

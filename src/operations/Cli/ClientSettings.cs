@@ -6,11 +6,12 @@ using Milena.Wire;
 
 namespace Milena.Cli;
 
-/// <summary>Settings of a client, by the names that Kafka has for them. Those that this client does not have are passed over, as Kafka's clients do.</summary>
+/// <summary>Client settings under their Kafka names. Unknown settings are ignored, as in Kafka's clients.</summary>
 internal sealed class ClientSettings
 {
-    /// <summary>A user waits for the answer; a service would have the client's own minute.</summary>
-    private static readonly ClientOptions Defaults = new() { ClientId = "milena-cli", CallTimeout = TimeSpan.FromSeconds(30), AllowTopicCreation = false };
+    /// <summary>The call timeout is shorter than the client's default of one minute, because a user is waiting.</summary>
+    private static readonly ClientOptions Defaults =
+        new() { ClientId = "milena-cli", CallTimeout = TimeSpan.FromSeconds(30), AllowTopicCreation = false };
 
     private readonly IReadOnlyDictionary<string, string> _settings;
 
@@ -48,7 +49,7 @@ internal sealed class ClientSettings
         }
     }
 
-    /// <summary>The certificates for these services. Each setting may have <c>schema.registry.</c> before its name, as in Confluent's clients.</summary>
+    /// <summary>The certificates for HTTP services. Each setting may have the prefix <c>schema.registry.</c>, as in Confluent's clients.</summary>
     /// <exception cref="CommandException">A setting is not understood, or a store cannot be read.</exception>
     public CertificateStores ServiceTls
     {
@@ -56,7 +57,9 @@ internal sealed class ClientSettings
         {
             try
             {
-                return new CertificateStores(TlsOptions.From(name => _settings.GetValueOrDefault($"schema.registry.{name}") ?? _settings.GetValueOrDefault(name)), TimeProvider.System);
+                return new CertificateStores(
+                    TlsOptions.From(name => _settings.GetValueOrDefault($"schema.registry.{name}") ?? _settings.GetValueOrDefault(name)),
+                    TimeProvider.System);
             }
             catch (FormatException e)
             {
@@ -121,7 +124,9 @@ internal sealed class ClientSettings
                     var other => throw new CommandException($"auto.offset.reset is earliest, latest or none, not '{other}'."),
                 },
                 ReadCommitted = Find("isolation.level") == "read_committed",
-                AutoCommitInterval = Find("enable.auto.commit") is { } commits && !Flag("enable.auto.commit", commits) ? TimeSpan.Zero : Time("auto.commit.interval.ms", defaults.AutoCommitInterval),
+                AutoCommitInterval = Find("enable.auto.commit") is { } commits && !Flag("enable.auto.commit", commits)
+                    ? TimeSpan.Zero
+                    : Time("auto.commit.interval.ms", defaults.AutoCommitInterval),
                 SessionTimeout = Time("session.timeout.ms", defaults.SessionTimeout),
                 HeartbeatInterval = Time("heartbeat.interval.ms", defaults.HeartbeatInterval),
                 MaxPollInterval = Time("max.poll.interval.ms", defaults.MaxPollInterval),
@@ -162,9 +167,11 @@ internal sealed class ClientSettings
     }
 
     /// <summary>These settings, with some of them replaced.</summary>
-    public ClientSettings With(IReadOnlyDictionary<string, string> more) => new(new Dictionary<string, string>(_settings.Where(one => !more.ContainsKey(one.Key)).Concat(more)));
+    public ClientSettings With(IReadOnlyDictionary<string, string> more) =>
+        new(new Dictionary<string, string>(_settings.Where(one => !more.ContainsKey(one.Key)).Concat(more)));
 
-    private static bool Flag(string key, string value) => bool.TryParse(value, out var yes) ? yes : throw new CommandException($"{key} is true or false, not '{value}'.");
+    private static bool Flag(string key, string value) =>
+        bool.TryParse(value, out var yes) ? yes : throw new CommandException($"{key} is true or false, not '{value}'.");
 
     private string? Find(string key) => _settings.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
 

@@ -10,8 +10,8 @@ internal sealed class ClusterCommand : Command
 
     /// <param name="summary">A line for the list of commands.</param>
     /// <param name="work">Returns the program's exit code.</param>
-    /// <param name="notes">What the help says behind the summary: examples, and what a user should know before.</param>
-    /// <param name="service">What it asks; null for the brokers.</param>
+    /// <param name="notes">The help text after the summary: examples and warnings.</param>
+    /// <param name="service">The HTTP service that the command calls; null for the brokers.</param>
     public ClusterCommand(string name, string summary, Func<Session, Task<int>> work, string? notes = null, Service? service = null)
         : base(name, summary)
     {
@@ -24,7 +24,12 @@ internal sealed class ClusterCommand : Command
 
     /// <summary>As above, for work that succeeds or throws.</summary>
     public ClusterCommand(string name, string summary, Func<Session, Task> work, string? notes = null, Service? service = null)
-        : this(name, summary, (Func<Session, Task<int>>)(async session => { await work(session).ConfigureAwait(false); return ExitCodes.Success; }), notes, service)
+        : this(
+            name,
+            summary,
+            (Func<Session, Task<int>>)(async session => { await work(session).ConfigureAwait(false); return ExitCodes.Success; }),
+            notes,
+            service)
     {
     }
 
@@ -59,12 +64,19 @@ internal sealed class SharedOptions
         Description = "how results are written; json: an object a line  (default: table)",
     };
 
-    /// <param name="service">What the command asks; null for the brokers.</param>
+    /// <param name="service">The HTTP service that the command calls; null for the brokers.</param>
     public SharedOptions(Service? service)
     {
         Service = service;
-        Config.Description = service is null ? Config.Description : "settings in a .properties file: a login, such as basic.auth.user.info=NAME:PASSWORD, and certificates, such as ssl.truststore.location=ca.pem";
-        Url = new Option<string?>(service?.Option ?? "--url") { HelpName = "URL", Description = $"where the {service?.Name} is  (default: {service?.Address})" };
+        Config.Description = service is null
+            ? Config.Description
+            : "settings in a .properties file: a login, such as basic.auth.user.info=NAME:PASSWORD, and certificates, "
+                + "such as ssl.truststore.location=ca.pem";
+        Url = new Option<string?>(service?.Option ?? "--url")
+        {
+            HelpName = "URL",
+            Description = $"where the {service?.Name} is  (default: {service?.Address})"
+        };
         Output.CompletionSources.Add("table", "json");
         Output.Validators.Add(result =>
         {

@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.Cli;
 
-/// <summary>Names of the cluster, for shells that complete a word. A cluster that does not answer at once has none.</summary>
+/// <summary>Names of topics, groups and brokers for shell completion. Empty if the cluster does not answer quickly.</summary>
 internal static class ClusterNames
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -35,7 +35,7 @@ internal static class ClusterNames
             }
             catch (Exception e) when (e is ClientException or OperationCanceledException or CommandException)
             {
-                // A shell that waits for names must not hear why there are none: that would stand in the middle of the user's line.
+                // Print no error: it would appear in the middle of the line that the user is typing.
                 return (string[])[];
             }
         }).GetAwaiter().GetResult();

@@ -17,8 +17,8 @@ using Milena.Model;
 
 namespace Milena.Cli;
 
-/// <summary>All commands of the program but the one that starts a node: those for clusters, which are made here, and those that the program adds.</summary>
-/// <param name="commands">Where one's name begins another's, such as <c>sql</c> and <c>sql test</c>, the longer name comes first.</param>
+/// <summary>All commands except the one that starts a node: the cluster commands, which are created here, and those that the program adds.</summary>
+/// <param name="commands">If one name is a prefix of another, such as <c>sql</c> and <c>sql test</c>, the longer name must come first.</param>
 /// <param name="start">What the program does without a command.</param>
 public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? start = null)
 {
@@ -29,7 +29,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
 
     internal static readonly ParserConfiguration Parsing = new() { ResponseFileTokenReplacer = null, EnablePosixBundling = false };
 
-    /// <summary>Made only when they are needed: most runs need one.</summary>
+    /// <summary>A group's commands are created on demand, because most runs need only one group.</summary>
     private static readonly CommandGroup[] Groups =
     [
         new("topic", "list, describe, create, alter, empty and delete topics", TopicCommands.Create),
@@ -55,7 +55,12 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
     private readonly ICommand[] _others = [.. commands, new CompletionCommand()];
 
     /// <summary>The list of all commands, for the program's help.</summary>
-    public string List => ListOf(Groups.Where(group => !IsShared(group)).Select(group => (group.Name, group.Summary)).Concat(Groups.Where(IsShared).SelectMany(Subcommands)).Concat(_others.Select(Row)));
+    public string List =>
+        ListOf(
+            Groups.Where(group => !IsShared(group))
+                .Select(group => (group.Name, group.Summary))
+                .Concat(Groups.Where(IsShared).SelectMany(Subcommands))
+                .Concat(_others.Select(Row)));
 
     /// <param name="arguments">As the user typed them, the command first.</param>
     /// <returns>The program's exit code.</returns>
@@ -71,7 +76,12 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         }
         catch (ClientException e)
         {
-            return Fail(terminal, ErrorText.Of(e), e.Code is ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.SaslAuthenticationFailed ? ExitCodes.Unreachable : ExitCodes.Failure);
+            return Fail(
+                terminal,
+                ErrorText.Of(e),
+                e.Code is ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.SaslAuthenticationFailed
+                    ? ExitCodes.Unreachable
+                    : ExitCodes.Failure);
         }
         catch (OperationCanceledException)
         {
@@ -141,8 +151,14 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         }
 
         return wantsHelp
-            ? Print(terminal, $"usage: {Program} {first} COMMAND{Environment.NewLine}{Environment.NewLine}{ListOf((group is null ? [] : Subcommands(group)).Concat(relatives.Select(Row)))}")
-            : throw new CommandException(arguments.Count == 1 ? $"A command is missing behind '{first}'. Try: {Program} {first} --help" : $"'{first} {arguments[1]}' is no command. Try: {Program} {first} --help");
+            ? Print(
+                terminal,
+                $"usage: {Program} {first} COMMAND{Environment.NewLine}{Environment.NewLine}"
+                    + $"{ListOf((group is null ? [] : Subcommands(group)).Concat(relatives.Select(Row)))}")
+            : throw new CommandException(
+                arguments.Count == 1
+                    ? $"A command is missing behind '{first}'. Try: {Program} {first} --help"
+                    : $"'{first} {arguments[1]}' is no command. Try: {Program} {first} --help");
     }
 
     private static async Task<int> RunAsync(ClusterCommand command, ParseResult parsed, Terminal terminal)
@@ -164,13 +180,17 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
 
     private string CompletionsOf(string line)
     {
-        var first = Groups.Select(group => new Suggestion(group.Name, group.Summary)).Concat(_others.Select(other => new Suggestion(other.Name.Split(' ')[0], other.Summary)));
+        var first = Groups.Select(group => new Suggestion(group.Name, group.Summary))
+            .Concat(_others.Select(other => new Suggestion(other.Name.Split(' ')[0], other.Summary)));
         var completer = new Completer(
-            word => Array.Find(Groups, group => group.Name == word)?.Create(), [.. first, .. start is null ? [] : new[] { new Suggestion(start.Name, start.Summary) }], _others, start);
+            word => Array.Find(Groups, group => group.Name == word)?.Create(),
+            [.. first, .. start is null ? [] : new[] { new Suggestion(start.Name, start.Summary) }],
+            _others,
+            start);
         return string.Join('\n', completer.Complete(line).Select(found => found.Meaning.Length > 0 ? $"{found.Text}\t{found.Meaning}" : found.Text));
     }
 
-    /// <summary>Whether the program has commands of the same group.</summary>
+    /// <summary>Whether the program adds commands to this group.</summary>
     private bool IsShared(CommandGroup group) => _others.Any(command => command.Name.Split(' ')[0] == group.Name);
 
     /// <param name="Name">The first word of its commands.</param>

@@ -3,23 +3,27 @@ using Milena.Model;
 
 namespace Milena.Cli;
 
-/// <summary>Errors of a cluster, as a user reads them: in words, and with what to do.</summary>
+/// <summary>Turns a cluster's errors into plain sentences that say what to do.</summary>
 internal static class ErrorText
 {
     public static string Of(ClientException error)
     {
         if (error.Code == ErrorCode.MessageTooLarge)
         {
-            // The client names its own setting, which commands have by the name that Kafka gives it.
+            // The client's message names its C# option. Users of commands know that setting by its Kafka name.
             return error.Message.EndsWith($"({nameof(ProducerOptions.MaxRequestBytes)}).", StringComparison.Ordinal)
-                ? error.Message.Replace($" ({nameof(ProducerOptions.MaxRequestBytes)}).", ". Set max.request.size in a file, and name it with --config.", StringComparison.Ordinal)
+                ? error.Message.Replace(
+                    $" ({nameof(ProducerOptions.MaxRequestBytes)}).",
+                    ". Set max.request.size in a file, and name it with --config.",
+                    StringComparison.Ordinal)
                 : $"{error.Message.TrimEnd('.')}. The topic's setting max.message.bytes says how large a record may be.";
         }
 
-        if (error.Code is ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.GroupIdNotFound or ErrorCode.TransactionalIdNotFound
+        if (error.Code is ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.GroupIdNotFound
+            or ErrorCode.TransactionalIdNotFound
             && error.Message.LastIndexOf("': ", StringComparison.Ordinal) is > 0 and var end)
         {
-            // Brokers have sentences of their own for these, and none that says where to look.
+            // Replace the broker's own sentence, which does not say where to look.
             return $"{error.Message[..end]}': {Words(error.Code)}.";
         }
 
@@ -29,7 +33,7 @@ internal static class ErrorText
     /// <summary><c>1 broker</c>, <c>2 brokers</c>.</summary>
     public static string Count(long number, string what) => $"{number} {what}{(number == 1 ? "" : "s")}";
 
-    /// <summary>Null where the name of the code says it as well.</summary>
+    /// <summary>An explanation of an error code; null if the code's name is clear enough.</summary>
     private static string? Words(ErrorCode code) => code switch
     {
         ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId => "there is none. 'milena topic list' shows what there is",
@@ -40,7 +44,8 @@ internal static class ErrorText
         ErrorCode.LogDirNotFound => "the broker has no such directory. 'milena partition directories' shows them",
         ErrorCode.UnsupportedVersion => "this cluster cannot do that",
         ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed => "you may not do that",
-        ErrorCode.NotController or ErrorCode.LeaderNotAvailable or ErrorCode.CoordinatorNotAvailable => "the cluster has no leader for it at the moment. Try again",
+        ErrorCode.NotController or ErrorCode.LeaderNotAvailable or ErrorCode.CoordinatorNotAvailable =>
+            "the cluster has no leader for it at the moment. Try again",
         _ => null,
     };
 }

@@ -2,14 +2,18 @@ using Milena.Wire;
 
 namespace Milena.Cli;
 
-/// <summary>Reaches brokers over TCP, and tells when none of those that the user has named can be reached.</summary>
-/// <remarks>A client keeps trying, as a service must. A user who has mistyped an address, or not started a node, wants to read so at once.</remarks>
+/// <summary>Connects to brokers over TCP, and reports when none of those that the user named can be reached.</summary>
+/// <remarks>
+/// The client itself retries, as a service must. But a user who mistyped an address, or has not started a node, wants the error at once.
+/// </remarks>
 /// <param name="server">The brokers that the user has named.</param>
 /// <param name="security">TLS and the login of the connections.</param>
 /// <param name="failed">Completes with the reason and a remedy when all addresses have failed; never once a broker has answered.</param>
 internal sealed class FirstContact(string server, SecurityOptions security, TaskCompletionSource<string> failed, Waiting waiting) : ICarrier
 {
-    /// <summary>Even a busy broker greets a client sooner. One that is suspended never does, although its machine takes the connection.</summary>
+    /// <summary>
+    /// Even a busy broker completes the handshake sooner. A suspended broker never does, although its machine accepts the connection.
+    /// </summary>
     private static readonly TimeSpan MostForGreeting = TimeSpan.FromSeconds(10);
 
     private readonly int _addresses = server.Split(',', StringSplitOptions.RemoveEmptyEntries).Length;
@@ -39,8 +43,12 @@ internal sealed class FirstContact(string server, SecurityOptions security, Task
                     failed.TrySetResult(e switch
                     {
                         LoginRefusedException => e.Message,
-                        TimeoutException => $"No broker answers at {server}: nothing has come within {patience.TotalSeconds} s. See whether the node is suspended or overloaded, or name another broker with --server HOST:PORT.",
-                        _ => $"No broker answers at {server}: {e.Message.TrimEnd('.')}. Start a node with 'milena start', or name a broker with --server HOST:PORT.",
+                        TimeoutException =>
+                            $"No broker answers at {server}: nothing has come within {patience.TotalSeconds} s. "
+                                + "See whether the node is suspended or overloaded, or name another broker with --server HOST:PORT.",
+                        _ =>
+                            $"No broker answers at {server}: {e.Message.TrimEnd('.')}. Start a node with 'milena start', "
+                                + "or name a broker with --server HOST:PORT.",
                     });
                 }
             }

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Cli;
 
-/// <summary>What <c>--help</c> prints of a command, and how mistakes in its arguments are told.</summary>
+/// <summary>Builds a command's <c>--help</c> text, and the messages for mistakes in its arguments.</summary>
 internal static partial class HelpText
 {
     private const string Indent = "  ";
@@ -21,20 +21,26 @@ internal static partial class HelpText
             $"usage: {CommandTree.Program} {NameOf(command)}{arguments} [options]",
             $"{char.ToUpperInvariant(command.Description![0])}{command.Description[1..]}.{(command.Notes is null ? "" : $" {command.Notes}")}",
             string.Join(Environment.NewLine, rows.Select(row => $"{Indent}{row.Name.PadRight(width)}  {row.Description}")),
-            $"Exit code: 0 it is done, 1 it is refused or the answer is no, 2 the arguments are wrong, 3 {(command.Shared.Service is { } service ? $"the {service.Name}" : "no broker")} {(command.Shared.Service is null ? "answers" : "does not answer")}.",
+            "Exit code: 0 it is done, 1 it is refused or the answer is no, 2 the arguments are wrong, 3 "
+                + $"{(command.Shared.Service is { } service ? $"the {service.Name}" : "no broker")} "
+                + $"{(command.Shared.Service is null ? "answers" : "does not answer")}.",
         ];
         return string.Join(Environment.NewLine + Environment.NewLine, parts);
     }
 
     /// <summary>The words that choose a command, such as <c>topic list</c>.</summary>
-    public static string NameOf(Command command) => command.Parents.OfType<Command>().FirstOrDefault() is { } parent ? $"{NameOf(parent)} {command.Name}" : command.Name;
+    public static string NameOf(Command command) =>
+        command.Parents.OfType<Command>().FirstOrDefault() is { } parent ? $"{NameOf(parent)} {command.Name}" : command.Name;
 
     /// <summary>The first mistake in what the user has typed, as a sentence; null where there is none.</summary>
     public static string? MistakeIn(ParseResult parsed)
     {
-        // The parser takes an option that it does not know for an argument.
-        var words = parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens).Concat(parsed.UnmatchedTokens.Select(word => new Token(word, TokenType.Argument, null!)));
-        return parsed.Tokens.All(token => token.Type != TokenType.DoubleDash) && words.FirstOrDefault(word => word.Value is ['-', _, ..]) is { } unknown
+        // The parser treats an unknown option as an argument, so look for it among those.
+        var words = parsed.CommandResult.Children.OfType<ArgumentResult>()
+            .SelectMany(argument => argument.Tokens)
+            .Concat(parsed.UnmatchedTokens.Select(word => new Token(word, TokenType.Argument, null!)));
+        return parsed.Tokens.All(token => token.Type != TokenType.DoubleDash)
+            && words.FirstOrDefault(word => word.Value is ['-', _, ..]) is { } unknown
             ? $"Unknown option '{unknown.Value}'."
             : parsed.Errors is [var error, ..] ? Of(error) : null;
     }
@@ -43,13 +49,16 @@ internal static partial class HelpText
     {
         { SymbolResult: ArgumentResult { Tokens: [], Argument: var argument, Parent: CommandResult } } => $"{argument.Name} is missing.",
         _ when Unmatched().Match(error.Message) is { Success: true } match => $"'{match.Groups[1].Value}' is not expected.",
-        _ when Unreadable().Match(error.Message) is { Success: true } match => $"{match.Groups["name"].Value} cannot be '{match.Groups["value"].Value}'.",
+        _ when Unreadable().Match(error.Message) is { Success: true } match =>
+            $"{match.Groups["name"].Value} cannot be '{match.Groups["value"].Value}'.",
         _ when Valueless().Match(error.Message) is { Success: true } match => $"The option {match.Groups[1].Value} needs a value.",
         _ => error.Message.ReplaceLineEndings(" ").Replace("\t", "", StringComparison.Ordinal),
     };
 
     private static (string Name, string? Description) Row(Option option) =>
-        ($"{string.Join(", ", option.Aliases.Where(alias => alias.Length == 2).Append(option.Name))}{(option.HelpName is null ? "" : $" {option.HelpName}")}", option.Description);
+        ($"{string.Join(", ", option.Aliases.Where(alias => alias.Length == 2).Append(option.Name))}"
+            + $"{(option.HelpName is null ? "" : $" {option.HelpName}")}",
+            option.Description);
 
     private static string UsageOf(Argument argument)
     {

@@ -16,7 +16,8 @@ internal static class Options
     public static Argument<string> Topic() => new Argument<string>("TOPIC").Completing(ClusterNames.Topics);
 
     /// <summary>Settings as <c>KEY=VALUE</c>.</summary>
-    public static Option<string[]> Set(string description) => new("--set") { HelpName = "KEY=VALUE", Description = description, DefaultValueFactory = _ => [] };
+    public static Option<string[]> Set(string description) =>
+        new("--set") { HelpName = "KEY=VALUE", Description = description, DefaultValueFactory = _ => [] };
 
     /// <exception cref="CommandException">One has no equals sign.</exception>
     public static Dictionary<string, string> Assignments(IEnumerable<string> texts)
@@ -24,13 +25,17 @@ internal static class Options
         var settings = new Dictionary<string, string>();
         foreach (var text in texts)
         {
-            settings[text.IndexOf('=') is var equals and > 0 ? text[..equals].Trim() : throw new CommandException($"KEY=VALUE is expected, such as retention.ms=86400000, not '{text}'.")] = text[(equals + 1)..].Trim();
+            settings[
+                text.IndexOf('=') is var equals and > 0
+                    ? text[..equals].Trim()
+                    : throw new CommandException($"KEY=VALUE is expected, such as retention.ms=86400000, not '{text}'.")
+            ] = text[(equals + 1)..].Trim();
         }
 
         return settings;
     }
 
-    /// <summary>Has shells complete an argument with names of the cluster.</summary>
+    /// <summary>Adds names from the cluster to the shell completion of an argument.</summary>
     public static Argument<T> Completing<T>(this Argument<T> argument, Func<CompletionContext, IEnumerable<string>> names)
     {
         argument.CompletionSources.Add(names);

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Milena.Cli;
 
-/// <summary>A bar that shows how far some work has come, on a line that is written again and again.</summary>
+/// <summary>A progress bar that is redrawn on one line.</summary>
 internal sealed class Progress(Terminal terminal, string what, long total) : IDisposable
 {
     private const int Width = 30;
@@ -13,7 +13,7 @@ internal sealed class Progress(Terminal terminal, string what, long total) : IDi
     private long _drawn;
     private int _length;
 
-    /// <param name="done">Of the total, in the same unit.</param>
+    /// <param name="done">The work done, in the unit of the total.</param>
     public void Report(long done)
     {
         if (!terminal.HasScreen || (_drawn != 0 && Stopwatch.GetElapsedTime(_drawn) < Pause && done < total))
@@ -24,7 +24,9 @@ internal sealed class Progress(Terminal terminal, string what, long total) : IDi
         _drawn = Stopwatch.GetTimestamp();
         var share = total > 0 ? Math.Clamp((double)done / total, 0, 1) : 1;
         var filled = (int)(share * Width);
-        var left = share is > 0 and < 1 ? TimeSpan.FromSeconds(Math.Ceiling(Stopwatch.GetElapsedTime(_began).TotalSeconds * (1 - share) / share)) : TimeSpan.Zero;
+        var left = share is > 0 and < 1
+            ? TimeSpan.FromSeconds(Math.Ceiling(Stopwatch.GetElapsedTime(_began).TotalSeconds * (1 - share) / share))
+            : TimeSpan.Zero;
         Draw($"{what}  [{new string('#', filled)}{new string('.', Width - filled)}] {share:P0}{(left > TimeSpan.Zero ? $"  {left:g} left" : "")}");
     }
 

@@ -4,12 +4,18 @@ using System.Text;
 
 namespace Milena.Cli;
 
-/// <summary>Text of users, without the characters that make a terminal do something else than show it.</summary>
+/// <summary>Escapes the characters in user data that a terminal would interpret instead of display.</summary>
 internal static class SafeText
 {
     /// <summary>Control characters, and those that change the direction of what follows.</summary>
     private static readonly SearchValues<char> Unsafe = SearchValues.Create(
-        [.. Enumerable.Range(0, 0xA0).Select(code => (char)code).Where(char.IsControl), '\u061C', '\u200E', '\u200F', .. "\u2028\u2029\u202A\u202B\u202C\u202D\u202E\u2066\u2067\u2068\u2069"]);
+        [
+            .. Enumerable.Range(0, 0xA0).Select(code => (char)code).Where(char.IsControl),
+            '\u061C',
+            '\u200E',
+            '\u200F',
+            .. "\u2028\u2029\u202A\u202B\u202C\u202D\u202E\u2066\u2067\u2068\u2069"
+        ]);
 
     /// <summary>Text that stays on its line: control characters become escapes as JSON has them.</summary>
     public static string Line(string text) => Escape(text, keeps: "");

@@ -24,7 +24,9 @@ internal sealed class Session : IAsyncDisposable
         Output = new Output(terminal.Output, isJson: Get(shared.Output) == "json");
         _settings = new(() => ClientSettings.Read(Get(shared.Config)));
         _client = new(Connect);
-        _http = new(() => new ServiceClient(shared.Service ?? throw new InvalidOperationException("The command asks no service."), Get(shared.Url), terminal, Settings));
+        _http = new(() =>
+            new ServiceClient(
+                shared.Service ?? throw new InvalidOperationException("The command asks no service."), Get(shared.Url), terminal, Settings));
     }
 
     public Terminal Terminal { get; }
@@ -43,14 +45,16 @@ internal sealed class Session : IAsyncDisposable
     /// <summary>The service that the command asks, where it is not the brokers.</summary>
     public ServiceClient Http => _http.Value;
 
-    /// <summary>Completes with the reason and a remedy when none of the brokers that the user has named can be reached, and no other has answered before.</summary>
+    /// <summary>
+    /// Completes with the reason and a remedy when none of the brokers that the user has named can be reached, and no other has answered before.
+    /// </summary>
     public Task<string> Unreachable => _unreachable.Task;
 
     /// <summary>The brokers that the user has named.</summary>
     public string Server => Get(_shared.Server) ?? Settings.Servers
         ?? (Environment.GetEnvironmentVariable(SharedOptions.ServerVariable) is { Length: > 0 } server ? server : SharedOptions.DefaultServer);
 
-    /// <summary>Is cancelled when the user presses Ctrl+C. Commands that only ask may leave it alone: they just end.</summary>
+    /// <summary>Cancelled when the user presses Ctrl+C. Read-only commands need not use it: the signal then just ends the process.</summary>
     public CancellationToken Stopped
     {
         get
@@ -104,7 +108,7 @@ internal sealed class Session : IAsyncDisposable
         Output.Flush();
         if (_client.IsValueCreated)
         {
-            // Nothing waits for the end of connections: commands wait for their records by themselves, and the program ends now.
+            // Do not wait for the connections to close: commands have already awaited their records, and the program ends now.
             _ = Task.Run(async () => await _client.Value.DisposeAsync().ConfigureAwait(false));
         }
 
@@ -128,7 +132,7 @@ internal sealed class Session : IAsyncDisposable
     {
         try
         {
-            // The client's own choice would load Akka, which takes longer than most commands.
+            // Pass the transport explicitly. Letting the client choose would load Akka, which takes longer than most commands.
             return Server.Contains("://", StringComparison.Ordinal)
                 ? MilenaClient.Connect(Server, Settings.Client)
                 : MilenaClient.Connect(new FirstContact(Server, Settings.Security, _unreachable, new Waiting(Terminal)), Server, Settings.Client);

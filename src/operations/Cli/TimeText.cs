@@ -25,7 +25,7 @@ internal static class TimeText
             }
         }
 
-        // A time without a zone is the user's own.
+        // A time without a zone is local time.
         return DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out time);
     }
 }

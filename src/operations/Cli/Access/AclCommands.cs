@@ -32,7 +32,12 @@ internal static class AclCommands
             }
 
             session.Output.Rows(
-                [.. rules.OrderBy(rule => rule.Principal, StringComparer.Ordinal).ThenBy(rule => rule.ResourceType).ThenBy(rule => rule.ResourceName, StringComparer.Ordinal).ThenBy(rule => rule.Operation)],
+                [
+                    .. rules.OrderBy(rule => rule.Principal, StringComparer.Ordinal)
+                        .ThenBy(rule => rule.ResourceType)
+                        .ThenBy(rule => rule.ResourceName, StringComparer.Ordinal)
+                        .ThenBy(rule => rule.Operation)
+                ],
                 "There are no such rules.",
                 new("principal", rule => rule.Principal),
                 new("rule", rule => rule.Permission == AclPermission.Deny ? "deny" : "allow"),
@@ -40,7 +45,8 @@ internal static class AclCommands
                 new("resource", rule => AccessWords.Of(rule.ResourceType)),
                 new("name", rule => rule.Pattern == AclPattern.Prefixed ? $"{rule.ResourceName}..." : rule.ResourceName),
                 new("host", rule => rule.Host));
-        }, "With the name of a resource, all rules are listed that are in force for it: also those for prefixes, and for all.") { resources.All, user };
+        }, "With the name of a resource, all rules are listed that are in force for it: also those for prefixes, and for all.")
+        { resources.All, user };
     }
 
     private static ClusterCommand Add(string name, string summary, AclPermission permission, string? notes)
@@ -56,7 +62,12 @@ internal static class AclCommands
             IReadOnlyList<AclRule> rules;
             try
             {
-                rules = AccessGrant.RulesFor(session.Get(user), session.Get(operations), resources.Scope(session) with { ArePrefixes = session.Get(prefix) }, permission, session.Get(host) ?? "*");
+                rules = AccessGrant.RulesFor(
+                    session.Get(user),
+                    session.Get(operations),
+                    resources.Scope(session) with { ArePrefixes = session.Get(prefix) },
+                    permission,
+                    session.Get(host) ?? "*");
             }
             catch (FormatException e)
             {
@@ -65,7 +76,10 @@ internal static class AclCommands
 
             var added = await session.Admin.CreateAclsAsync(rules).ConfigureAwait(false);
             added.ThrowIfFailed();
-            session.Output.Done($"Added {rules.Count} rule{(rules.Count == 1 ? "" : "s")} for {rules[0].Principal}.", ("principal", rules[0].Principal), ("added", rules.Count));
+            session.Output.Done(
+                $"Added {rules.Count} rule{(rules.Count == 1 ? "" : "s")} for {rules[0].Principal}.",
+                ("principal", rules[0].Principal),
+                ("added", rules.Count));
         }, notes) { user, operations, resources.All, prefix, host };
     }
 
@@ -82,7 +96,9 @@ internal static class AclCommands
             }
 
             var permission = session.Get(only) switch { "allow" => AclPermission.Allow, "deny" => AclPermission.Deny, _ => AclPermission.Any };
-            var filters = resources.Filters(session, session.Get(user), AclPattern.Any).Select(filter => filter with { Permission = permission }).ToList();
+            var filters = resources.Filters(session, session.Get(user), AclPattern.Any)
+                .Select(filter => filter with { Permission = permission })
+                .ToList();
             var count = 0;
             foreach (var filter in filters)
             {

@@ -4,7 +4,7 @@ using Milena.Client;
 
 namespace Milena.Cli.Access;
 
-/// <summary><c>milena quota</c>: how much users, clients and addresses may take.</summary>
+/// <summary><c>milena quota</c>: rate limits for users, clients and addresses.</summary>
 internal static class QuotaCommands
 {
     private const string Names = """
@@ -26,7 +26,11 @@ internal static class QuotaCommands
         {
             var quotas = await session.Admin.DescribeQuotasAsync(entity.Of(session)).ConfigureAwait(false);
             session.Output.Rows(
-                [.. quotas.SelectMany(one => one.Value.Select(quota => (Entity: one.Key, quota.Key, quota.Value))).OrderBy(one => $"{one.Entity}", StringComparer.Ordinal).ThenBy(one => one.Key, StringComparer.Ordinal)],
+                [
+                    .. quotas.SelectMany(one => one.Value.Select(quota => (Entity: one.Key, quota.Key, quota.Value)))
+                        .OrderBy(one => $"{one.Entity}", StringComparer.Ordinal)
+                        .ThenBy(one => one.Key, StringComparer.Ordinal)
+                ],
                 "There are no such quotas.",
                 new("user", one => one.Entity.User),
                 new("client id", one => one.Entity.ClientId),
@@ -42,7 +46,8 @@ internal static class QuotaCommands
         var quotas = new Argument<string[]>("QUOTA=NUMBER") { Arity = ArgumentArity.OneOrMore };
         return new ClusterCommand("set", "limit a user, a client or an address", async session =>
         {
-            var values = Options.Assignments(session.Get(quotas)).ToDictionary(quota => quota.Key, quota => (double?)NumberOf(quota.Key, quota.Value));
+            var values = Options.Assignments(session.Get(quotas))
+                .ToDictionary(quota => quota.Key, quota => (double?)NumberOf(quota.Key, quota.Value));
             await session.Admin.AlterQuotasAsync(Required(entity, session), values).ConfigureAwait(false);
             session.Output.Done($"Set {string.Join(", ", values.Keys)}.", ("changed", values.Keys));
         }, Names) { entity.All, quotas };
@@ -54,7 +59,8 @@ internal static class QuotaCommands
         var quotas = new Argument<string[]>("QUOTA") { Arity = ArgumentArity.OneOrMore };
         return new ClusterCommand("reset", "take quotas back", async session =>
         {
-            await session.Admin.AlterQuotasAsync(Required(entity, session), session.Get(quotas).Distinct().ToDictionary(quota => quota, _ => (double?)null)).ConfigureAwait(false);
+            await session.Admin.AlterQuotasAsync(
+                Required(entity, session), session.Get(quotas).Distinct().ToDictionary(quota => quota, _ => (double?)null)).ConfigureAwait(false);
             session.Output.Done($"Reset {string.Join(", ", session.Get(quotas))}.", ("changed", session.Get(quotas)));
         }) { entity.All, quotas };
     }
@@ -63,12 +69,14 @@ internal static class QuotaCommands
         entity.Of(session) ?? throw new CommandException("Say whose quota it is: --user, --client-id, both, or --ip.");
 
     private static double NumberOf(string quota, string text) =>
-        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : throw new CommandException($"A number is expected for {quota}, not '{text}'.");
+        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : throw new CommandException($"A number is expected for {quota}, not '{text}'.");
 
     /// <summary>The options by which commands name what a quota is for.</summary>
     private sealed class EntityOptions
     {
-        /// <summary>What people write for those without a quota of their own.</summary>
+        /// <summary>The name that selects the default quota, which applies to entities without their own.</summary>
         private const string Default = "default";
 
         private readonly Option<string?> _user = Named("--user", "USER", "users");

@@ -27,7 +27,9 @@ internal sealed class ResourceOptions
     {
         var principal = user is null ? null : AccessGrant.PrincipalOf(user);
         var scope = Scope(session);
-        return scope.IsEmpty ? [new AclFilter(Principal: principal)] : scope.Resources.Select(resource => new AclFilter(resource.Type, resource.Name, principal, Pattern: pattern));
+        return scope.IsEmpty
+            ? [new AclFilter(Principal: principal)]
+            : scope.Resources.Select(resource => new AclFilter(resource.Type, resource.Name, principal, Pattern: pattern));
     }
 
     private static Option<string[]> Named(string name, string value) =>
@@ -37,7 +39,7 @@ internal sealed class ResourceOptions
 /// <summary>What the commands for users, rules and quotas share.</summary>
 internal static class AccessWords
 {
-    /// <summary>Lets a command begin with several options at once.</summary>
+    /// <summary>Adds several options at once, for use in a command's collection initializer.</summary>
     public static void Add(this Command command, IReadOnlyList<Option> options)
     {
         foreach (var option in options)

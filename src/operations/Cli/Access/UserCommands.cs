@@ -22,7 +22,11 @@ internal static class UserCommands
     private static ClusterCommand Set()
     {
         var name = new Argument<string>("USER");
-        var file = new Option<string?>("--password-file") { HelpName = "FILE", Description = "its first line is the password; without it, the command asks" };
+        var file = new Option<string?>("--password-file")
+        {
+            HelpName = "FILE",
+            Description = "its first line is the password; without it, the command asks"
+        };
         var mechanism = Mechanism();
         return new ClusterCommand("set", "add a user, or change its password", async session =>
         {
@@ -56,7 +60,10 @@ internal static class UserCommands
             string?[] warnings =
             [
                 await IsSuperAsync(session.Admin, user).ConfigureAwait(false) ? $"{user} is one of super.users, which may do everything." : null,
-                users.Count == 1 ? "It is the last user with a password: a cluster without any makes that of milena.add-scram again, where its nodes have this setting." : null,
+                users.Count == 1
+                    ? "It is the last user with a password: a cluster without any makes that of milena.add-scram again, "
+                        + "where its nodes have this setting."
+                    : null,
             ];
             var warning = string.Concat(warnings.OfType<string>().Select(text => $"{text} "));
             if (session.Get(yes) && warning.Length > 0)
@@ -70,11 +77,13 @@ internal static class UserCommands
                 await session.Admin.DeleteScramPasswordAsync(user, credential.Mechanism).ConfigureAwait(false);
             }
 
-            session.Output.Done($"Deleted the user {user}. Connections that it has open go on until they end, or have to log in again (connections.max.reauth.ms).", ("user", user));
+            session.Output.Done(
+                $"Deleted the user {user}. Connections that it has open go on until they end, or have to log in again (connections.max.reauth.ms).",
+                ("user", user));
         }, "Its rules and quotas stay.") { name, yes };
     }
 
-    /// <returns>False too where this user may not know.</returns>
+    /// <returns>Also false if this user may not read the broker's settings.</returns>
     private static async Task<bool> IsSuperAsync(AdminClient admin, string user)
     {
         const string setting = "super.users";
@@ -100,7 +109,8 @@ internal static class UserCommands
     private static IReadOnlyList<ScramMechanism> MechanismsOf(string? name)
     {
         ScramMechanism[] all = [ScramMechanism.Sha256, ScramMechanism.Sha512];
-        return name is null ? all : all.Where(mechanism => NameOf(mechanism).Equals(name, StringComparison.OrdinalIgnoreCase)).ToList() is { Count: > 0 } found ? found
+        return name is null ? all
+            : all.Where(mechanism => NameOf(mechanism).Equals(name, StringComparison.OrdinalIgnoreCase)).ToList() is { Count: > 0 } found ? found
             : throw new CommandException($"--mechanism is SCRAM-SHA-256 or SCRAM-SHA-512, not '{name}'.");
     }
 

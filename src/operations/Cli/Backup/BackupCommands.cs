@@ -12,17 +12,20 @@ internal static class BackupCommands
     {
         var target = new BackupPlace("TARGET", "where the backup is, or is to be; a later run adds what is new since");
         var topics = Pattern();
-        var command = new ClusterCommand("backup", "copy topics, groups, access rules and quotas into a folder or an object store", session => DoAsync(async () =>
+        var command = new ClusterCommand(
+            "backup", "copy topics, groups, access rules and quotas into a folder or an object store", session => DoAsync(async () =>
         {
             using var store = target.Open(session);
             using var progress = new LateProgress(session, "Copying");
-            var result = await new ClusterBackup(session.Client, store).RunAsync(TopicCommands.Matcher(session.Get(topics)), progress.Report, session.Stopped).ConfigureAwait(false);
+            var result = await new ClusterBackup(session.Client, store)
+                .RunAsync(TopicCommands.Matcher(session.Get(topics)), progress.Report, session.Stopped).ConfigureAwait(false);
             progress.Dispose();
             session.Output.Done(
                 $"Copied {ErrorText.Count(result.Records, "new record")} of {ErrorText.Count(result.Topics, "topic")} to {store.Name}.",
                 ("topics", result.Topics),
                 ("records", result.Records),
-                ("bytes", new ByteCount(result.Manifest.Topics.Sum(topic => topic.Partitions.Sum(partition => partition.Files.Sum(file => file.Bytes))))),
+                ("bytes",
+                    new ByteCount(result.Manifest.Topics.Sum(topic => topic.Partitions.Sum(partition => partition.Files.Sum(file => file.Bytes))))),
                 ("notes", result.Notes));
             Write(session, result.Notes);
         }), "The backup is of one moment: all records that were committed when the command began, and the groups' offsets of that time.") { topics };
@@ -41,26 +44,38 @@ internal static class BackupCommands
         {
             using var store = source.Open(session);
             var options = new RestoreOptions(
-                TopicCommands.Matcher(session.Get(topics)), Options.Assignments(session.Get(settings)!), session.Get(append), TopicsOnly: session.Has(topics), CheckOnly: session.Get(dryRun));
+                TopicCommands.Matcher(session.Get(topics)),
+                Options.Assignments(session.Get(settings)!),
+                session.Get(append),
+                TopicsOnly: session.Has(topics),
+                CheckOnly: session.Get(dryRun));
             using var progress = new LateProgress(session, options.CheckOnly ? "Checking" : "Restoring");
             var result = await new ClusterRestore(session.Client, store).RunAsync(options, progress.Report, session.Stopped).ConfigureAwait(false);
             progress.Dispose();
             session.Output.Done(
                 options.CheckOnly
-                    ? $"The backup is complete: {ErrorText.Count(result.Records, "record")} of {ErrorText.Count(result.Topics, "topic")} can be restored."
-                    : $"Restored {ErrorText.Count(result.Records, "record")} of {ErrorText.Count(result.Topics, "topic")}, and the offsets of {ErrorText.Count(result.Groups, "group")}.",
+                    ? $"The backup is complete: {ErrorText.Count(result.Records, "record")} of "
+                        + $"{ErrorText.Count(result.Topics, "topic")} can be restored."
+                    : $"Restored {ErrorText.Count(result.Records, "record")} of {ErrorText.Count(result.Topics, "topic")}, "
+                        + $"and the offsets of {ErrorText.Count(result.Groups, "group")}.",
                 ("topics", result.Topics),
                 ("records", result.Records),
                 ("groups", result.Groups),
                 ("notes", result.Notes));
             Write(session, result.Notes);
-        }), "All files are checked before anything is changed. Records that are older than the retention.ms of their topic are deleted soon after: keep them with --set retention.ms=-1.") { topics, settings, append, dryRun };
+        }),
+            "All files are checked before anything is changed. Records that are older than the retention.ms of their topic are deleted soon after: "
+                + "keep them with --set retention.ms=-1.") { topics, settings, append, dryRun };
         source.AddTo(command);
         return command;
     }
 
     private static Option<string?> Pattern() =>
-        new Option<string?>("--topics") { HelpName = "PATTERN", Description = "only topics whose names match; * stands for any characters" }.Completing(ClusterNames.Topics);
+        new Option<string?>("--topics")
+        {
+            HelpName = "PATTERN",
+            Description = "only topics whose names match; * stands for any characters"
+        }.Completing(ClusterNames.Topics);
 
     private static async Task DoAsync(Func<Task> work)
     {
@@ -74,7 +89,7 @@ internal static class BackupCommands
         }
     }
 
-    /// <summary>Tells people what a backup lacks; scripts have it in the JSON.</summary>
+    /// <summary>Prints the notes on what a backup lacks. JSON output already contains them.</summary>
     private static void Write(Session session, IReadOnlyList<string> notes)
     {
         foreach (var note in session.Output.IsJson ? [] : notes)

@@ -10,19 +10,31 @@ internal sealed class BackupPlace(string name, string description)
     private const string EndpointName = "--endpoint-url";
     private const string RegionName = "--region";
 
-    /// <summary>Where Amazon's own tools send requests without a region.</summary>
+    /// <summary>The region that Amazon's own tools use when none is set.</summary>
     private const string DefaultRegion = "us-east-1";
 
     /// <summary>How long a store may stay silent.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private static readonly S3SettingNames Names = new(
-        "the address", EndpointName, RegionName, "set the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE to the name of a profile");
+        "the address",
+        EndpointName,
+        RegionName,
+        "set the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE to the name of a profile");
 
     private readonly Argument<string> _address = new(name) { Description = $"a folder or s3://bucket/prefix, {description}" };
-    private readonly Option<string?> _endpoint = new(EndpointName) { HelpName = "URL", Description = "an object store that is not Amazon's  (default: the variable AWS_ENDPOINT_URL, or the profile's)" };
-    private readonly Option<string?> _region = new(RegionName) { HelpName = "NAME", Description = $"of the bucket  (default: the variable AWS_REGION, the profile's, then {DefaultRegion})" };
-    private readonly Option<bool> _virtualHost = new("--virtual-host") { Description = "name the bucket in the host of URLs, not in their path, for stores that want it" };
+    private readonly Option<string?> _endpoint = new(EndpointName)
+    {
+        HelpName = "URL",
+        Description = "an object store that is not Amazon's  (default: the variable AWS_ENDPOINT_URL, or the profile's)"
+    };
+    private readonly Option<string?> _region = new(RegionName)
+    {
+        HelpName = "NAME",
+        Description = $"of the bucket  (default: the variable AWS_REGION, the profile's, then {DefaultRegion})"
+    };
+    private readonly Option<bool> _virtualHost =
+        new("--virtual-host") { Description = "name the bucket in the host of URLs, not in their path, for stores that want it" };
 
     public void AddTo(Command command)
     {
@@ -32,13 +44,13 @@ internal sealed class BackupPlace(string name, string description)
         command.Add(_virtualHost);
     }
 
-    /// <exception cref="CommandException">It is no address of a folder or a bucket.</exception>
+    /// <exception cref="CommandException">The address is neither a folder nor a bucket.</exception>
     public IBackupStore Open(Session session)
     {
         var address = session.Get(_address);
         var colon = address.IndexOf(':', StringComparison.Ordinal);
         var isUrl = colon > 0 && address[..colon].All(char.IsAsciiLetterOrDigit) && address.AsSpan(colon).StartsWith("://", StringComparison.Ordinal);
-        // One slash is quickly forgotten, and a folder in the place of a bucket would only be noticed when it is needed.
+        // Do not treat "s3:/bucket" as a folder. A slash is easily forgotten, and the user would notice only when the backup is needed.
         if (!isUrl && (!address.StartsWith("s3:", StringComparison.OrdinalIgnoreCase) || Directory.Exists(address)))
         {
             return new FolderStore(address);
@@ -47,10 +59,11 @@ internal sealed class BackupPlace(string name, string description)
         var parts = address.Split('/', 4);
         if (parts is not ["s3:", "", { Length: > 0 } bucket, ..] || bucket.AsSpan().IndexOfAny("@:?#%") >= 0)
         {
-            // It may hold the credentials that other tools take there.
+            // Do not print an address with an @: it may hold credentials, which other tools accept there.
             throw new CommandException(address.Contains('@', StringComparison.Ordinal)
                 ? $"The address of a bucket takes no credentials: {Names.Credentials}."
-                : $"{address} is no place for backups: they go to folders, and to buckets such as s3://bucket/prefix. A folder of this name is ./{address}.");
+                : $"{address} is no place for backups: they go to folders, and to buckets such as s3://bucket/prefix. "
+                    + $"A folder of this name is ./{address}.");
         }
 
         var (region, url) = S3Settings.OfAmazonsTools();

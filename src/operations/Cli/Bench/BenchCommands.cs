@@ -6,7 +6,7 @@ using Milena.Model;
 
 namespace Milena.Cli.Bench;
 
-/// <summary><c>milena bench</c>: how fast a cluster takes and gives records. Prints the lines of Kafka's own tools, which scripts read.</summary>
+/// <summary><c>milena bench</c>: measures throughput and latency. Prints the same lines as Kafka's tools, because scripts parse them.</summary>
 internal static class BenchCommands
 {
     private const double Megabyte = 1 << 20;
@@ -25,7 +25,7 @@ internal static class BenchCommands
             var (name, total, values) = (session.Get(topic), Positive(session, records), Payloads.Make(Positive(session, size)));
             await session.Admin.DescribeTopicAsync(name).ConfigureAwait(false);
             await using var producer = session.Client.CreateProducer(session.Settings.With(Options.Assignments(session.Get(settings)!)).Producer);
-            // The first record finds the leaders.
+            // Send one record before measuring, so that the producer already knows the leaders.
             await producer.SendAsync(name, null, values[0], cancellation: session.Stopped).ConfigureAwait(false);
             var latencies = new Latencies(total);
             var run = new ProduceRun(producer, name, values, latencies);
@@ -57,14 +57,21 @@ internal static class BenchCommands
     private static ClusterCommand Consume()
     {
         var topic = Options.Topic();
-        var (records, settings) = (new Option<long?>("--records", "-n") { HelpName = "N", Description = "how many to read  (default: all that the topic has)" }, ClientSettings());
+        var (records, settings) = (new Option<long?>("--records", "-n")
+        {
+            HelpName = "N",
+            Description = "how many to read  (default: all that the topic has)"
+        },
+            ClientSettings());
         return new ClusterCommand("consume", "read a topic from its beginning, and tell how many records a second come", async session =>
         {
             var name = session.Get(topic);
             var first = await session.Admin.ListOffsetsAsync(name, OffsetSpec.Earliest).ConfigureAwait(false);
-            var ends = (await session.Admin.ListOffsetsAsync(name, OffsetSpec.Latest).ConfigureAwait(false)).Where(end => end.Value.Offset > first[end.Key].Offset)
+            var ends = (await session.Admin.ListOffsetsAsync(name, OffsetSpec.Latest).ConfigureAwait(false))
+                .Where(end => end.Value.Offset > first[end.Key].Offset)
                 .ToDictionary(end => new TopicPartition(name, end.Key), end => end.Value.Offset!.Value);
-            await using var consumer = session.Client.CreateConsumer<byte[], byte[]>(options: session.Settings.With(Options.Assignments(session.Get(settings)!)).Consumer);
+            await using var consumer = session.Client.CreateConsumer<byte[], byte[]>(
+                options: session.Settings.With(Options.Assignments(session.Get(settings)!)).Consumer);
             consumer.Assign(ends.Keys.ToDictionary(partition => partition, partition => first[partition.Partition].Offset ?? 0));
             var (begun, start, wanted) = (DateTimeOffset.Now, Stopwatch.GetTimestamp(), session.Get(records) ?? long.MaxValue);
             var (read, bytes, connected) = (0L, 0L, TimeSpan.Zero);
@@ -90,7 +97,9 @@ internal static class BenchCommands
             var (megabytes, fetching) = (bytes / Megabyte, elapsed - connected);
             if (!session.Output.IsJson)
             {
-                session.Terminal.Output.WriteLine("start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec");
+                session.Terminal.Output.WriteLine(
+                    "start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, "
+                        + "fetch.MB.sec, fetch.nMsg.sec");
             }
 
             session.Output.Done(
@@ -100,7 +109,8 @@ internal static class BenchCommands
                 ("records per second", read / elapsed.TotalSeconds),
                 ("megabytes per second", megabytes / elapsed.TotalSeconds),
                 ("first record after ms", connected.TotalMilliseconds));
-        }, "Prints what kafka-consumer-perf-test prints; its time of rebalancing is the time until the first records here.") { topic, records, settings };
+        }, "Prints what kafka-consumer-perf-test prints; its time of rebalancing is the time until the first records here.")
+        { topic, records, settings };
     }
 
     private static ClusterCommand EndToEnd()
@@ -141,29 +151,37 @@ internal static class BenchCommands
                 ("p50 ms", at[0]),
                 ("p99 ms", at[1]),
                 ("p999 ms", at[2]));
-        }, "One record at a time. Prints what kafka-e2e-latency prints, with whole milliseconds; --output json has fractions. No other producer may write to the topic meanwhile.")
+        }, "One record at a time. Prints what kafka-e2e-latency prints, with whole milliseconds; --output json has fractions. "
+            + "No other producer may write to the topic meanwhile.")
         { topic, records, size, settings };
     }
 
-    private static async Task SendAndReadAsync(Producer producer, Consumer<byte[], byte[]> consumer, string topic, byte[] value, CancellationToken stop)
+    private static async Task SendAndReadAsync(
+        Producer producer, Consumer<byte[], byte[]> consumer, string topic, byte[] value, CancellationToken stop)
     {
         var sent = await producer.SendAsync(topic, null, value, cancellation: stop).ConfigureAwait(false);
         var read = await consumer.NextAsync(stop).ConfigureAwait(false);
         if (read.Partition != sent.Partition || read.Offset != sent.Offset)
         {
-            throw new CommandException($"Another producer writes to '{topic}', and would be measured too. Take a topic of its own for this.", ExitCodes.Failure);
+            throw new CommandException(
+                $"Another producer writes to '{topic}', and would be measured too. Take a topic of its own for this.", ExitCodes.Failure);
         }
     }
 
-    private static Option<long> Records(long otherwise) => new("--records", "-n") { HelpName = "N", Description = $"how many to send  (default: {otherwise})", DefaultValueFactory = _ => otherwise };
+    private static Option<long> Records(long otherwise) =>
+        new("--records", "-n") { HelpName = "N", Description = $"how many to send  (default: {otherwise})", DefaultValueFactory = _ => otherwise };
 
-    private static Option<int> Size() => new("--size") { HelpName = "BYTES", Description = "of a record's value  (default: 1024)", DefaultValueFactory = _ => 1024 };
+    private static Option<int> Size() =>
+        new("--size") { HelpName = "BYTES", Description = "of a record's value  (default: 1024)", DefaultValueFactory = _ => 1024 };
 
-    private static Option<string[]> ClientSettings() => Options.Set("a setting of the client, such as acks=1 or compression.type=zstd; may be repeated");
+    private static Option<string[]> ClientSettings() =>
+        Options.Set("a setting of the client, such as acks=1 or compression.type=zstd; may be repeated");
 
     private static T Positive<T>(Session session, Option<T> option)
         where T : struct, IComparable<T> =>
-        session.Get(option) is var value && value.CompareTo(default) > 0 ? value : throw new CommandException($"{option.Name} is more than 0, not {value}.");
+        session.Get(option) is var value && value.CompareTo(default) > 0
+            ? value
+            : throw new CommandException($"{option.Name} is more than 0, not {value}.");
 
     private static string Format(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 }

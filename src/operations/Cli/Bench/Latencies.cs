@@ -2,8 +2,8 @@ using System.Diagnostics;
 
 namespace Milena.Cli.Bench;
 
-/// <summary>How long single records took, and what of it belongs to the last few seconds. For any number of threads.</summary>
-/// <param name="records">How many there will be. Of very many, some are kept in turn.</param>
+/// <summary>Collects the latencies of records, in total and for the current report window. Thread-safe.</summary>
+/// <param name="records">The expected number of records. If there are very many, only every nth latency is kept for the percentiles.</param>
 internal sealed class Latencies(long records)
 {
     private const int MostKept = 1 << 20;
@@ -51,7 +51,7 @@ internal sealed class Latencies(long records)
         }
     }
 
-    /// <returns>Milliseconds that such a share of the records took at most.</returns>
+    /// <returns>For each share, the latency in milliseconds that this share of the records did not exceed.</returns>
     /// <param name="shares">Ascending, below 1.</param>
     public double[] Percentiles(params double[] shares)
     {
@@ -64,7 +64,7 @@ internal sealed class Latencies(long records)
         }
     }
 
-    /// <param name="AverageMs">Of the time that a record took.</param>
+    /// <param name="AverageMs">The average latency of a record.</param>
     internal readonly record struct Summary(long Records, TimeSpan Elapsed, double AverageMs, double MaxMs)
     {
         public double RecordsPerSecond => Records / Elapsed.TotalSeconds;
@@ -84,6 +84,7 @@ internal sealed class Latencies(long records)
             _max = Math.Max(_max, ticks);
         }
 
-        public readonly Summary Summarize() => new(Count, Stopwatch.GetElapsedTime(begun), Count == 0 ? 0 : _sum / TicksPerMs / Count, _max / TicksPerMs);
+        public readonly Summary Summarize() =>
+            new(Count, Stopwatch.GetElapsedTime(begun), Count == 0 ? 0 : _sum / TicksPerMs / Count, _max / TicksPerMs);
     }
 }

@@ -1,19 +1,19 @@
 namespace Milena.Cli.Bench;
 
-/// <summary>Says when each record is due: at even distances from the start, however late the records before it were.</summary>
+/// <summary>Schedules records at even intervals from the start, however late earlier records were.</summary>
 /// <remarks>
-/// A sender that waited for a slow answer and then measured from when it got round to sending would leave out just those records that the
-/// answer held up ("coordinated omission"). Here they keep the time at which they should have gone, and their wait counts.
+/// Latency is measured from the scheduled time. Measuring from the actual send would hide the delay of the records that a slow response held up
+/// ("coordinated omission").
 /// </remarks>
-/// <param name="rate">Records a second; null: each is due when it is asked for.</param>
-/// <param name="sleep">Waits about so long; it may come back late.</param>
+/// <param name="rate">Records per second; null to make each record due immediately.</param>
+/// <param name="sleep">Sleeps for about the given time; it may return late.</param>
 public sealed class Pacer(TimeProvider clock, double? rate, Action<TimeSpan> sleep)
 {
     private readonly long _start = clock.GetTimestamp();
     private long _asked;
 
     /// <summary>Waits until the next record is due.</summary>
-    /// <returns>The timestamp at which it is, or was.</returns>
+    /// <returns>The timestamp at which the record is due, which may be in the past.</returns>
     public long Next()
     {
         if (rate is not { } perSecond) return clock.GetTimestamp();

@@ -3,14 +3,14 @@ using System.Text;
 
 namespace Milena.Cli.Bench;
 
-/// <summary>Record values that pack as events do: words of a small vocabulary between random numbers.</summary>
-/// <remarks>Seeded, so that every run and every broker gets the same bytes. lz4 packs them to 0.6 of their size, zstd to 0.4.</remarks>
+/// <summary>Record values that compress like typical events: words from a small vocabulary between random numbers.</summary>
+/// <remarks>Seeded, so that every run and every broker gets the same bytes. lz4 compresses them to 0.6 of their size, zstd to 0.4.</remarks>
 public static class Payloads
 {
-    /// <summary>Bytes at a value's start that can carry a time.</summary>
+    /// <summary>The number of bytes at the start of a value that can carry a timestamp.</summary>
     public const int StampBytes = sizeof(long);
 
-    // More than any batch holds, so that no codec finds one value twice; less than would push the broker's pages out of memory.
+    // Larger than any batch, so that no codec sees a value twice, but small enough not to push the broker's pages out of memory.
     private const int PoolBytes = 8 << 20;
     private const int MaxValues = 65_536;
     private const int MinValues = 4;

@@ -2,19 +2,19 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Cli.Bench;
 
-/// <summary>Sleeps to some tens of microseconds where the system can, without spinning: the broker may need the processor.</summary>
+/// <summary>Sleeps with a precision of tens of microseconds if the system can. It does not spin, because the broker may need the processor.</summary>
 public static partial class PreciseSleep
 {
     public static void For(TimeSpan time)
     {
         if (OperatingSystem.IsWindows() || !Environment.Is64BitProcess)
         {
-            // Whole milliseconds is what there is.
+            // Here only whole milliseconds are available.
             Thread.Sleep(TimeSpan.FromMilliseconds(Math.Ceiling(time.TotalMilliseconds)));
             return;
         }
         var request = new TimeSpec { Seconds = time.Ticks / TimeSpan.TicksPerSecond, Nanoseconds = time.Ticks % TimeSpan.TicksPerSecond * 100 };
-        // A signal may end it early; the caller looks at the clock again.
+        // A signal may end the sleep early. The caller checks the clock again.
         _ = NanoSleep(request, 0);
     }
 

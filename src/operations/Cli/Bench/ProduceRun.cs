@@ -5,7 +5,7 @@ namespace Milena.Cli.Bench;
 /// <summary>Sends records from a thread of its own, and notes how long each took until it was acknowledged.</summary>
 internal sealed class ProduceRun(Producer producer, string topic, byte[][] values, Latencies latencies)
 {
-    /// <summary>Enough to fill the batches of a fast cluster. What waits beyond it would measure this program's own queue.</summary>
+    /// <summary>Enough records in flight to fill the batches of a fast cluster. With more, the run would measure this program's own queue.</summary>
     private const int MostUnderWay = 20_000;
 
     private readonly SemaphoreSlim _free = new(MostUnderWay);
@@ -15,7 +15,8 @@ internal sealed class ProduceRun(Producer producer, string topic, byte[][] value
     /// <exception cref="ClientException">A record was refused.</exception>
     public async Task RunAsync(long records, double? rate, CancellationToken stop)
     {
-        await Task.Factory.StartNew(() => Send(records, rate, stop), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+        await Task.Factory.StartNew(() => Send(records, rate, stop), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+            .ConfigureAwait(false);
         for (var i = 0; i < MostUnderWay; i++)
         {
             await _free.WaitAsync(stop).ConfigureAwait(false);

@@ -5,7 +5,7 @@ using Milena.Operations.Clusters;
 
 namespace Milena.Cli.Clusters;
 
-/// <summary><c>milena cluster</c>: brokers, and what they have agreed on.</summary>
+/// <summary><c>milena cluster</c>: brokers, health, features and the metadata quorum.</summary>
 internal static class WholeClusterCommands
 {
     public static Command Create() => new("cluster") { Health(), Brokers(), Forget(), Features(), Upgrade(), Quorum() };
@@ -52,7 +52,7 @@ internal static class WholeClusterCommands
         {
             if ((await session.Admin.DescribeClusterAsync().ConfigureAwait(false)).Brokers.Any(one => one.Id == session.Get(broker)))
             {
-                // It would go on running outside of the cluster, and its partitions would lack their leader.
+                // Refuse a running broker: it would continue outside the cluster, and its partitions would lose their leader.
                 throw new CommandException($"Broker {session.Get(broker)} is running. Stop it first.", ExitCodes.Failure);
             }
 
@@ -82,10 +82,17 @@ internal static class WholeClusterCommands
         return new ClusterCommand("upgrade", "have the cluster agree on other levels of features", async session =>
         {
             var wanted = Options.Assignments(session.Get(levels)).ToDictionary(
-                one => one.Key, one => short.TryParse(one.Value, out var level) ? level : throw new CommandException($"A level is a number, such as metadata.version=27, not '{one.Value}'."));
-            await session.Admin.UpdateFeaturesAsync(wanted, session.Get(down) ? FeatureChange.SafeDowngrade : FeatureChange.UpgradeOnly, session.Get(dryRun)).ConfigureAwait(false);
+                one => one.Key,
+                one =>
+                    short.TryParse(one.Value, out var level)
+                        ? level
+                        : throw new CommandException($"A level is a number, such as metadata.version=27, not '{one.Value}'."));
+            await session.Admin.UpdateFeaturesAsync(
+                wanted, session.Get(down) ? FeatureChange.SafeDowngrade : FeatureChange.UpgradeOnly, session.Get(dryRun)).ConfigureAwait(false);
             session.Output.Done(
-                $"The cluster {(session.Get(dryRun) ? "could agree" : "has agreed")} on {string.Join(", ", wanted.Select(one => $"{one.Key}={one.Value}"))}.", [.. wanted.Select(one => (one.Key, (object?)one.Value))]);
+                $"The cluster {(session.Get(dryRun) ? "could agree" : "has agreed")} on "
+                    + $"{string.Join(", ", wanted.Select(one => $"{one.Key}={one.Value}"))}.",
+                [.. wanted.Select(one => (one.Key, (object?)one.Value))]);
         }) { levels, down, dryRun };
     }
 
@@ -98,7 +105,8 @@ internal static class WholeClusterCommands
             ("epoch", quorum.LeaderEpoch),
             ("committed", quorum.HighWatermark),
             ("nodes", new Table<(QuorumReplica Node, string Role)>(
-                quorum.Voters.Select(node => (node, node.Id == quorum.Leader ? "leader" : "voter")).Concat(quorum.Observers.Select(node => (node, "observer"))),
+                quorum.Voters.Select(node => (node, node.Id == quorum.Leader ? "leader" : "voter"))
+                    .Concat(quorum.Observers.Select(node => (node, "observer"))),
                 new("node", one => one.Node.Id),
                 new("role", one => one.Role),
                 new("end", one => one.Node.LogEndOffset),

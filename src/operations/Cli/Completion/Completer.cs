@@ -4,12 +4,13 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Cli.Completion;
 
-/// <summary>Finds what may stand at the end of a line that the user has begun.</summary>
-/// <param name="groups">Makes the commands that begin with a word; null where there are none for it.</param>
-/// <param name="first">What may stand behind the program's name.</param>
-/// <param name="others">Commands that read their arguments by themselves. Their help tells their options.</param>
+/// <summary>Finds completions for a partly typed command line.</summary>
+/// <param name="groups">Creates the command group for a first word; returns null if there is none.</param>
+/// <param name="first">The words that may follow the program's name.</param>
+/// <param name="others">Commands that parse their own arguments. Their options are taken from their help text.</param>
 /// <param name="start">What the program does without a command.</param>
-internal sealed partial class Completer(Func<string, Command?> groups, IReadOnlyList<Suggestion> first, IReadOnlyList<ICommand> others, ICommand? start)
+internal sealed partial class Completer(
+    Func<string, Command?> groups, IReadOnlyList<Suggestion> first, IReadOnlyList<ICommand> others, ICommand? start)
 {
     /// <param name="line">From the program's name to the cursor.</param>
     public IEnumerable<Suggestion> Complete(string line)
@@ -52,7 +53,8 @@ internal sealed partial class Completer(Func<string, Command?> groups, IReadOnly
         var parsed = group.Parse(words, CommandTree.Parsing);
         var command = parsed.CommandResult.Command;
         var context = parsed.GetCompletionContext();
-        if (command.Options.FirstOrDefault(option => option.Name == words[^1] || option.Aliases.Contains(words[^1])) is { } asked && asked.ValueType != typeof(bool))
+        if (command.Options.FirstOrDefault(option => option.Name == words[^1] || option.Aliases.Contains(words[^1])) is { } asked
+            && asked.ValueType != typeof(bool))
         {
             return Of(asked.CompletionSources.SelectMany(source => source(context)));
         }
@@ -62,16 +64,22 @@ internal sealed partial class Completer(Func<string, Command?> groups, IReadOnly
             return command.Options.Where(option => !option.Hidden).Select(option => new Suggestion(option.Name, option.Description ?? ""));
         }
 
-        var next = command.Arguments.FirstOrDefault(argument => (parsed.GetResult(argument)?.Tokens.Count ?? 0) < argument.Arity.MaximumNumberOfValues);
-        return [.. command.Subcommands.Select(one => new Suggestion(one.Name, one.Description ?? "")), .. Of(next?.CompletionSources.SelectMany(source => source(context)) ?? [])];
+        var next = command.Arguments.FirstOrDefault(
+            argument => (parsed.GetResult(argument)?.Tokens.Count ?? 0) < argument.Arity.MaximumNumberOfValues);
+        return
+        [
+            .. command.Subcommands.Select(one => new Suggestion(one.Name, one.Description ?? "")),
+            .. Of(next?.CompletionSources.SelectMany(source => source(context)) ?? [])
+        ];
     }
 
-    private static IEnumerable<Suggestion> Of(IEnumerable<System.CommandLine.Completions.CompletionItem> items) => items.Select(item => new Suggestion(item.Label, item.Detail ?? ""));
+    private static IEnumerable<Suggestion> Of(IEnumerable<System.CommandLine.Completions.CompletionItem> items) =>
+        items.Select(item => new Suggestion(item.Label, item.Detail ?? ""));
 
     [GeneratedRegex(@"^\s+(?:-\w, )?(?<name>--[a-z][a-z-]*)", RegexOptions.Multiline)]
     private static partial Regex OptionLine();
 }
 
 /// <param name="Text">The whole word.</param>
-/// <param name="Meaning">For shells that show it beside.</param>
+/// <param name="Meaning">A description, for shells that show one.</param>
 internal sealed record Suggestion(string Text, string Meaning);

@@ -24,8 +24,11 @@ internal static class ConfigCommands
         {
             var resource = ResourceOf(session.Get(kind), session.Get(name));
             var wanted = session.Get(keys);
-            var described = await session.Admin.DescribeConfigsAsync([resource], wanted.Length > 0 ? wanted : null, includeDocumentation: true).ConfigureAwait(false);
-            var settings = described[resource].Values.Where(setting => wanted.Length > 0 || session.Get(all) || !setting.IsDefault).OrderBy(setting => setting.Name, StringComparer.Ordinal).ToList();
+            var described = await session.Admin.DescribeConfigsAsync([resource], wanted.Length > 0 ? wanted : null, includeDocumentation: true)
+                .ConfigureAwait(false);
+            var settings = described[resource].Values.Where(setting => wanted.Length > 0 || session.Get(all) || !setting.IsDefault)
+                .OrderBy(setting => setting.Name, StringComparer.Ordinal)
+                .ToList();
             session.Output.Rows(
                 settings,
                 wanted.Length > 0 ? $"There is no such setting of {resource}." : "All settings have their defaults. To see them: --all",
@@ -45,7 +48,8 @@ internal static class ConfigCommands
             var resource = ResourceOf(session.Get(kind), session.Get(name));
             var values = Options.Assignments(session.Get(settings));
             await session.Admin.AlterConfigsAsync(resource, [.. values.Select(one => ConfigChange.Set(one.Key, one.Value))]).ConfigureAwait(false);
-            session.Output.Done($"Changed {string.Join(", ", values.Keys)} of {resource}.", (session.Get(kind), resource.Name), ("changed", values.Keys));
+            session.Output.Done(
+                $"Changed {string.Join(", ", values.Keys)} of {resource}.", (session.Get(kind), resource.Name), ("changed", values.Keys));
         }, "The others stay as they are.") { kind, name, settings };
     }
 
@@ -57,7 +61,8 @@ internal static class ConfigCommands
         {
             var resource = ResourceOf(session.Get(kind), session.Get(name));
             await session.Admin.AlterConfigsAsync(resource, [.. session.Get(keys).Select(ConfigChange.Reset)]).ConfigureAwait(false);
-            session.Output.Done($"Reset {string.Join(", ", session.Get(keys))} of {resource}.", (session.Get(kind), resource.Name), ("changed", session.Get(keys)));
+            session.Output.Done(
+                $"Reset {string.Join(", ", session.Get(keys))} of {resource}.", (session.Get(kind), resource.Name), ("changed", session.Get(keys)));
         }) { kind, name, keys };
     }
 
@@ -69,7 +74,10 @@ internal static class ConfigCommands
     }
 
     private static Argument<string> Name() =>
-        new Argument<string>("NAME") { Description = $"of the topic or group, or the broker's number; {AllBrokers}: what applies to brokers without a value of their own" }.Completing(NamesFor);
+        new Argument<string>("NAME")
+        {
+            Description = $"of the topic or group, or the broker's number; {AllBrokers}: what applies to brokers without a value of their own"
+        }.Completing(NamesFor);
 
     private static IEnumerable<string> NamesFor(CompletionContext context) => context.ParseResult.GetValue<string>("KIND") switch
     {
@@ -84,14 +92,20 @@ internal static class ConfigCommands
         "topic" => ConfigResource.Topic(name),
         "group" => ConfigResource.Group(name),
         "broker" when name == AllBrokers => ConfigResource.AllBrokers,
-        "broker" => int.TryParse(name, out var id) ? ConfigResource.Broker(id) : throw new CommandException($"A broker's number is expected, or '{AllBrokers}', not '{name}'. 'milena cluster brokers' shows them."),
+        "broker" =>
+            int.TryParse(name, out var id)
+                ? ConfigResource.Broker(id)
+                : throw new CommandException($"A broker's number is expected, or '{AllBrokers}', not '{name}'. 'milena cluster brokers' shows them."),
         _ => throw new CommandException($"Settings belong to a topic, a broker or a group, not to '{kind}'."),
     };
 
-    /// <summary>As the broker says it. Milena's leave that to the program that asks.</summary>
+    /// <summary>
+    /// The broker's documentation of the setting. Milena's brokers send none, so the text then comes from this program's resources.
+    /// </summary>
     private static string? MeaningOf(ConfigEntry setting) => string.IsNullOrWhiteSpace(setting.Documentation)
-        // Most of a topic's settings have a default that is a broker's setting, of the same name behind "log.".
-        ? Meanings.GetString(setting.Name, null) ?? (setting.Name.StartsWith("log.", StringComparison.Ordinal) ? Meanings.GetString(setting.Name[4..], null) : null)
+        // Most topic settings take their default from a broker setting of the same name with the prefix "log.".
+        ? Meanings.GetString(setting.Name, null)
+            ?? (setting.Name.StartsWith("log.", StringComparison.Ordinal) ? Meanings.GetString(setting.Name[4..], null) : null)
         : setting.Documentation;
 
     private static string SourceOf(ConfigSource source) => source switch

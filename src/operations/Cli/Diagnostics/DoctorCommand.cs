@@ -11,7 +11,11 @@ internal static class DoctorCommand
 {
     public static Command Create()
     {
-        var data = new Option<string?>("--data") { HelpName = "DIR", Description = "the data directory of a node on this machine, whose disk is looked at too" };
+        var data = new Option<string?>("--data")
+        {
+            HelpName = "DIR",
+            Description = "the data directory of a node on this machine, whose disk is looked at too"
+        };
         var json = new Option<bool>("--json") { Description = "the same as --output json" };
         return new ClusterCommand("doctor", "tell what endangers a cluster and its machine, and what to do", async session =>
         {
@@ -22,7 +26,8 @@ internal static class DoctorCommand
             foreach (var finding in findings)
             {
                 var danger = finding.Danger.ToString().ToLowerInvariant();
-                output.Done($"{danger}: {finding.Problem} {finding.Remedy}", ("danger", danger), ("problem", finding.Problem), ("remedy", finding.Remedy));
+                output.Done(
+                    $"{danger}: {finding.Problem} {finding.Remedy}", ("danger", danger), ("problem", finding.Problem), ("remedy", finding.Remedy));
             }
 
             if (findings.Count == 0 && !output.IsJson)
@@ -30,8 +35,12 @@ internal static class DoctorCommand
                 output.Done("Nothing is wrong.");
             }
 
-            return silence is not null ? ExitCodes.Unreachable : findings.Any(finding => finding.Danger == Danger.Serious) ? ExitCodes.Failure : ExitCodes.Success;
-        }, "The greatest danger comes first. Ends with 1 if something is serious. It changes nothing, and looks at the machine if the server is on it, or --data is given.") { data, json };
+            return silence is not null ? ExitCodes.Unreachable
+                : findings.Any(finding => finding.Danger == Danger.Serious) ? ExitCodes.Failure
+                : ExitCodes.Success;
+        }, "The greatest danger comes first. Ends with 1 if something is serious. It changes nothing, "
+            + "and looks at the machine if the server is on it, or --data is given.")
+        { data, json };
     }
 
     private static MachineFacts Read(string? data)
@@ -46,7 +55,7 @@ internal static class DoctorCommand
         }
     }
 
-    /// <summary>Looks at the cluster. Where no broker answers, what the machine tells may say why.</summary>
+    /// <summary>Reads the cluster's facts. If no broker answers, the machine's facts are still returned, because they may show why.</summary>
     private static async Task<(Facts Facts, Finding? Silence)> ReadAsync(Session session, MachineFacts? machine)
     {
         if (session.Server.Contains("://", StringComparison.Ordinal))
@@ -54,7 +63,7 @@ internal static class DoctorCommand
             return (await new FactsReader(session.Client, session.Settings.Security).ReadAsync(machine, session.Stopped).ConfigureAwait(false), null);
         }
 
-        // The session's own client ends the command when nothing answers.
+        // Use a separate client, because the session's client ends the command when no broker answers.
         var unreachable = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var contact = new FirstContact(session.Server, session.Settings.Security, unreachable, new Waiting(session.Terminal));
         await using var client = MilenaClient.Connect(contact, session.Server, session.Settings.Client);
@@ -67,10 +76,12 @@ internal static class DoctorCommand
 
         await stop.CancelAsync().ConfigureAwait(false);
         await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return (new Facts { Machine = machine }, new Finding(Danger.Serious, $"The cluster at {session.Server} cannot be looked at.", await unreachable.Task.ConfigureAwait(false)));
+        return (new Facts { Machine = machine },
+            new Finding(Danger.Serious, $"The cluster at {session.Server} cannot be looked at.", await unreachable.Task.ConfigureAwait(false)));
     }
 
     private static bool IsHere(string server) =>
         server.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).All(address =>
-            address[..Math.Max(0, address.LastIndexOf(':'))].Trim('[', ']') is var host && (host == "localhost" || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip))));
+            address[..Math.Max(0, address.LastIndexOf(':'))].Trim('[', ']') is var host
+                && (host == "localhost" || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip))));
 }

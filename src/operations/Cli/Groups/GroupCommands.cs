@@ -16,7 +16,11 @@ internal static class GroupCommands
         var text = new Argument<string?>("TEXT") { Arity = ArgumentArity.ZeroOrOne, Description = "only groups with this in their names" };
         var state = new Option<string?>("--state") { HelpName = "STATE", Description = "only groups in this state, such as stable or empty" };
         state.CompletionSources.Add("stable", "empty", "dead");
-        var type = new Option<string?>("--type") { HelpName = "TYPE", Description = "only groups of this type: classic, consumer (the protocol of KIP-848), share or streams" };
+        var type = new Option<string?>("--type")
+        {
+            HelpName = "TYPE",
+            Description = "only groups of this type: classic, consumer (the protocol of KIP-848), share or streams"
+        };
         type.CompletionSources.Add("classic", "consumer", "share", "streams");
         var byLag = new Option<bool>("--by-lag") { Description = "the greatest lag first" };
         return new ClusterCommand("list", "list groups with their lag", async session =>
@@ -43,7 +47,9 @@ internal static class GroupCommands
             {
                 var group = await session.Admin.DescribeGroupAsync(name).ConfigureAwait(false);
                 var lag = await session.Client.LagOfGroupAsync(name, withTimes: true).ConfigureAwait(false);
-                var readers = group.Members.SelectMany(member => member.Partitions.Select(partition => (partition, member.ClientId))).Distinct().ToLookup(one => one.partition, one => one.ClientId);
+                var readers = group.Members.SelectMany(member => member.Partitions.Select(partition => (partition, member.ClientId)))
+                    .Distinct()
+                    .ToLookup(one => one.partition, one => one.ClientId);
                 session.Output.Details(
                     ("group", name),
                     ("type", group.Type),
@@ -74,7 +80,12 @@ internal static class GroupCommands
     private static ClusterCommand Delete()
     {
         var names = Names();
-        var topics = new Option<string[]>("--topic") { HelpName = "TOPIC", Description = "forget only how far the groups have read this topic; may be repeated", DefaultValueFactory = _ => [] }.Completing(ClusterNames.Topics);
+        var topics = new Option<string[]>("--topic")
+        {
+            HelpName = "TOPIC",
+            Description = "forget only how far the groups have read this topic; may be repeated",
+            DefaultValueFactory = _ => []
+        }.Completing(ClusterNames.Topics);
         var yes = Options.Yes();
         return new ClusterCommand("delete", "delete groups and what they know of how far they have read", async session =>
         {

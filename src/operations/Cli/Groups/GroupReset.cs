@@ -5,7 +5,7 @@ using Milena.Operations.Groups;
 
 namespace Milena.Cli.Groups;
 
-/// <summary><c>milena group reset</c>: has a group read again, or leave records out.</summary>
+/// <summary><c>milena group reset</c>: changes a group's offsets, so that it reads records again or skips them.</summary>
 internal static class GroupReset
 {
     public static ClusterCommand Create()
@@ -15,10 +15,16 @@ internal static class GroupReset
         {
             HelpName = "PLACE",
             Required = true,
-            Description = "earliest, latest, an offset, +N or -N records from where it is, a time such as 2026-12-24T18:00Z, or how long ago: 90s, 30m, 2h, 7d",
+            Description =
+                "earliest, latest, an offset, +N or -N records from where it is, a time such as 2026-12-24T18:00Z, or how long ago: 90s, 30m, 2h, 7d",
         };
         to.CompletionSources.Add("earliest", "latest");
-        var scopes = new Option<string[]>("--topic") { HelpName = "TOPIC[:N,...]", Description = "only these partitions; may be repeated  (default: all that the group has read)", DefaultValueFactory = _ => [] }
+        var scopes = new Option<string[]>("--topic")
+        {
+            HelpName = "TOPIC[:N,...]",
+            Description = "only these partitions; may be repeated  (default: all that the group has read)",
+            DefaultValueFactory = _ => []
+        }
             .Completing(ClusterNames.Topics);
         var dryRun = new Option<bool>("--dry-run") { Description = "show what would change, and change nothing" };
         var yes = Options.Yes();
@@ -43,11 +49,14 @@ internal static class GroupReset
 
             if (plan.Members > 0)
             {
-                throw new CommandException($"The group '{plan.Group}' has {ErrorText.Count(plan.Members, "member")}, and members do not notice. Stop its consumers first.", ExitCodes.Failure);
+                throw new CommandException(
+                    $"The group '{plan.Group}' has {ErrorText.Count(plan.Members, "member")}, and members do not notice. Stop its consumers first.",
+                    ExitCodes.Failure);
             }
 
             session.Output.Flush();
-            session.Confirm(yes, $"The group '{plan.Group}' will read {ErrorText.Count(plan.ReadAgain, "record")} again, and leave {plan.PassedOver} out.");
+            session.Confirm(
+                yes, $"The group '{plan.Group}' will read {ErrorText.Count(plan.ReadAgain, "record")} again, and leave {plan.PassedOver} out.");
             (await session.Client.ResetAsync(plan).ConfigureAwait(false)).ThrowIfFailed();
             if (!session.Output.IsJson)
             {
@@ -56,7 +65,7 @@ internal static class GroupReset
         }, "Shows first what will be read again. The group must have no members.") { name, to, scopes, dryRun, yes };
     }
 
-    /// <exception cref="CommandException">The text names no place.</exception>
+    /// <exception cref="CommandException">The text is not a valid position.</exception>
     internal static ResetTarget TargetOf(string text, DateTimeOffset now)
     {
         if (text is "earliest")
@@ -76,6 +85,8 @@ internal static class GroupReset
 
         return TimeText.TryParse(text, now, out var time)
             ? ResetTarget.At(time)
-            : throw new CommandException($"'{text}' is no place to read from. --to takes earliest, latest, an offset, +N, -N, a time such as 2026-12-24T18:00Z, or how long ago, such as 2h.");
+            : throw new CommandException(
+                $"'{text}' is no place to read from. --to takes earliest, latest, an offset, +N, -N, a time such as 2026-12-24T18:00Z, "
+                    + "or how long ago, such as 2h.");
     }
 }

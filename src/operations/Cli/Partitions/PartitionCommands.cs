@@ -8,16 +8,24 @@ namespace Milena.Cli.Partitions;
 /// <summary><c>milena partition</c>: leaders, brokers and directories of partitions.</summary>
 internal static class PartitionCommands
 {
-    public static Command Create() => new("partition") { Reassignments.Reassign(), Reassignments.Moves(), Reassignments.Cancel(), Elect(), Directories(), MoveWithinBroker() };
+    public static Command Create() =>
+        new("partition") { Reassignments.Reassign(), Reassignments.Moves(), Reassignments.Cancel(), Elect(), Directories(), MoveWithinBroker() };
 
     /// <summary>The argument for <see cref="PartitionText.FindAsync"/>.</summary>
     internal static Argument<string[]> Some(ArgumentArity arity) =>
-        new Argument<string[]>("TOPIC[:N,...]") { Arity = arity, Description = "all partitions of a topic, or some by their numbers" }.Completing(ClusterNames.Topics);
+        new Argument<string[]>("TOPIC[:N,...]")
+        {
+            Arity = arity,
+            Description = "all partitions of a topic, or some by their numbers"
+        }.Completing(ClusterNames.Topics);
 
     private static ClusterCommand Elect()
     {
         var some = Some(ArgumentArity.ZeroOrMore);
-        var unclean = new Option<bool>("--unclean") { Description = "take any replica that is alive where none in sync is: records that only the others have are lost" };
+        var unclean = new Option<bool>("--unclean")
+        {
+            Description = "take any replica that is alive where none in sync is: records that only the others have are lost"
+        };
         var yes = Options.Yes();
         return new ClusterCommand("elect", "give partitions their preferred leaders", async session =>
         {
@@ -28,8 +36,12 @@ internal static class PartitionCommands
 
             var names = session.Get(some);
             var partitions = names.Length == 0 ? null : (await PartitionText.FindAsync(session.Admin, names).ConfigureAwait(false)).Keys;
-            var elected = await session.Admin.ElectLeadersAsync(partitions, session.Get(unclean) ? ElectionType.Unclean : ElectionType.Preferred).ConfigureAwait(false);
-            session.Output.Done($"{ErrorText.Count(elected.Succeeded.Count, "partition")} with the preferred leader.", ("elected", elected.Succeeded.Count), ("failed", elected.Errors.Count));
+            var elected = await session.Admin.ElectLeadersAsync(partitions, session.Get(unclean) ? ElectionType.Unclean : ElectionType.Preferred)
+                .ConfigureAwait(false);
+            session.Output.Done(
+                $"{ErrorText.Count(elected.Succeeded.Count, "partition")} with the preferred leader.",
+                ("elected", elected.Succeeded.Count),
+                ("failed", elected.Errors.Count));
             elected.ThrowIfFailed();
         }, "Without names: all partitions.") { some, unclean, yes };
     }
@@ -39,9 +51,12 @@ internal static class PartitionCommands
         var brokers = new Argument<int[]>("BROKER") { Arity = ArgumentArity.ZeroOrMore }.Completing(ClusterNames.Brokers);
         return new ClusterCommand("directories", "show the log directories of brokers", async session =>
         {
-            var described = await session.Admin.DescribeLogDirectoriesAsync(session.Get(brokers) is { Length: > 0 } some ? some : null).ConfigureAwait(false);
+            var described = await session.Admin.DescribeLogDirectoriesAsync(session.Get(brokers) is { Length: > 0 } some ? some : null)
+                .ConfigureAwait(false);
             session.Output.Rows(
-                described.Values.OrderBy(broker => broker.Key).SelectMany(broker => broker.Value.Select(directory => (Broker: broker.Key, Directory: directory))).ToList(),
+                described.Values.OrderBy(broker => broker.Key)
+                    .SelectMany(broker => broker.Value.Select(directory => (Broker: broker.Key, Directory: directory)))
+                    .ToList(),
                 "The brokers have no log directories.",
                 new("broker", one => one.Broker),
                 new("directory", one => one.Directory.Path),
@@ -57,12 +72,23 @@ internal static class PartitionCommands
     private static ClusterCommand MoveWithinBroker()
     {
         var some = Some(ArgumentArity.OneOrMore);
-        var broker = new Option<int>("--broker") { HelpName = "N", Required = true, Description = "whose copies are to move" }.Completing(ClusterNames.Brokers);
-        var to = new Option<string>("--to") { HelpName = "DIRECTORY", Required = true, Description = "one of the broker's log directories, by its absolute path" };
+        var broker = new Option<int>("--broker")
+        {
+            HelpName = "N",
+            Required = true,
+            Description = "whose copies are to move"
+        }.Completing(ClusterNames.Brokers);
+        var to = new Option<string>("--to")
+        {
+            HelpName = "DIRECTORY",
+            Required = true,
+            Description = "one of the broker's log directories, by its absolute path"
+        };
         return new ClusterCommand("move", "move partitions to another log directory of the same broker", async session =>
         {
             var partitions = await PartitionText.FindAsync(session.Admin, session.Get(some)).ConfigureAwait(false);
-            var copies = partitions.Where(one => one.Value.Replicas.Contains(session.Get(broker))).ToDictionary(one => new Replica(one.Key, session.Get(broker)), _ => session.Get(to)!);
+            var copies = partitions.Where(one => one.Value.Replicas.Contains(session.Get(broker)))
+                .ToDictionary(one => new Replica(one.Key, session.Get(broker)), _ => session.Get(to)!);
             if (copies.Count == 0)
             {
                 throw new CommandException($"Broker {session.Get(broker)} has no copy of these partitions.", ExitCodes.Failure);
@@ -70,7 +96,8 @@ internal static class PartitionCommands
 
             (await session.Admin.MoveReplicasAsync(copies).ConfigureAwait(false)).ThrowIfFailed();
             session.Output.Done(
-                $"Broker {session.Get(broker)} moves {ErrorText.Count(copies.Count, "partition")} to {session.Get(to)}. 'milena partition directories' shows those that still arrive.",
+                $"Broker {session.Get(broker)} moves {ErrorText.Count(copies.Count, "partition")} to {session.Get(to)}. "
+                    + "'milena partition directories' shows those that still arrive.",
                 ("broker", session.Get(broker)), ("directory", session.Get(to)), ("partitions", copies.Count));
         }) { some, broker, to };
     }

@@ -20,13 +20,16 @@ internal static class PartitionText
         var numbers = new List<int>();
         foreach (var part in text[(colon + 1)..].Split(','))
         {
-            numbers.Add(int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : throw new CommandException($"'{text}' names no partitions. Write TOPIC or TOPIC:0,1"));
+            numbers.Add(
+                int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+                    ? number
+                    : throw new CommandException($"'{text}' names no partitions. Write TOPIC or TOPIC:0,1"));
         }
 
         return new ResetScope(text[..colon], numbers);
     }
 
-    /// <summary>The partitions that are meant, with what the cluster says of each.</summary>
+    /// <summary>The partitions that the texts name, with their descriptions.</summary>
     /// <exception cref="ClientException">There is no such topic.</exception>
     /// <exception cref="CommandException">There is no such partition.</exception>
     public static async Task<IReadOnlyDictionary<TopicPartition, PartitionDescription>> FindAsync(AdminClient admin, IEnumerable<string> texts)
@@ -41,7 +44,8 @@ internal static class PartitionText
             foreach (var number in numbers ?? all.Keys)
             {
                 found[new TopicPartition(topic, number)] = all.TryGetValue(number, out var partition) ? partition
-                    : throw new CommandException($"The topic '{topic}' has no partition {number}: its last one is {all.Keys.Max()}.", ExitCodes.Failure);
+                    : throw new CommandException(
+                        $"The topic '{topic}' has no partition {number}: its last one is {all.Keys.Max()}.", ExitCodes.Failure);
             }
         }
 

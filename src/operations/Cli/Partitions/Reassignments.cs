@@ -15,8 +15,16 @@ internal static class Reassignments
     public static ClusterCommand Reassign()
     {
         var some = PartitionCommands.Some(ArgumentArity.OneOrMore);
-        var to = new Option<string?>("--brokers") { HelpName = "N,...", Description = "those that are to hold the partitions  (default: all that answer)" }.Completing(ClusterNames.Brokers);
-        var replicas = new Option<int?>("--replicas", "-r") { HelpName = "N", Description = "how many brokers are to hold each partition  (default: as many as now)" };
+        var to = new Option<string?>("--brokers")
+        {
+            HelpName = "N,...",
+            Description = "those that are to hold the partitions  (default: all that answer)"
+        }.Completing(ClusterNames.Brokers);
+        var replicas = new Option<int?>("--replicas", "-r")
+        {
+            HelpName = "N",
+            Description = "how many brokers are to hold each partition  (default: as many as now)"
+        };
         var dryRun = new Option<bool>("--dry-run") { Description = "show what would move, and move nothing" };
         var wait = new Option<bool>("--wait") { Description = "end only when everything has moved" };
         return new ClusterCommand("reassign", "share partitions out among brokers", async session =>
@@ -36,7 +44,8 @@ internal static class Reassignments
                 return;
             }
 
-            (await session.Admin.ReassignPartitionsAsync(plan.ToDictionary(one => one.Key, one => (IReadOnlyList<int>?)one.Value)).ConfigureAwait(false)).ThrowIfFailed();
+            (await session.Admin.ReassignPartitionsAsync(plan.ToDictionary(one => one.Key, one => (IReadOnlyList<int>?)one.Value))
+                .ConfigureAwait(false)).ThrowIfFailed();
             if (session.Get(wait))
             {
                 await WaitAsync(session, plan.Keys.ToList()).ConfigureAwait(false);
@@ -68,14 +77,16 @@ internal static class Reassignments
             var moving = await session.Admin.ListReassignmentsAsync(wanted).ConfigureAwait(false);
             if (moving.Count > 0)
             {
-                (await session.Admin.ReassignPartitionsAsync(moving.Keys.ToDictionary(partition => partition, _ => (IReadOnlyList<int>?)null)).ConfigureAwait(false)).ThrowIfFailed();
+                (await session.Admin.ReassignPartitionsAsync(moving.Keys.ToDictionary(partition => partition, _ => (IReadOnlyList<int>?)null))
+                    .ConfigureAwait(false)).ThrowIfFailed();
             }
 
             session.Output.Done($"Cancelled the moves of {ErrorText.Count(moving.Count, "partition")}.", ("cancelled", moving.Count));
         }, "Without names: all that move.") { some };
     }
 
-    private static IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> Plan(Dictionary<TopicPartition, IReadOnlyList<int>> now, Dictionary<int, string?> brokers, int? replicas)
+    private static IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> Plan(
+        Dictionary<TopicPartition, IReadOnlyList<int>> now, Dictionary<int, string?> brokers, int? replicas)
     {
         try
         {
@@ -83,13 +94,16 @@ internal static class Reassignments
         }
         catch (ArgumentException)
         {
-            throw new CommandException($"{ErrorText.Count(brokers.Count, "broker")} cannot hold {replicas ?? now.Values.Max(all => all.Count)} replicas of each partition. Name more with --brokers, or fewer replicas with --replicas.");
+            throw new CommandException(
+                $"{ErrorText.Count(brokers.Count, "broker")} cannot hold {replicas ?? now.Values.Max(all => all.Count)} replicas of each partition. "
+                    + "Name more with --brokers, or fewer replicas with --replicas.");
         }
     }
 
     private static async Task<Dictionary<int, string?>> BrokersAsync(Session session, string? wanted)
     {
-        var living = (await session.Admin.DescribeClusterAsync().ConfigureAwait(false)).Brokers.ToDictionary(broker => broker.Id, broker => broker.Rack);
+        var living =
+            (await session.Admin.DescribeClusterAsync().ConfigureAwait(false)).Brokers.ToDictionary(broker => broker.Id, broker => broker.Rack);
         if (wanted is null)
         {
             return living;

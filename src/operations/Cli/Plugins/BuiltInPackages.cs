@@ -4,10 +4,10 @@ using Milena.Connect.Runtime;
 
 namespace Milena.Cli.Plugins;
 
-/// <summary>The plug-ins of the program itself, as the packages that they are.</summary>
+/// <summary>The plug-ins built into the program, grouped as packages.</summary>
 internal static class BuiltInPackages
 {
-    /// <returns>With the names of their classes, for searches.</returns>
+    /// <returns>Each package with the names of its classes, for searches.</returns>
     public static IEnumerable<(PluginPackage Package, string Classes)> List(IEnumerable<Assembly> builtIn) =>
         new PluginCatalog([.. builtIn]).All.GroupBy(plugin => plugin.Type.Assembly).Select(PackageOf);
 
@@ -15,11 +15,15 @@ internal static class BuiltInPackages
     {
         var kinds = group.Select(plugin => KindOf(plugin.Kind)).ToHashSet();
         var package = new PluginPackage(
-            group.Key.GetName().Name!, group.First().Version, group.Key.GetCustomAttribute<AssemblyDescriptionAttribute>()?.Description ?? "", [.. PluginPackage.AllKinds.Where(kinds.Contains)], SupportLevel.BuiltIn);
+            group.Key.GetName().Name!,
+            group.First().Version,
+            group.Key.GetCustomAttribute<AssemblyDescriptionAttribute>()?.Description ?? "",
+            [.. PluginPackage.AllKinds.Where(kinds.Contains)],
+            SupportLevel.BuiltIn);
         return (package, string.Join(' ', group.SelectMany(plugin => plugin.Names)));
     }
 
-    /// <summary>As packages say it in their tags.</summary>
+    /// <summary>The name of a kind as it appears in package tags.</summary>
     public static string KindOf(PluginKind kind) => kind switch
     {
         PluginKind.Source => "source",

@@ -43,7 +43,8 @@ public abstract class ConnectCommand(PluginHost host) : ICommand
     private protected abstract Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal);
 
     /// <param name="more">Options of this command, besides those that all have.</param>
-    private protected static Arguments Read(IReadOnlyList<string> arguments, params string[] more) => new(arguments, [Plugins, Data, Config, .. more]);
+    private protected static Arguments Read(IReadOnlyList<string> arguments, params string[] more) =>
+        new(arguments, [Plugins, Data, Config, .. more]);
 
     /// <summary>The folders that a node with the same configuration looks into.</summary>
     private protected IReadOnlyList<string> PluginPathOf(Arguments arguments)
@@ -53,11 +54,16 @@ public abstract class ConnectCommand(PluginHost host) : ICommand
             return host.ListOf(given);
         }
 
-        string[] own = [.. new[] { Config, Data }.Where(option => arguments.Find(option) is not null).SelectMany(option => new[] { option, arguments.Get(option) })];
+        string[] own =
+        [
+            .. new[] { Config, Data }.Where(option => arguments.Find(option) is not null)
+                .SelectMany(option => new[] { option, arguments.Get(option) })
+        ];
         return host.PathOfNode(own);
     }
 
     /// <summary>Splits <c>NAME:VERSION</c>.</summary>
-    /// <returns>Without a version: null.</returns>
-    private protected static (string Id, string? Version) Split(string word) => word.Split(':', 2) is [var id, { Length: > 0 } version] ? (id, version) : (word.TrimEnd(':'), null);
+    /// <returns>The version is null if the word has none.</returns>
+    private protected static (string Id, string? Version) Split(string word) =>
+        word.Split(':', 2) is [var id, { Length: > 0 } version] ? (id, version) : (word.TrimEnd(':'), null);
 }

@@ -6,7 +6,7 @@ namespace Milena.Cli.Plugins;
 /// <summary>Installs a package with plug-ins for the nodes of this machine.</summary>
 public sealed class ConnectInstallCommand(PluginHost host) : ConnectCommand(host)
 {
-    /// <summary>A worker gives these to its plug-ins. The version counts of the one that they are written against.</summary>
+    /// <summary>The packages that a worker supplies to its plug-ins. Only the version of the API that plug-ins are written against matters.</summary>
     private static readonly Dictionary<string, string?> Provided = new(StringComparer.OrdinalIgnoreCase)
     {
         ["Milena.Connect.Api"] = typeof(Milena.Connect.Api.Connector).Assembly.GetName().Version!.ToString(3),
@@ -40,7 +40,9 @@ public sealed class ConnectInstallCommand(PluginHost host) : ConnectCommand(host
         if (folder.Plugins.Count == 0)
         {
             installer.Remove(installed.Package.Id, installed.Package.Version);
-            throw new HubException($"{installed.Package.Id} {installed.Package.Version} is not installed: {folder.Problem ?? "it has no connector, transform or converter with a constructor without arguments"}.");
+            throw new HubException(
+                $"{installed.Package.Id} {installed.Package.Version} is not installed: "
+                    + $"{folder.Problem ?? "it has no connector, transform or converter with a constructor without arguments"}.");
         }
 
         await terminal.Output.WriteLineAsync($"{installed.Package.Id} {installed.Package.Version} is installed in {installed.Folder}");

@@ -21,9 +21,10 @@ public sealed class ConnectListCommand(PluginHost host) : ConnectCommand(host)
         Exit code: 0 all can be loaded, 1 one cannot, 2 the arguments are wrong.
         """;
 
-    /// <summary>The classes of a plug-in, each as a configuration names it, and what is wrong with others.</summary>
+    /// <summary>Lists a plug-in's classes by the names that configurations use, and any problem with loading.</summary>
     internal static IEnumerable<string> Describe(PluginFolder folder) =>
-        folder.Plugins.Select(plugin => $"{BuiltInPackages.KindOf(plugin.Kind)} {plugin.ClassName}").Concat(folder.Problem is { } problem ? [$"cannot be loaded: {problem}"] : []);
+        folder.Plugins.Select(plugin => $"{BuiltInPackages.KindOf(plugin.Kind)} {plugin.ClassName}")
+            .Concat(folder.Problem is { } problem ? [$"cannot be loaded: {problem}"] : []);
 
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
@@ -34,7 +35,8 @@ public sealed class ConnectListCommand(PluginHost host) : ConnectCommand(host)
         var folders = new PluginCatalog([], paths).Folders;
         foreach (var folder in folders)
         {
-            await terminal.Output.WriteLineAsync(packages.TryGetValue(folder.Path, out var package) ? $"{package.Id} {package.Version}" : folder.Path);
+            await terminal.Output.WriteLineAsync(
+                packages.TryGetValue(folder.Path, out var package) ? $"{package.Id} {package.Version}" : folder.Path);
             foreach (var line in Describe(folder))
             {
                 await terminal.Output.WriteLineAsync($"  {line}");

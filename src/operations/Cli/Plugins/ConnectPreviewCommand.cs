@@ -10,7 +10,7 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
     private const string Count = "--count";
     private const int DefaultCount = 10;
 
-    /// <summary>For each record. Servers of others may need some time for the first.</summary>
+    /// <summary>How long to wait for each record. An external server may need some time for the first.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     public override string Name => "connect preview";
@@ -75,7 +75,7 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
         }
         catch (Exception e)
         {
-            // Code of strangers fails in any way. Its own words are what helps.
+            // Third-party code can throw any exception. Its own message is the most useful one.
             throw new ConnectException($"The connector has failed: {e.Message}", e);
         }
 

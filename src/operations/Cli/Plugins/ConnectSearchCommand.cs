@@ -58,11 +58,15 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
         return ExitCodes.Success;
 
         bool Fits(PluginPackage package, string more) =>
-            (kind is null || package.Kinds.Contains(kind)) && (support is null || support == (package.Support == SupportLevel.BuiltIn ? BuiltIn : Community))
-            && options.Words.All(word => $"{package.Id} {package.Description} {string.Join(' ', package.Kinds)} {more}".Contains(word, StringComparison.OrdinalIgnoreCase));
+            (kind is null || package.Kinds.Contains(kind))
+                && (support is null || support == (package.Support == SupportLevel.BuiltIn ? BuiltIn : Community))
+            && options.Words.All(word =>
+                $"{package.Id} {package.Description} {string.Join(' ', package.Kinds)} {more}".Contains(word, StringComparison.OrdinalIgnoreCase));
     }
 
     /// <returns>Null where the option is not given.</returns>
     private static string? Choice(Arguments options, string name, IReadOnlyList<string> choices) =>
-        options.Find(name) is not { } given || choices.Contains(given) ? options.Find(name) : throw new CommandException($"'{given}' is no value for {name}: it takes {string.Join(", ", choices)}.");
+        options.Find(name) is not { } given || choices.Contains(given)
+            ? options.Find(name)
+            : throw new CommandException($"'{given}' is no value for {name}: it takes {string.Join(", ", choices)}.");
 }

@@ -4,7 +4,7 @@ using Milena.Operations.Records;
 
 namespace Milena.Cli.Records;
 
-/// <summary><c>milena consume</c>: what is in a topic, and what comes.</summary>
+/// <summary><c>milena consume</c>: prints the existing and the new records of a topic.</summary>
 internal static class ConsumeCommand
 {
     private static readonly string[] Formats = ["text", "json", "integer", "decimal", "messagepack", "cbor", "hex", "base64"];
@@ -19,13 +19,23 @@ internal static class ConsumeCommand
         };
         from.CompletionSources.Add("earliest", "latest");
         var last = new Option<int?>("--last") { HelpName = "N", Description = "only the last N records of all partitions, in the order of time" };
-        var follow = new Option<bool>("--follow", "-f") { Description = "go on with records that come later  (default where neither --from nor --last is given)" };
+        var follow = new Option<bool>("--follow", "-f")
+        {
+            Description = "go on with records that come later  (default where neither --from nor --last is given)"
+        };
         var max = new Option<int?>("--max", "-n") { HelpName = "N", Description = "end after N records" };
-        var partitions = new Option<int[]>("--partition") { HelpName = "N", Description = "only this partition; may be repeated", DefaultValueFactory = _ => [] };
+        var partitions =
+            new Option<int[]>("--partition") { HelpName = "N", Description = "only this partition; may be repeated", DefaultValueFactory = _ => [] };
         var key = new Option<string?>("--key") { HelpName = "TEXT", Description = "only records whose key contains this" };
         var value = new Option<string?>("--value") { HelpName = "TEXT", Description = "only records whose value contains this" };
-        var header = new Option<string?>("--header") { HelpName = "TEXT", Description = "only records with a header that contains this, written NAME=VALUE" };
-        var where = new Option<string?>("--where") { HelpName = "CONDITION", Description = "only records for which it holds, such as \"total > 100 and customer.country = 'CH'\"" };
+        var header =
+            new Option<string?>("--header") { HelpName = "TEXT", Description = "only records with a header that contains this, written NAME=VALUE" };
+        var
+            where = new Option<string?>("--where")
+            {
+                HelpName = "CONDITION",
+                Description = "only records for which it holds, such as \"total > 100 and customer.country = 'CH'\""
+            };
         var keyFormat = RecordOptions.Format("--key-format", "what keys are", Formats);
         var valueFormat = RecordOptions.Format("--value-format", "what values are", Formats);
         var valuesOnly = new Option<bool>("--values-only") { Description = "write each value as it is, and nothing else" };
@@ -42,7 +52,8 @@ internal static class ConsumeCommand
                 ValueFormat = RecordOptions.Read(session.Get(valueFormat)),
                 MaxRecords = Positive(session.Get(last) ?? session.Get(max) ?? int.MaxValue),
             };
-            using var output = new RecordOutput(session.Terminal, session.Output.IsJson, session.Get(valuesOnly), keepsBytes: !session.Has(valueFormat));
+            using var output = new RecordOutput(
+                session.Terminal, session.Output.IsJson, session.Get(valuesOnly), keepsBytes: !session.Has(valueFormat));
             try
             {
                 if (session.Get(last) is not null)
@@ -56,7 +67,8 @@ internal static class ConsumeCommand
                     return;
                 }
 
-                await foreach (var record in reader.StreamAsync(query, session.Get(follow) || !session.Has(from), session.Stopped).ConfigureAwait(false))
+                await foreach (var record in reader.StreamAsync(query, session.Get(follow) || !session.Has(from), session.Stopped)
+                    .ConfigureAwait(false))
                 {
                     output.Write(record);
                 }
@@ -67,15 +79,19 @@ internal static class ConsumeCommand
             }
             catch (OperationCanceledException) when (session.Stopped.IsCancellationRequested)
             {
-                // That is how a user ends it.
+                // Ctrl+C is the normal way to end the command.
             }
-        }, "Nothing is committed, and no group notices.") { topic, from, last, follow, max, partitions, key, value, header, where, keyFormat, valueFormat, valuesOnly, registry };
+        }, "Nothing is committed, and no group notices.")
+        { topic, from, last, follow, max, partitions, key, value, header, where, keyFormat, valueFormat, valuesOnly, registry };
     }
 
     private static async Task WriteLastAsync(TopicReader reader, RecordQuery query, Action<ShownRecord> write, Session session)
     {
-        // A user at a terminal can stop a search that takes long.
-        var page = await reader.SearchAsync(query with { Start = RecordStart.Newest, MaxTime = TimeSpan.FromHours(1), MaxBytes = long.MaxValue }, null, session.Stopped).ConfigureAwait(false);
+        // Lift the usual search limits: a user at a terminal can stop a long search.
+        var page = await reader.SearchAsync(
+            query with { Start = RecordStart.Newest, MaxTime = TimeSpan.FromHours(1), MaxBytes = long.MaxValue },
+            null,
+            session.Stopped).ConfigureAwait(false);
         foreach (var record in page.Records.Reverse())
         {
             write(record);
@@ -91,9 +107,12 @@ internal static class ConsumeCommand
     {
         null or "latest" => query with { Start = RecordStart.Newest },
         "earliest" => query with { Start = RecordStart.Oldest },
-        _ when long.TryParse(place, NumberStyles.None, CultureInfo.InvariantCulture, out var offset) => query with { Start = RecordStart.Offset, Offset = offset },
+        _ when long.TryParse(place, NumberStyles.None, CultureInfo.InvariantCulture, out var offset) =>
+            query with { Start = RecordStart.Offset, Offset = offset },
         _ when TimeText.TryParse(place, DateTimeOffset.UtcNow, out var time) => query with { Start = RecordStart.Time, Time = time },
-        _ => throw new CommandException($"'{place}' is no place to begin at: earliest, latest, an offset, a time such as 2026-12-24T18:00Z, or how long ago, such as 30m."),
+        _ =>
+            throw new CommandException(
+                $"'{place}' is no place to begin at: earliest, latest, an offset, a time such as 2026-12-24T18:00Z, or how long ago, such as 30m."),
     };
 
     private static RecordCondition? ConditionOf(string? text)

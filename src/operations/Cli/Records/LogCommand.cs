@@ -9,7 +9,11 @@ internal static class LogCommand
 {
     public static Command Create()
     {
-        var paths = new Argument<string[]>("FILE") { Arity = ArgumentArity.OneOrMore, Description = "a .log file, or a partition's directory such as data/orders-0" };
+        var paths = new Argument<string[]>("FILE")
+        {
+            Arity = ArgumentArity.OneOrMore,
+            Description = "a .log file, or a partition's directory such as data/orders-0"
+        };
         var records = new Option<bool>("--records") { Description = "show the records instead of their batches" };
         var registry = RecordOptions.Registry();
         return new ClusterCommand("log", "show what is in the files of a partition", async session =>
@@ -45,12 +49,14 @@ internal static class LogCommand
         : File.Exists(path) ? [path]
         : throw new CommandException($"There is no file or directory {path}.");
 
-    /// <summary>Brokers name a partition's directory after it.</summary>
+    /// <summary>Takes the topic and partition from the directory's name, as brokers form it.</summary>
     private static (string Topic, int Partition) PartitionOf(string file)
     {
         var directory = Path.GetFileName(Path.GetDirectoryName(Path.GetFullPath(file))) ?? "";
         var dash = directory.LastIndexOf('-');
-        return dash > 0 && int.TryParse(directory.AsSpan(dash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var partition) ? (directory[..dash], partition) : (directory, 0);
+        return dash > 0 && int.TryParse(directory.AsSpan(dash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
+            ? (directory[..dash], partition)
+            : (directory, 0);
     }
 
     private static async IAsyncEnumerable<LogBatch> ReadAsync(string file)
@@ -82,7 +88,10 @@ internal static class LogCommand
             batch.Problem is null
                 ? string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{header.BaseOffset}-{header.LastOffset}  {header.RecordCount} {kind}  {header.SizeInBytes} B at {batch.Position}  {header.Codec.ToString().ToLowerInvariant()}  epoch {header.LeaderEpoch}{(header.HasProducerId ? $"  producer {header.ProducerId}/{header.ProducerEpoch} from {header.BaseSequence}" : "")}")
+                    $"{header.BaseOffset}-{header.LastOffset}  {header.RecordCount} {kind}  {header.SizeInBytes} B at {batch.Position}  "
+                        + $"{header.Codec.ToString().ToLowerInvariant()}  epoch "
+                        + $"{header.LeaderEpoch}"
+                        + $"{(header.HasProducerId ? $"  producer {header.ProducerId}/{header.ProducerEpoch} from {header.BaseSequence}" : "")}")
                 : $"{file}, byte {batch.Position}: {batch.Problem}",
             ("file", file),
             ("position", batch.Position),

@@ -8,7 +8,8 @@ namespace Milena.Cli.Records;
 /// <summary>What commands for records have in common.</summary>
 internal static class RecordOptions
 {
-    public static Option<string?> Registry() => new("--registry") { HelpName = "URL", Description = $"schema registry, for data with schemas  (default: {Service.Registry.Address})" };
+    public static Option<string?> Registry() =>
+        new("--registry") { HelpName = "URL", Description = $"schema registry, for data with schemas  (default: {Service.Registry.Address})" };
 
     /// <param name="name">Such as <c>--key-format</c>.</param>
     public static Option<string?> Format(string name, string what, params string[] formats)
@@ -28,7 +29,7 @@ internal static class RecordOptions
     public static PartFormat Read(string? format) => format is null ? PartFormat.Automatic : Enum.Parse<PartFormat>(format, ignoreCase: true);
 
     /// <param name="registry">The command's <see cref="Registry"/>.</param>
-    /// <exception cref="CommandException">The URL is none, or a setting is not understood.</exception>
+    /// <exception cref="CommandException">The URL or a setting is invalid.</exception>
     public static SchemaRegistryClient Connect(Session session, Option<string?> registry)
     {
         var (urls, login) = (session.Get(registry) ?? session.Settings.Registry ?? Service.Registry.Address, session.Settings.Services);
@@ -36,7 +37,7 @@ internal static class RecordOptions
         {
             return new SchemaRegistryClient(urls, new SchemaRegistryOptions
             {
-                // A user waits. What needs no schema is shown without the registry.
+                // Fail fast, because a user is waiting. Records without a schema are shown without the registry.
                 Retries = 0,
                 RequestTimeout = TimeSpan.FromSeconds(5),
                 BasicAuth = login.BasicAuth,
@@ -54,5 +55,6 @@ internal static class RecordOptions
     /// <summary>A record on one line, for people.</summary>
     public static string Line(ShownRecord record) => SafeText.Line(string.Create(
         System.Globalization.CultureInfo.InvariantCulture,
-        $"{record.Time.UtcDateTime:yyyy-MM-dd HH:mm:ss.fff}Z  {record.Partition}:{record.Offset}  {record.Key?.Text ?? "-"}  {record.Meaning ?? record.Damage ?? record.Value?.Text ?? "-"}"));
+        $"{record.Time.UtcDateTime:yyyy-MM-dd HH:mm:ss.fff}Z  {record.Partition}:{record.Offset}  {record.Key?.Text ?? "-"}  "
+            + $"{record.Meaning ?? record.Damage ?? record.Value?.Text ?? "-"}"));
 }

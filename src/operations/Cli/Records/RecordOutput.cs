@@ -2,11 +2,11 @@ using Milena.Operations.Records;
 
 namespace Milena.Cli.Records;
 
-/// <summary>Writes records as they are read, and tells why some are not readable.</summary>
-/// <param name="keepsBytes">Whether a value that is no text goes to files and other programs as the bytes that it is.</param>
+/// <summary>Prints records as they are read, and warns about those that cannot be decoded.</summary>
+/// <param name="keepsBytes">Whether binary values go to files and pipes as their original bytes.</param>
 internal sealed class RecordOutput(Terminal terminal, bool isJson, bool valuesOnly, bool keepsBytes) : IDisposable
 {
-    /// <summary>A topic may have data of many schemas that are all missing.</summary>
+    /// <summary>Limits the warnings, because a topic may use many schemas that are all missing.</summary>
     private const int MostWarnings = 5;
 
     private readonly HashSet<string> _warnings = [];
@@ -43,7 +43,8 @@ internal sealed class RecordOutput(Terminal terminal, bool isJson, bool valuesOn
     {
         if (part is { SchemaId: not null, Problem: { } problem } && _warnings.Count < MostWarnings && _warnings.Add(problem))
         {
-            terminal.Errors.WriteLine($"{CommandTree.Program}: {SafeText.Line(problem.TrimEnd('.'))}. Its bytes are shown instead. --registry names a schema registry.");
+            terminal.Errors.WriteLine(
+                $"{CommandTree.Program}: {SafeText.Line(problem.TrimEnd('.'))}. Its bytes are shown instead. --registry names a schema registry.");
         }
     }
 }

@@ -2,21 +2,21 @@ using Milena.Client;
 
 namespace Milena.Cli.Records;
 
-/// <summary>Follows records in the order of their lines, and remembers the first that the cluster refuses.</summary>
+/// <summary>Tracks sent records in the order of their lines, and remembers the first that the cluster refuses.</summary>
 internal sealed class SentRecords
 {
-    /// <summary>More would only take memory: the producer itself bounds what is under way.</summary>
+    /// <summary>More would only use memory: the producer itself limits the records in flight.</summary>
     private const int MostOpen = 50_000;
 
     private readonly Queue<(long Line, Task<RecordPosition> Writing)> _open = new();
 
-    /// <summary>How many the cluster has taken.</summary>
+    /// <summary>How many records the cluster has acknowledged.</summary>
     public long Written { get; private set; }
 
-    /// <summary>Null while there is none.</summary>
+    /// <summary>The first refused record; null while there is none.</summary>
     public (long Line, ClientException Reason)? Refused { get; private set; }
 
-    /// <summary>How many stood before <see cref="Refused"/>, all of which are written.</summary>
+    /// <summary>How many records came before <see cref="Refused"/>. All of them were written.</summary>
     public long WrittenBefore { get; private set; }
 
     public async ValueTask AddAsync(long line, Task<RecordPosition> writing)

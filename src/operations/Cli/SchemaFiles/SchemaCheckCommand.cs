@@ -4,7 +4,7 @@ using Milena.Cli.Services;
 
 namespace Milena.Cli.SchemaFiles;
 
-/// <summary>Tells a build whether a schema could be registered, without registering it.</summary>
+/// <summary>Checks whether a schema could be registered, without registering it. Meant for builds.</summary>
 public sealed partial class SchemaCheckCommand : ICommand
 {
     public string Name => "schema check";
@@ -30,7 +30,8 @@ public sealed partial class SchemaCheckCommand : ICommand
         IReadOnlyList<string> problems;
         try
         {
-            var answer = JsonNode.Parse(await registry.AskAsync($"compatibility/subjects/{Uri.EscapeDataString(subject)}/versions?verbose=true", file.ToJson()))!;
+            var answer = JsonNode.Parse(
+                await registry.AskAsync($"compatibility/subjects/{Uri.EscapeDataString(subject)}/versions?verbose=true", file.ToJson()))!;
             if ((bool?)answer["is_compatible"] == true)
             {
                 await terminal.Output.WriteLineAsync($"{file.Path}: could be registered under {subject}");
@@ -53,7 +54,10 @@ public sealed partial class SchemaCheckCommand : ICommand
         return ExitCodes.Failure;
     }
 
-    /// <summary>Registries write a problem as <c>{errorType:'...', description:'...', additionalInfo:'...'}</c>, and notes about what they compared with between them.</summary>
+    /// <summary>
+    /// Extracts the problems from a registry's messages. A problem has the form <c>{errorType:'...', description:'...', additionalInfo:'...'}</c>;
+    /// notes on what was compared are skipped.
+    /// </summary>
     internal static IEnumerable<string> Describe(IReadOnlyList<string> messages)
     {
         var problems = messages.Where(message => !Note().IsMatch(message)).Select(message => message.ReplaceLineEndings(" ")).ToList();

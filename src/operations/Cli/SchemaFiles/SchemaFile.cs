@@ -5,7 +5,7 @@ using Milena.Schemas;
 
 namespace Milena.Cli.SchemaFiles;
 
-/// <summary>A schema in a file, as a registry wants to have it.</summary>
+/// <summary>A schema read from a file, in the form that a registry expects.</summary>
 internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text, IReadOnlyList<SchemaReference> References)
 {
     public static readonly string[] Options = ["--subject", "--registry", "--config", "--type", "--reference"];
@@ -19,7 +19,7 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
           --reference NAME=SUBJECT:VERSION a schema that the file refers to; one option for each
         """;
 
-    /// <summary>Those that JSON Schema does not have.</summary>
+    /// <summary>The Avro type names that JSON Schema does not have.</summary>
     private static readonly string[] AvroTypes = ["record", "error", "enum", "fixed", "map", "int", "long", "float", "double", "bytes"];
 
     /// <exception cref="CommandException">The file cannot be read, or an option is wrong.</exception>
@@ -28,9 +28,13 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
         var path = arguments.TheWord("FILE");
         try
         {
-            // Line ends differ between machines that check out the same file, and mean nothing in any format.
+            // Normalize line endings: they differ between checkouts of the same file, and mean nothing in any schema format.
             var text = SchemaText.Decode(File.ReadAllBytes(path)).ReplaceLineEndings("\n");
-            return new SchemaFile(path, arguments.Find("--type") is { } type ? Parse(type) : FormatOf(path, text), text, [.. arguments.All("--reference").Select(ParseReference)]);
+            return new SchemaFile(
+                path,
+                arguments.Find("--type") is { } type ? Parse(type) : FormatOf(path, text),
+                text,
+                [.. arguments.All("--reference").Select(ParseReference)]);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidSchemaException)
         {
@@ -44,7 +48,8 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
         var body = new JsonObject { ["schema"] = Text, ["schemaType"] = Format.ToString().ToUpperInvariant() };
         if (References.Count > 0)
         {
-            body["references"] = new JsonArray([.. References.Select(one => new JsonObject { ["name"] = one.Name, ["subject"] = one.Subject, ["version"] = one.Version })]);
+            body["references"] = new JsonArray(
+                [.. References.Select(one => new JsonObject { ["name"] = one.Name, ["subject"] = one.Subject, ["version"] = one.Version })]);
         }
 
         return body;
@@ -63,26 +68,32 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
         {
             using var json = JsonDocument.Parse(text);
             return json.RootElement.ValueKind != JsonValueKind.Object
-                || (json.RootElement.TryGetProperty("type", out var type) && type.ValueKind == JsonValueKind.String && AvroTypes.Contains(type.GetString()))
+                || (json.RootElement.TryGetProperty("type", out var type)
+                    && type.ValueKind == JsonValueKind.String
+                    && AvroTypes.Contains(type.GetString()))
                 ? SchemaFormat.Avro
                 : SchemaFormat.Json;
         }
         catch (JsonException)
         {
-            // The registry says what is wrong with it.
+            // Send it as JSON Schema, and let the registry report the syntax error.
             return SchemaFormat.Json;
         }
     }
 
-    private static SchemaFormat Parse(string type) => Enum.TryParse<SchemaFormat>(type, ignoreCase: true, out var format) && Enum.IsDefined(format) && !char.IsDigit(type[0])
+    private static SchemaFormat Parse(string type) =>
+        Enum.TryParse<SchemaFormat>(type, ignoreCase: true, out var format) && Enum.IsDefined(format) && !char.IsDigit(type[0])
         ? format
         : throw new CommandException($"'{type}' is no type of schema. --type takes avro, json or protobuf.");
 
     private static SchemaReference ParseReference(string text)
     {
-        // A name may be a URL, and a subject may begin with its context: the first equals sign and the last colon divide.
+        // Split at the first equals sign and the last colon: a name may be a URL, and a subject may begin with its context.
         var (equals, colon) = (text.IndexOf('='), text.LastIndexOf(':'));
-        return equals > 0 && colon > equals + 1 && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var version) && version > 0
+        return equals > 0
+            && colon > equals + 1
+            && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var version)
+            && version > 0
             ? new SchemaReference(text[..equals], text[(equals + 1)..colon], version)
             : throw new CommandException($"--reference takes NAME=SUBJECT:VERSION, such as com.acme.Address=address:1, not '{text}'.");
     }

@@ -30,11 +30,13 @@ public sealed class SchemaGetCommand : ICommand
         return ExitCodes.Success;
     }
 
-    /// <summary>Subjects may hold colons themselves, as <c>:.context:orders-value</c> does.</summary>
+    /// <summary>Splits off a trailing version. Subjects may contain colons themselves, as <c>:.context:orders-value</c> does.</summary>
     internal static (string Subject, string Version) Split(string text)
     {
         var colon = text.LastIndexOf(':');
-        return colon > 0 && text[(colon + 1)..] is var version && (version == Latest || int.TryParse(version, NumberStyles.None, CultureInfo.InvariantCulture, out _))
+        return colon > 0
+            && text[(colon + 1)..] is var version
+            && (version == Latest || int.TryParse(version, NumberStyles.None, CultureInfo.InvariantCulture, out _))
             ? (text[..colon], version)
             : (text, Latest);
     }

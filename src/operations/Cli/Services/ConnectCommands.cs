@@ -6,7 +6,7 @@ using Milena.Cli.Tables;
 
 namespace Milena.Cli.Services;
 
-/// <summary><c>milena connect</c>: connectors that run. The program itself has the commands for plug-ins.</summary>
+/// <summary><c>milena connect</c>: manages running connectors. The commands for plug-ins are added by the program.</summary>
 internal static class ConnectCommands
 {
     private const string Running = "RUNNING";
@@ -28,7 +28,11 @@ internal static class ConnectCommands
             var wanted = session.Get(names);
             if (wanted.Length == 0)
             {
-                var all = (await session.Http.AskForJsonAsync("connectors?expand=status").ConfigureAwait(false)).AsObject().OrderBy(one => one.Key, StringComparer.Ordinal).Select(one => one.Value!["status"]!).ToList();
+                var all = (await session.Http.AskForJsonAsync("connectors?expand=status").ConfigureAwait(false))
+                    .AsObject()
+                    .OrderBy(one => one.Key, StringComparer.Ordinal)
+                    .Select(one => one.Value!["status"]!)
+                    .ToList();
                 session.Output.Rows(
                     all,
                     "There are no connectors. Try: milena connect apply --help",
@@ -38,7 +42,9 @@ internal static class ConnectCommands
                     new("tasks", one => TasksOf(one).Count),
                     new("running", one => TasksOf(one).Count(task => (string?)task["state"] == Running)),
                     new("reason", one => TasksOf(one).Prepend(one["connector"]!).Select(ReasonOf).FirstOrDefault(reason => reason is not null)));
-                return all.TrueForAll(one => TasksOf(one).Prepend(one["connector"]!).All(job => (string?)job["state"] != "FAILED")) ? ExitCodes.Success : ExitCodes.Failure;
+                return all.TrueForAll(one => TasksOf(one).Prepend(one["connector"]!).All(job => (string?)job["state"] != "FAILED"))
+                    ? ExitCodes.Success
+                    : ExitCodes.Failure;
             }
 
             var hasFailed = false;
@@ -81,7 +87,11 @@ internal static class ConnectCommands
     private static ClusterCommand Apply()
     {
         var name = new Argument<string>("NAME").Completing(Known);
-        var file = new Option<string?>("--file", "-f") { HelpName = "FILE", Description = "the settings as JSON, alone or with a name around them, as for Kafka Connect" };
+        var file = new Option<string?>("--file", "-f")
+        {
+            HelpName = "FILE",
+            Description = "the settings as JSON, alone or with a name around them, as for Kafka Connect"
+        };
         var settings = Options.Set("a setting, also in place of one in the file; may be repeated");
         return new ClusterCommand("apply", "create a connector, or give it other settings", async session =>
         {
@@ -97,7 +107,9 @@ internal static class ConnectCommands
             }
 
             await session.Http.AskAsync(HttpMethod.Put, $"{PathOf(session.Get(name))}/config", config).ConfigureAwait(false);
-            session.Output.Done($"The connector '{session.Get(name)}' has these settings now. To see how it is: milena connect status {session.Get(name)}", ("connector", session.Get(name)));
+            session.Output.Done(
+                $"The connector '{session.Get(name)}' has these settings now. To see how it is: milena connect status {session.Get(name)}",
+                ("connector", session.Get(name)));
         }, "It then has these settings alone.", Service.Connect) { name, file, settings };
     }
 
@@ -109,7 +121,9 @@ internal static class ConnectCommands
         {
             foreach (var name in session.Get(names))
             {
-                await session.Http.AskAsync(HttpMethod.Post, $"{PathOf(name)}/restart?includeTasks=true&onlyFailed={(session.Get(failed) ? "true" : "false")}").ConfigureAwait(false);
+                await session.Http.AskAsync(
+                    HttpMethod.Post,
+                    $"{PathOf(name)}/restart?includeTasks=true&onlyFailed={(session.Get(failed) ? "true" : "false")}").ConfigureAwait(false);
                 session.Output.Done($"Restarted the connector '{name}'.", ("connector", name));
             }
         }, service: Service.Connect) { names, failed };
@@ -164,7 +178,10 @@ internal static class ConnectCommands
     private static Argument<string[]> Names(ArgumentArity arity) => new Argument<string[]>("NAME") { Arity = arity }.Completing(Known);
 
     private static IEnumerable<string> Known(CompletionContext context) =>
-        ClusterNames.Ask(context, async (session, cancellation) => (await session.Http.AskForJsonAsync("connectors", cancellation).ConfigureAwait(false)).AsArray().Select(name => (string)name!));
+        ClusterNames.Ask(
+            context,
+            async (session, cancellation) =>
+                (await session.Http.AskForJsonAsync("connectors", cancellation).ConfigureAwait(false)).AsArray().Select(name => (string)name!));
 
     private static string PathOf(string name) => $"connectors/{Uri.EscapeDataString(name)}";
 
@@ -172,6 +189,6 @@ internal static class ConnectCommands
 
     private static string? StateOf(JsonNode job) => ((string?)job["state"])?.ToLowerInvariant();
 
-    /// <summary>The first line says what is wrong; the others where in the code.</summary>
+    /// <summary>The first line of the trace, which has the message. The other lines are stack frames.</summary>
     private static string? ReasonOf(JsonNode job) => ((string?)job["trace"])?.Split('\n')[0].Trim();
 }

@@ -6,7 +6,9 @@ using Milena.Cli.Tables;
 
 namespace Milena.Cli.Services;
 
-/// <summary><c>milena schema</c>: what a schema registry has. Builds check and register schemas with commands of the program itself.</summary>
+/// <summary>
+/// <c>milena schema</c>: manages the subjects of a registry. The commands that check and register schemas are added by the program.
+/// </summary>
 internal static class SchemaCommands
 {
     private static readonly string[] Levels = ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"];
@@ -15,10 +17,12 @@ internal static class SchemaCommands
 
     private static ClusterCommand Subjects()
     {
-        var prefix = new Argument<string?>("PREFIX") { Arity = ArgumentArity.ZeroOrOne, Description = "only subjects that begin with this" }.Completing(Names);
+        var prefix =
+            new Argument<string?>("PREFIX") { Arity = ArgumentArity.ZeroOrOne, Description = "only subjects that begin with this" }.Completing(Names);
         return new ClusterCommand("subjects", "list subjects", async session =>
         {
-            var subjects = await session.Http.AskForJsonAsync($"subjects?subjectPrefix={Uri.EscapeDataString(session.Get(prefix) ?? "")}").ConfigureAwait(false);
+            var subjects = await session.Http.AskForJsonAsync($"subjects?subjectPrefix={Uri.EscapeDataString(session.Get(prefix) ?? "")}")
+                .ConfigureAwait(false);
             session.Output.Rows(
                 subjects.AsArray().Select(subject => (string)subject!).Order(StringComparer.Ordinal).ToList(),
                 "There are no such subjects.",
@@ -43,15 +47,21 @@ internal static class SchemaCommands
                 "The subject has no versions.",
                 new("version", one => (int?)one["version"]),
                 new("id", one => (int?)one["id"]),
-                // Registries leave it out where it is Avro.
+                // Registries omit the type for Avro.
                 new("type", one => (string?)one["schemaType"] ?? "AVRO"),
-                new("references", one => one["references"]?.AsArray().Select(reference => $"{reference!["subject"]}:{reference["version"]}").ToList() ?? []));
+                new(
+                    "references",
+                    one => one["references"]?.AsArray().Select(reference => $"{reference!["subject"]}:{reference["version"]}").ToList() ?? []));
         }, "To see one: milena schema get SUBJECT:VERSION", Service.Registry) { name };
     }
 
     private static ClusterCommand Compatibility()
     {
-        var name = new Argument<string?>("SUBJECT") { Arity = ArgumentArity.ZeroOrOne, Description = "without it: what applies to subjects without a level of their own" }.Completing(Names);
+        var name = new Argument<string?>("SUBJECT")
+        {
+            Arity = ArgumentArity.ZeroOrOne,
+            Description = "without it: what applies to subjects without a level of their own"
+        }.Completing(Names);
         var set = new Option<string?>("--set") { HelpName = "LEVEL", Description = $"{string.Join(", ", Levels)}" };
         set.CompletionSources.Add(Levels);
         var reset = new Option<bool>("--reset") { Description = "take the subject's level back" };
@@ -60,7 +70,8 @@ internal static class SchemaCommands
             var path = session.Get(name) is { } subject ? $"config/{Uri.EscapeDataString(subject)}" : "config";
             if (session.Get(set) is { } level)
             {
-                await session.Http.AskAsync(HttpMethod.Put, path, new JsonObject { ["compatibility"] = level.ToUpperInvariant() }).ConfigureAwait(false);
+                await session.Http.AskAsync(HttpMethod.Put, path, new JsonObject { ["compatibility"] = level.ToUpperInvariant() })
+                    .ConfigureAwait(false);
             }
             else if (session.Get(reset))
             {
@@ -75,14 +86,17 @@ internal static class SchemaCommands
     private static ClusterCommand Delete()
     {
         var name = new Argument<string>("SUBJECT[:VERSION]").Completing(Names);
-        var permanent = new Option<bool>("--permanent") { Description = "also delete the schemas for good: records that need them cannot be read any more" };
+        var permanent =
+            new Option<bool>("--permanent") { Description = "also delete the schemas for good: records that need them cannot be read any more" };
         var yes = Options.Yes();
         return new ClusterCommand("delete", "delete a subject, or one of its versions", async session =>
         {
             var text = session.Get(name);
             var colon = text.LastIndexOf(':');
             var hasVersion = colon > 0 && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _);
-            var path = hasVersion ? $"subjects/{Uri.EscapeDataString(text[..colon])}/versions/{text[(colon + 1)..]}" : $"subjects/{Uri.EscapeDataString(text)}";
+            var path = hasVersion
+                ? $"subjects/{Uri.EscapeDataString(text[..colon])}/versions/{text[(colon + 1)..]}"
+                : $"subjects/{Uri.EscapeDataString(text)}";
             session.Confirm(yes, $"This deletes {text}{(session.Get(permanent) ? " for good" : "")}.");
             try
             {
@@ -90,7 +104,7 @@ internal static class SchemaCommands
             }
             catch (RefusedException) when (session.Get(permanent))
             {
-                // It may be deleted already, and wait for the second step. If not, that is refused too.
+                // It may be soft-deleted already, so continue with the permanent deletion. For any other cause, that request is refused too.
             }
 
             if (session.Get(permanent))
@@ -105,5 +119,8 @@ internal static class SchemaCommands
     private static Argument<string> Subject() => new Argument<string>("SUBJECT").Completing(Names);
 
     private static IEnumerable<string> Names(CompletionContext context) =>
-        ClusterNames.Ask(context, async (session, cancellation) => (await session.Http.AskForJsonAsync("subjects", cancellation).ConfigureAwait(false)).AsArray().Select(subject => (string)subject!));
+        ClusterNames.Ask(
+            context,
+            async (session, cancellation) =>
+                (await session.Http.AskForJsonAsync("subjects", cancellation).ConfigureAwait(false)).AsArray().Select(subject => (string)subject!));
 }

@@ -1,10 +1,10 @@
 namespace Milena.Cli.Services;
 
-/// <summary>A server beside the brokers that commands ask over HTTP.</summary>
-/// <param name="Name">In messages.</param>
-/// <param name="Option">By which the user says where it is.</param>
-/// <param name="Address">Where it is otherwise.</param>
-/// <param name="MediaType">Of what it is sent.</param>
+/// <summary>An HTTP service that commands call.</summary>
+/// <param name="Name">The name in messages.</param>
+/// <param name="Option">The option that sets its address.</param>
+/// <param name="Address">The default address.</param>
+/// <param name="MediaType">The media type of requests.</param>
 internal sealed record Service(string Name, string Option, string Address, string MediaType)
 {
     public static Service Registry { get; } = new("schema registry", "--registry", "http://127.0.0.1:8081", "application/vnd.schemaregistry.v1+json");

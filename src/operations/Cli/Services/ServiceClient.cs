@@ -16,20 +16,21 @@ internal sealed class ServiceClient : IDisposable
     private readonly Waiting _waiting;
 
     /// <param name="url">Null for a server on this machine. A user and a password in it are sent along.</param>
-    /// <param name="settings">How to log in, where the address does not say it, and which certificates to trust; null for none of it.</param>
-    /// <exception cref="CommandException">It is no address of a web server, or a setting is not understood.</exception>
+    /// <param name="settings">The certificates to trust, and the login if the address has none; null for neither.</param>
+    /// <exception cref="CommandException">The address is not an HTTP URL, or a setting is invalid.</exception>
     public ServiceClient(Service service, string? url, Terminal terminal, ClientSettings? settings = null)
     {
         url ??= service == Service.Registry ? settings?.Registry : null;
         (_service, _waiting) = (service, new Waiting(terminal));
-        if (!Uri.TryCreate((url ?? service.Address).TrimEnd('/') + "/", UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https"))
+        if (!Uri.TryCreate((url ?? service.Address).TrimEnd('/') + "/", UriKind.Absolute, out var address)
+            || address.Scheme is not ("http" or "https"))
         {
             throw new CommandException($"'{url}' is no URL for {service.Option}, such as {service.Address}.");
         }
 
         _http = ServiceHttp.Open(address, settings ?? ClientSettings.Read(null));
         _http.Timeout = Timeout;
-        // Messages name the server, and should not tell its password.
+        // Remove the credentials, because error messages print the address.
         _address = new UriBuilder(address) { UserName = "", Password = "" }.Uri;
     }
 
@@ -59,17 +60,24 @@ internal sealed class ServiceClient : IDisposable
             if (response.StatusCode == HttpStatusCode.Unauthorized)
             {
                 throw new CommandException(
-                    $"{_address} {(_http.DefaultRequestHeaders.Authorization is null ? "asks for a login" : "does not accept the login")}: give it a file with basic.auth.user.info=NAME:PASSWORD by --config.",
+                    $"{_address} {(_http.DefaultRequestHeaders.Authorization is null ? "asks for a login" : "does not accept the login")}: "
+                        + "give it a file with basic.auth.user.info=NAME:PASSWORD by --config.",
                     ExitCodes.Failure);
             }
 
-            throw message is not null && response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden or HttpStatusCode.NotFound or HttpStatusCode.Conflict or HttpStatusCode.UnprocessableEntity
+            throw message is not null
+                && response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden or HttpStatusCode.NotFound or HttpStatusCode.Conflict
+                    or HttpStatusCode.UnprocessableEntity
                 ? new RefusedException(message)
-                : new CommandException($"{_address} answers with status {(int)response.StatusCode}: {message ?? response.ReasonPhrase}", ExitCodes.Unreachable);
+                : new CommandException(
+                    $"{_address} answers with status {(int)response.StatusCode}: {message ?? response.ReasonPhrase}", ExitCodes.Unreachable);
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
-            throw new CommandException($"The {_service.Name} {_address} cannot be reached: {(e is HttpRequestException ? e.Message : $"no answer within {Timeout.TotalSeconds} s")}", ExitCodes.Unreachable);
+            throw new CommandException(
+                $"The {_service.Name} {_address} cannot be reached: "
+                    + $"{(e is HttpRequestException ? e.Message : $"no answer within {Timeout.TotalSeconds} s")}",
+                ExitCodes.Unreachable);
         }
     }
 
@@ -89,7 +97,7 @@ internal sealed class ServiceClient : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>Null where the text is no error of such a server.</summary>
+    /// <summary>The message of an error response; null if the text does not have the service's error format.</summary>
     private static string? MessageIn(string text)
     {
         try

@@ -12,7 +12,7 @@ namespace Milena.Cli.Services;
 internal static class ServiceHttp
 {
     /// <param name="address">A user and a password in it win over those of the settings.</param>
-    /// <returns>Without a base address, and to be disposed.</returns>
+    /// <returns>A client without a base address. The caller disposes it.</returns>
     /// <exception cref="CommandException">A setting is not understood, or a store of certificates cannot be read.</exception>
     public static HttpClient Open(Uri address, ClientSettings settings)
     {
@@ -32,14 +32,14 @@ internal static class ServiceHttp
     /// <exception cref="CommandException">A setting is not understood, or a store of certificates cannot be read.</exception>
     public static HttpMessageHandler HandlerOf(ClientSettings settings, bool hasTls) => new Handler(hasTls ? settings.ServiceTls : null);
 
-    /// <summary>Says in words why there is no connection, and what to do.</summary>
+    /// <summary>Rewrites connection errors into messages that say what to do.</summary>
     private sealed class Handler : DelegatingHandler
     {
         private volatile string? _refusal;
 
         public Handler(CertificateStores? stores)
         {
-            // The connection of a query that is left is closed at once, instead of reading its rows to the end.
+            // Close the connection of an abandoned query at once, instead of reading its remaining rows.
             var inner = new SocketsHttpHandler { MaxResponseDrainSize = 0, PooledConnectionLifetime = TimeSpan.FromMinutes(5) };
             if (stores is not null)
             {
@@ -49,10 +49,15 @@ internal static class ServiceHttp
                     ClientCertificateContext = certificates.Identity,
                     EnabledSslProtocols = options.Protocols,
                     CipherSuitesPolicy = ClientTls.SuitesOf(options),
-                    // Without certificates of its own, all is left to the system, as for a browser.
+                    // Without configured trusted certificates, use the system's, as a browser does.
                     CertificateChainPolicy = certificates.Trusted is null ? null : PeerCertificate.PolicyFor(certificates.Trusted),
                     RemoteCertificateValidationCallback = (connection, certificate, chain, errors) =>
-                        (_refusal = WhyRefused(certificate as X509Certificate2, chain, errors, certificates.Trusted, options.CheckHostName ? ((SslStream)connection).TargetHostName : null)) is null,
+                        (_refusal = WhyRefused(
+                            certificate as X509Certificate2,
+                            chain,
+                            errors,
+                            certificates.Trusted,
+                            options.CheckHostName ? ((SslStream)connection).TargetHostName : null)) is null,
                 };
             }
 
@@ -67,34 +72,46 @@ internal static class ServiceHttp
             }
             catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.SecureConnectionError || IsOfTls(e, request.RequestUri!))
             {
-                var why = _refusal ?? $"TLS cannot be set up ({e.GetBaseException().Message.TrimEnd('.')}). If the server has no TLS there, its address begins with http://. "
+                var why = _refusal
+                    ?? $"TLS cannot be set up ({e.GetBaseException().Message.TrimEnd('.')}). If the server has no TLS there, "
+                        + "its address begins with http://. "
                     + "If it asks for a client's certificate, name the file with it in ssl.keystore.location=FILE, in the settings of --config.";
                 throw new HttpRequestException(e.HttpRequestError, why, e);
             }
-            catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ResponseEnded && request.RequestUri!.Scheme == Uri.UriSchemeHttp)
+            catch (HttpRequestException e)
+                when (e.HttpRequestError == HttpRequestError.ResponseEnded && request.RequestUri!.Scheme == Uri.UriSchemeHttp)
             {
-                throw new HttpRequestException(e.HttpRequestError, "it ends the connection without an answer. If it has TLS, its address begins with https://.", e);
+                throw new HttpRequestException(
+                    e.HttpRequestError, "it ends the connection without an answer. If it has TLS, its address begins with https://.", e);
             }
         }
 
-        /// <summary>A server with TLS 1.3 refuses a client only when that has begun with its request.</summary>
+        /// <summary>Detects a refused client certificate under TLS 1.3, which shows only as an I/O error after the request has begun.</summary>
         private static bool IsOfTls(HttpRequestException error, Uri address) =>
-            address.Scheme == Uri.UriSchemeHttps && error is { HttpRequestError: HttpRequestError.Unknown, InnerException: IOException } && error.GetBaseException() is not SocketException;
+            address.Scheme == Uri.UriSchemeHttps
+                && error is { HttpRequestError: HttpRequestError.Unknown, InnerException: IOException }
+                && error.GetBaseException() is not SocketException;
 
         /// <returns>Null for a certificate that is accepted.</returns>
-        private static string? WhyRefused(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, X509Certificate2Collection? trusted, string? host)
+        private static string? WhyRefused(
+            X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, X509Certificate2Collection? trusted, string? host)
         {
             if (PeerCertificate.WhyRefused(certificate, chain, errors, trusted, host: null) is { } reason)
             {
                 return certificate is null || chain is null ? $"{reason}."
-                    : chain.ChainStatus.Any(one => one.Status.HasFlag(X509ChainStatusFlags.NotTimeValid)) ? $"{reason}. The server needs a new one; 'milena secure renew' issues those of a closed cluster."
-                    : $"{reason}. If that is right, name the file with the issuer's certificate in ssl.truststore.location=FILE, in the settings of --config.";
+                    : chain.ChainStatus.Any(one => one.Status.HasFlag(X509ChainStatusFlags.NotTimeValid))
+                        ? $"{reason}. The server needs a new one; 'milena secure renew' issues those of a closed cluster."
+                    : $"{reason}. If that is right, name the file with the issuer's certificate in ssl.truststore.location=FILE, "
+                        + "in the settings of --config.";
             }
 
-            return PeerCertificate.WhyRefused(certificate, chain, errors, trusted, host) is { } mismatch ? $"{mismatch}. Use a name that it is for: {string.Join(", ", NamesIn(certificate!))}." : null;
+            return PeerCertificate.WhyRefused(certificate, chain, errors, trusted, host) is { } mismatch
+                ? $"{mismatch}. Use a name that it is for: {string.Join(", ", NamesIn(certificate!))}."
+                : null;
         }
 
         private static IEnumerable<string> NamesIn(X509Certificate2 certificate) =>
-            certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString())));
+            certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+                .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString())));
     }
 }

@@ -3,17 +3,23 @@ using Milena.Client.Sql;
 
 namespace Milena.Cli.Sql;
 
-/// <summary>Writes what the server answers to statements that are no queries.</summary>
+/// <summary>Prints the server's answers to statements other than queries.</summary>
 internal sealed class AnswerPrinter(Screen screen, OutputFormat format, TableSettings settings)
 {
-    /// <summary>Answers that are one list: where it stands, and the columns of its table with the properties that they show.</summary>
+    /// <summary>
+    /// For each type of answer that is a single list: the list's JSON property, and the table's columns with the property that each shows.
+    /// </summary>
     private static readonly Dictionary<string, (string List, (string Header, string Property)[] Columns)> Lists = new()
     {
-        ["streams"] = ("streams", [("Stream", "name"), ("Topic", "topic"), ("Key format", "keyFormat"), ("Value format", "valueFormat"), ("Windowed", "isWindowed")]),
-        ["tables"] = ("tables", [("Table", "name"), ("Topic", "topic"), ("Key format", "keyFormat"), ("Value format", "valueFormat"), ("Windowed", "isWindowed")]),
+        ["streams"] = ("streams",
+            [("Stream", "name"), ("Topic", "topic"), ("Key format", "keyFormat"), ("Value format", "valueFormat"), ("Windowed", "isWindowed")]),
+        ["tables"] = ("tables",
+            [("Table", "name"), ("Topic", "topic"), ("Key format", "keyFormat"), ("Value format", "valueFormat"), ("Windowed", "isWindowed")]),
         ["kafka_topics"] = ("topics", [("Topic", "name"), ("Replicas of each partition", "replicaInfo")]),
-        ["kafka_topics_extended"] = ("topics", [("Topic", "name"), ("Replicas of each partition", "replicaInfo"), ("Consumers", "consumerCount"), ("Groups", "consumerGroupCount")]),
-        ["queries"] = ("queries", [("Query", "id"), ("Type", "queryType"), ("State", "statusCount"), ("Writes", "sinks"), ("Statement", "queryString")]),
+        ["kafka_topics_extended"] = ("topics",
+            [("Topic", "name"), ("Replicas of each partition", "replicaInfo"), ("Consumers", "consumerCount"), ("Groups", "consumerGroupCount")]),
+        ["queries"] =
+            ("queries", [("Query", "id"), ("Type", "queryType"), ("State", "statusCount"), ("Writes", "sinks"), ("Statement", "queryString")]),
         ["properties"] = ("properties", [("Property", "name"), ("Scope", "scope"), ("Value", "value")]),
         ["function_names"] = ("functions", [("Function", "name"), ("Category", "category"), ("Type", "type")]),
         ["connector_list"] = ("connectors", [("Connector", "name"), ("Type", "type"), ("Class", "className"), ("State", "state")]),
@@ -81,7 +87,8 @@ internal sealed class AnswerPrinter(Screen screen, OutputFormat format, TableSet
                 WriteFunction(json);
                 break;
             case "type_list":
-                WriteTable(["Type", "Is"], [.. json.GetProperty("types").EnumerateObject().Select(type => new[] { type.Name, Answers.TypeOf(type.Value) })]);
+                WriteTable(
+                    ["Type", "Is"], [.. json.GetProperty("types").EnumerateObject().Select(type => new[] { type.Name, Answers.TypeOf(type.Value) })]);
                 break;
             case "connector_description":
                 WriteProperties(Answers.PropertyOf(json, "status"));
@@ -95,7 +102,7 @@ internal sealed class AnswerPrinter(Screen screen, OutputFormat format, TableSet
                     { Type: "terminate_query" } => $"Terminated query {result.QueryId}",
                     { Type: "assert_topic" } => $"Topic {Answers.TextOf(json, "topicName")} {Exists(json)}.",
                     { Type: "assert_schema" } => $"Schema {Answers.TextOf(json, "subject")} {Answers.TextOf(json, "id")} {Exists(json)}.",
-                    // A kind of answer that is younger than this program.
+                    // A type of answer that this program does not know yet.
                     _ => json.GetRawText(),
                 });
                 break;
@@ -123,7 +130,8 @@ internal sealed class AnswerPrinter(Screen screen, OutputFormat format, TableSet
         }
 
         screen.WriteLine();
-        WriteProperties(source, "topic", "partitions", "replication", "keyFormat", "valueFormat", "timestamp", "statement", "statistics", "errorStats");
+        WriteProperties(
+            source, "topic", "partitions", "replication", "keyFormat", "valueFormat", "timestamp", "statement", "statistics", "errorStats");
         foreach (var (list, title) in new[] { ("readQueries", "Read by"), ("writeQueries", "Written by") })
         {
             if (Answers.PropertyOf(source, list) is { ValueKind: JsonValueKind.Array } queries && queries.GetArrayLength() > 0)
@@ -148,7 +156,9 @@ internal sealed class AnswerPrinter(Screen screen, OutputFormat format, TableSet
 
         foreach (var error in Answers.ListOf(Answers.PropertyOf(query, "queryErrors"), error => error))
         {
-            var time = Answers.PropertyOf(error, "timestamp") is { ValueKind: JsonValueKind.Number } number ? DateTimeOffset.FromUnixTimeMilliseconds(number.GetInt64()).ToString("u") : "";
+            var time = Answers.PropertyOf(error, "timestamp") is { ValueKind: JsonValueKind.Number } number
+                ? DateTimeOffset.FromUnixTimeMilliseconds(number.GetInt64()).ToString("u")
+                : "";
             screen.WriteLine($"{time} {Answers.TextOf(error, "type")} error: {Answers.TextOf(error, "errorMessage")}");
         }
     }
@@ -161,7 +171,8 @@ internal sealed class AnswerPrinter(Screen screen, OutputFormat format, TableSet
             var arguments = Answers.ListOf(Answers.PropertyOf(variant, "arguments"), argument => argument);
             var names = arguments.Select(argument => $"{Answers.TextOf(argument, "name")} {Answers.TextOf(argument, "type")}{(Answers.TextOf(argument, "isVariadic") == "True" ? "..." : "")}".Trim());
             screen.WriteLine($"\n{Answers.TextOf(function, "name")}({string.Join(", ", names)}) returns {Answers.TextOf(variant, "returnType")}");
-            foreach (var text in arguments.Select(argument => $"{Answers.TextOf(argument, "name")}: {Answers.TextOf(argument, "description")}").Prepend(Answers.TextOf(variant, "description")))
+            foreach (var text in arguments.Select(argument => $"{Answers.TextOf(argument, "name")}: {Answers.TextOf(argument, "description")}")
+                .Prepend(Answers.TextOf(variant, "description")))
             {
                 if (text.Trim().TrimEnd(':').Length > 0 && !text.EndsWith(": ", StringComparison.Ordinal))
                 {
@@ -172,13 +183,18 @@ internal sealed class AnswerPrinter(Screen screen, OutputFormat format, TableSet
     }
 
     private void WriteColumns(JsonElement described) =>
-        WriteTable(["Column", "Type", "Key"], [.. Answers.ColumnsOf(Answers.PropertyOf(described, "fields")).Select(column => new[] { column.Name, column.Type, column.IsKey ? "KEY" : "" })]);
+        WriteTable(
+            ["Column", "Type", "Key"],
+            [
+                .. Answers.ColumnsOf(Answers.PropertyOf(described, "fields"))
+                    .Select(column => new[] { column.Name, column.Type, column.IsKey ? "KEY" : "" })
+            ]);
 
     private void WriteList(JsonElement list, (string Header, string Property)[] columns) => WriteTable(
         [.. columns.Select(column => column.Header)],
         Answers.ListOf<IReadOnlyList<string>>(list, element => [.. columns.Select(column => TextOf(Answers.PropertyOf(element, column.Property)))]));
 
-    /// <param name="names">Those to write, in this order; all if there are none.</param>
+    /// <param name="names">The properties to write, in this order; all if empty.</param>
     private void WriteProperties(JsonElement described, params string[] names)
     {
         foreach (var name in names.Length > 0 ? names : [.. described.EnumerateObject().Select(property => property.Name)])

@@ -4,11 +4,11 @@ using Milena.Operations.Sql;
 
 namespace Milena.Cli.Sql;
 
-/// <summary>Knows what may be typed next: words of SQL, and the names that the server has.</summary>
-/// <param name="client">The client of the moment.</param>
+/// <summary>Finds completions: SQL keywords, and the names that the server has.</summary>
+/// <param name="client">Returns the current client.</param>
 internal sealed partial class Completion(Func<SqlClient> client)
 {
-    /// <summary>Typing is not held up by a slow server.</summary>
+    /// <summary>A short timeout, so that a slow server does not block typing.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     private string[]? _sources;
@@ -27,14 +27,14 @@ internal sealed partial class Completion(Func<SqlClient> client)
         return start;
     }
 
-    /// <summary>The names may have changed.</summary>
+    /// <summary>Clears the cached names, which may have changed.</summary>
     public void Forget()
     {
         (_sources, _functions) = (null, null);
         _columns.Clear();
     }
 
-    /// <returns>What may stand instead of the word that ends at the cursor, the likeliest first.</returns>
+    /// <returns>The candidates for the word that ends at the cursor, the most likely first.</returns>
     public async Task<IReadOnlyList<string>> FindAsync(string text, int cursor)
     {
         var start = StartOf(text, cursor);
@@ -47,20 +47,34 @@ internal sealed partial class Completion(Func<SqlClient> client)
     }
 
     private async Task<string[]> SourcesAsync() => _sources ??= await TryAsync(async patience =>
-        [.. (await client().ListStreamsAsync(patience)).Concat(await client().ListTablesAsync(patience)).Select(source => SqlNames.Quoted(source.Name))]);
+        [
+            .. (await client().ListStreamsAsync(patience))
+                .Concat(await client().ListTablesAsync(patience))
+                .Select(source => SqlNames.Quoted(source.Name))
+        ]);
 
     private async Task<string[]> FunctionsAsync() => _functions ??= await TryAsync(async patience =>
-        [.. (await client().ExecuteAsync("LIST FUNCTIONS;", patience)).SelectMany(result => Answers.ListOf(Answers.PropertyOf(result.Json, "functions"), function => $"{Answers.TextOf(function, "name")}("))]);
+        [
+            .. (await client().ExecuteAsync("LIST FUNCTIONS;", patience))
+                .SelectMany(
+                    result => Answers.ListOf(Answers.PropertyOf(result.Json, "functions"), function => $"{Answers.TextOf(function, "name")}("))
+        ]);
 
     /// <summary>The columns of the sources that the statement names.</summary>
     private async Task<IReadOnlyList<string>> ColumnsAsync(string text, string[] sources)
     {
         var columns = new List<string>();
-        foreach (var source in Name().Matches(text).Select(name => name.Value).Distinct().Select(name => Array.Find(sources, source => source.Equals(name, StringComparison.OrdinalIgnoreCase))).OfType<string>())
+        foreach (var source in Name()
+            .Matches(text)
+            .Select(name => name.Value)
+            .Distinct()
+            .Select(name => Array.Find(sources, source => source.Equals(name, StringComparison.OrdinalIgnoreCase)))
+            .OfType<string>())
         {
             if (!_columns.TryGetValue(source, out var own))
             {
-                _columns[source] = own = await TryAsync(async patience => [.. (await client().DescribeAsync(source, patience)).Columns.Select(column => SqlNames.Quoted(column.Name))]);
+                _columns[source] = own = await TryAsync(
+                    async patience => [.. (await client().DescribeAsync(source, patience)).Columns.Select(column => SqlNames.Quoted(column.Name))]);
             }
 
             columns.AddRange(own);
@@ -69,7 +83,7 @@ internal sealed partial class Completion(Func<SqlClient> client)
         return columns;
     }
 
-    /// <returns>Nothing if the server does not answer: the user types on, and hears of it with the next statement.</returns>
+    /// <returns>Empty if the server does not answer. The user continues typing, and the next statement reports the error.</returns>
     private static async Task<string[]> TryAsync(Func<CancellationToken, Task<string[]>> ask)
     {
         using var patience = new CancellationTokenSource(Patience);

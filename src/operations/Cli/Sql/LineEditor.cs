@@ -13,7 +13,8 @@ internal sealed class LineEditor(Completion completion) : IAsyncDisposable
     private readonly Prompt _prompt = new(
         HistoryFile(),
         new Callbacks(completion),
-        configuration: new PromptConfiguration(new KeyBindings(triggerCompletionList: new KeyPressPatterns(new KeyPressPattern(ConsoleKey.Tab))), prompt: "sql> "));
+        configuration: new PromptConfiguration(
+            new KeyBindings(triggerCompletionList: new KeyPressPatterns(new KeyPressPattern(ConsoleKey.Tab))), prompt: "sql> "));
 
     /// <returns>One or more statements, or a command of the shell; and what Ctrl+C cancels while they run.</returns>
     public async Task<(string Text, CancellationToken Interrupt)> ReadAsync()
@@ -25,10 +26,11 @@ internal sealed class LineEditor(Completion completion) : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _prompt.DisposeAsync();
 
-    /// <summary>Statements may hold passwords, so other users of the machine may not read them.</summary>
+    /// <summary>Creates the history file so that only its owner can read it, because statements may hold passwords.</summary>
     private static string? HistoryFile()
     {
-        var folder = Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify), "milena");
+        var folder = Path.Combine(
+            Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify), "milena");
         var file = Path.Combine(folder, "sql-history");
         try
         {
@@ -44,7 +46,7 @@ internal sealed class LineEditor(Completion completion) : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Without a home that can be written, the history lasts as long as the session.
+            // Without a writable home directory, the history lasts only for this session.
             return null;
         }
     }
@@ -53,25 +55,31 @@ internal sealed class LineEditor(Completion completion) : IAsyncDisposable
     {
         protected override IEnumerable<(KeyPressPattern Pattern, KeyPressCallbackAsync Callback)> GetKeyPressCallbacks() =>
         [
-            (new KeyPressPattern(ConsoleModifiers.Control, ConsoleKey.D), (text, _, _) => Task.FromResult(text.Length == 0 ? new KeyPressCallbackResult(Leave, output: null) : null)),
+            (new KeyPressPattern(ConsoleModifiers.Control, ConsoleKey.D),
+                (text, _, _) => Task.FromResult(text.Length == 0 ? new KeyPressCallbackResult(Leave, output: null) : null)),
         ];
 
         /// <summary>Enter begins a new line until the statement has its semicolon.</summary>
-        protected override Task<KeyPress> TransformKeyPressAsync(string text, int caret, KeyPress keyPress, CancellationToken cancellationToken) => Task.FromResult(keyPress switch
-        {
-            { ConsoleKeyInfo: { Key: ConsoleKey.Enter, Modifiers: 0 } } when !StatementReader.IsComplete(text) => new KeyPress(ConsoleKey.Enter.ToKeyInfo('\0', shift: true)),
-            // Terminals paste lines with the character of Enter, which the prompt would leave out.
-            { PastedText: { } pasted } => new KeyPress(keyPress.ConsoleKeyInfo, pasted.ReplaceLineEndings("\n")),
-            _ => keyPress,
-        });
+        protected override Task<KeyPress> TransformKeyPressAsync(string text, int caret, KeyPress keyPress, CancellationToken cancellationToken) =>
+            Task.FromResult(keyPress switch
+            {
+                { ConsoleKeyInfo: { Key: ConsoleKey.Enter, Modifiers: 0 } } when !StatementReader.IsComplete(text) =>
+                    new KeyPress(ConsoleKey.Enter.ToKeyInfo('\0', shift: true)),
+                // Terminals paste line breaks as carriage returns, which the prompt would drop.
+                { PastedText: { } pasted } => new KeyPress(keyPress.ConsoleKeyInfo, pasted.ReplaceLineEndings("\n")),
+                _ => keyPress,
+            });
 
-        /// <summary>The list opens with Tab alone: Enter has to end a statement, and not choose from a list that has opened by itself.</summary>
-        protected override Task<bool> ShouldOpenCompletionWindowAsync(string text, int caret, KeyPress keyPress, CancellationToken cancellationToken) => Task.FromResult(false);
+        /// <summary>Only Tab opens the list. If it opened by itself, Enter would select an item instead of ending the statement.</summary>
+        protected override Task<bool> ShouldOpenCompletionWindowAsync(
+            string text, int caret, KeyPress keyPress, CancellationToken cancellationToken) =>
+            Task.FromResult(false);
 
         protected override Task<TextSpan> GetSpanToReplaceByCompletionAsync(string text, int caret, CancellationToken cancellationToken) =>
             Task.FromResult(TextSpan.FromBounds(Completion.StartOf(text, caret), caret));
 
-        protected override async Task<IReadOnlyList<CompletionItem>> GetCompletionItemsAsync(string text, int caret, TextSpan spanToBeReplaced, CancellationToken cancellationToken) =>
+        protected override async Task<IReadOnlyList<CompletionItem>> GetCompletionItemsAsync(
+            string text, int caret, TextSpan spanToBeReplaced, CancellationToken cancellationToken) =>
             [.. (await completion.FindAsync(text, caret)).Select(found => new CompletionItem(found))];
     }
 }

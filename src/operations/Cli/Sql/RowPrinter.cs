@@ -17,11 +17,11 @@ internal enum OutputFormat
     Csv,
 }
 
-/// <summary>Writes the rows of one query as they come.</summary>
-/// <param name="goesOn">Whether the query waits for rows that are still to be written.</param>
+/// <summary>Prints the rows of one query as they arrive.</summary>
+/// <param name="goesOn">Whether it is a push query, which waits for new rows.</param>
 internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettings settings, IReadOnlyList<SqlColumn> columns, bool goesOn)
 {
-    /// <summary>How many rows say how wide the columns of a table are.</summary>
+    /// <summary>How many rows are sampled to choose the column widths of a table.</summary>
     private const int MaxSample = 200;
 
     private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -69,7 +69,9 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
         }
     }
 
-    /// <summary>Shows the rows that were waiting for others, with which they share their columns. Of a query that goes on, the user sees at least that it has begun.</summary>
+    /// <summary>
+    /// Prints the rows that were held back for sampling. For a push query it prints at least the header, to show that the query has started.
+    /// </summary>
     public void Pause()
     {
         if (_sample.Count > 0 || (goesOn && _table is null && format == OutputFormat.Table))

@@ -1,7 +1,7 @@
 namespace Milena.Cli.Sql;
 
 /// <summary>Where the shell writes: the terminal or a file, and the file into which the session is spooled.</summary>
-/// <param name="width">Columns of the terminal; null where the output is none.</param>
+/// <param name="width">Returns the terminal's width in columns; null if the output is not a terminal.</param>
 internal sealed class Screen(Terminal terminal, Func<int>? width) : IDisposable
 {
     private const int Narrowest = 20;
@@ -16,10 +16,10 @@ internal sealed class Screen(Terminal terminal, Func<int>? width) : IDisposable
     /// <summary>The name of the file into which the session is spooled.</summary>
     public string? Spool { get; private set; }
 
-    /// <summary>Writes text that may hold anything.</summary>
+    /// <summary>Writes any text, with control characters escaped.</summary>
     public void WriteLine(string text = "") => WriteSafe(SafeText.Lines(text), terminal.Output);
 
-    /// <summary>Writes text that a program reads. Only on a terminal it is made safe.</summary>
+    /// <summary>Writes data for another program. Control characters are escaped only on a terminal.</summary>
     public void WriteData(string text) => WriteSafe(IsTerminal ? SafeText.Lines(text) : text, terminal.Output);
 
     public void WriteError(string text) => WriteSafe(SafeText.Lines(text), terminal.Errors);

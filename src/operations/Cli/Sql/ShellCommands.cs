@@ -36,8 +36,8 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
     /// <summary>Whether a line is such a command, and so needs no semicolon.</summary>
     public static bool Matches(string text) => Command().IsMatch(text);
 
-    /// <returns>False if the statement is none of these commands.</returns>
-    /// <exception cref="ShellException">It is, but wrong.</exception>
+    /// <returns>False if the statement is not a shell command.</returns>
+    /// <exception cref="ShellException">It is a shell command with invalid arguments.</exception>
     public async Task<bool> TryRunAsync(string statement, CancellationToken cancellation)
     {
         if (!Matches(statement))
@@ -45,7 +45,10 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
             return false;
         }
 
-        var words = Word().Matches(statement.Trim().TrimEnd(';')).Select(word => word.Groups[1].Success ? word.Groups[1].Value.Replace("''", "'", StringComparison.Ordinal) : word.Value).ToArray();
+        var words = Word()
+            .Matches(statement.Trim().TrimEnd(';'))
+            .Select(word => word.Groups[1].Success ? word.Groups[1].Value.Replace("''", "'", StringComparison.Ordinal) : word.Value)
+            .ToArray();
         switch ((words[0].ToLowerInvariant(), words[1..]))
         {
             case ("help", []):
@@ -102,7 +105,7 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
         return true;
     }
 
-    /// <returns>Null for what is no format.</returns>
+    /// <returns>Null if the name is not a format.</returns>
     public static OutputFormat? FormatOf(string name) => name.ToUpperInvariant() switch
     {
         "TABULAR" or "TABLE" => OutputFormat.Table,
@@ -140,12 +143,13 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
         _ => throw new ShellException("There are: set cli WRAP ON, set cli WRAP OFF, and set cli COLUMN-WIDTH with a number."),
     };
 
-    [GeneratedRegex(@"^\s*(help|exit|quit|clear|history|output|run\s+script|spool|server|version|set\s+cli)(\s[^\n]*)?;?\s*$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        @"^\s*(help|exit|quit|clear|history|output|run\s+script|spool|server|version|set\s+cli)(\s[^\n]*)?;?\s*$", RegexOptions.IgnoreCase)]
     private static partial Regex Command();
 
     [GeneratedRegex(@"'((?:[^']|'')*)'|\S+")]
     private static partial Regex Word();
 }
 
-/// <summary>What the user has typed cannot be done, without the server being asked.</summary>
+/// <summary>An error that the shell detects itself, not the server.</summary>
 internal sealed class ShellException(string message) : Exception(message);

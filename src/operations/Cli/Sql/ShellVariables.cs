@@ -13,16 +13,18 @@ internal sealed class ShellVariables
     public void Define(string name, string value) => _values[name] = value;
 
     /// <param name="assignment"><c>NAME=VALUE</c>, from the command line.</param>
-    /// <exception cref="CommandException">It is none.</exception>
+    /// <exception cref="CommandException">It does not have that form.</exception>
     public void Define(string assignment)
     {
         var equals = assignment.IndexOf('=', StringComparison.Ordinal);
-        Define(assignment[..Math.Max(equals, 0)], equals > 0 ? assignment[(equals + 1)..] : throw new CommandException($"--define needs NAME=VALUE, not '{assignment}'"));
+        Define(
+            assignment[..Math.Max(equals, 0)],
+            equals > 0 ? assignment[(equals + 1)..] : throw new CommandException($"--define needs NAME=VALUE, not '{assignment}'"));
     }
 
     public bool Undefine(string name) => _values.Remove(name);
 
-    /// <returns>The statement with its variables put in. Those that are not defined stay.</returns>
+    /// <returns>The statement with its variables substituted. Undefined variables stay unchanged.</returns>
     public string PutInto(string statement)
     {
         var (result, scanner, at) = (new StringBuilder(), new SqlScanner(), 0);
@@ -30,7 +32,7 @@ internal sealed class ShellVariables
         {
             Append(statement[at..start]);
             Append(!_values.TryGetValue(statement[(start + 2)..end], out var value) ? statement[start..(end + 1)]
-                // A quote within a text would end it.
+                // Inside a string literal, double the value's quotes, which would otherwise end the literal.
                 : scanner.Place == SqlPlace.Text ? value.Replace("'", "''", StringComparison.Ordinal)
                 : value);
             at = end + 1;

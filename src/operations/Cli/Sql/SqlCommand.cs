@@ -41,11 +41,17 @@ public sealed class SqlCommand : ICommand
         }
 
         using var pipe = ReferenceEquals(terminal.Output, Console.Out) ? OpenPipe() : null;
-        using var screen = new Screen(terminal with { Output = pipe ?? terminal.Output }, Console.IsOutputRedirected ? null : () => Console.WindowWidth);
+        using var screen = new Screen(
+            terminal with { Output = pipe ?? terminal.Output }, Console.IsOutputRedirected ? null : () => Console.WindowWidth);
         using var shell = OpenShell(read, screen);
-        TextReader[] scripts = [.. read.All("-e").Concat(read.All("--execute")).Select(text => new StringReader(text)), .. read.All("-f").Concat(read.All("--file")).Select(OpenFile)];
+        TextReader[] scripts =
+        [
+            .. read.All("-e").Concat(read.All("--execute")).Select(text => new StringReader(text)),
+            .. read.All("-f").Concat(read.All("--file")).Select(OpenFile)
+        ];
         return scripts.Length > 0 ? await RunAllAsync(shell, screen, scripts)
-            : Console.IsInputRedirected || Console.IsOutputRedirected ? await RunAllAsync(shell, screen, [new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false))])
+            : Console.IsInputRedirected || Console.IsOutputRedirected
+                ? await RunAllAsync(shell, screen, [new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false))])
             : await TalkAsync(shell, screen);
     }
 
@@ -53,9 +59,12 @@ public sealed class SqlCommand : ICommand
     {
         try
         {
-            var shell = new SqlShell(read.Find("--server") ?? read.Words.FirstOrDefault() ?? DefaultServer, screen, ClientSettings.Read(read.Find("--config")))
+            var shell = new SqlShell(
+                read.Find("--server") ?? read.Words.FirstOrDefault() ?? DefaultServer, screen, ClientSettings.Read(read.Find("--config")))
             {
-                Format = read.Find("--output") is not { } output ? OutputFormat.Table : ShellCommands.FormatOf(output) ?? throw new CommandException($"--output is table, json or csv, not '{output}'"),
+                Format = read.Find("--output") is not { } output
+                    ? OutputFormat.Table
+                    : ShellCommands.FormatOf(output) ?? throw new CommandException($"--output is table, json or csv, not '{output}'"),
             };
             foreach (var variable in read.All("-d").Concat(read.All("--define")))
             {
@@ -82,8 +91,10 @@ public sealed class SqlCommand : ICommand
         }
     }
 
-    /// <summary>The console says nothing when the program behind a pipe has ended, and the query would go on without a reader.</summary>
-    /// <returns>Null where the output is no pipe.</returns>
+    /// <summary>
+    /// Opens standard output directly if it is a pipe. Console hides the error when the reader has exited, so a query would run forever.
+    /// </summary>
+    /// <returns>Null if the output is not a pipe.</returns>
     private static StreamWriter? OpenPipe()
     {
         if (!Console.IsOutputRedirected || OperatingSystem.IsWindows())
@@ -141,7 +152,7 @@ public sealed class SqlCommand : ICommand
         return ExitCodes.Success;
     }
 
-    /// <summary>Says what went wrong.</summary>
+    /// <summary>Runs an action, prints its error if any, and returns the exit code.</summary>
     internal static async Task<int> TryAsync(Uri server, Screen screen, string prefix, Func<Task> run)
     {
         try
@@ -151,7 +162,9 @@ public sealed class SqlCommand : ICommand
         }
         catch (SqlClientException e) when (e.ErrorCode is 401 or 40100)
         {
-            screen.WriteError($"{prefix}{server} asks for a login, or does not accept it: write basic.auth.user.info=NAME:PASSWORD into the file with the settings (--config).");
+            screen.WriteError(
+                $"{prefix}{server} asks for a login, or does not accept it: "
+                    + "write basic.auth.user.info=NAME:PASSWORD into the file with the settings (--config).");
             return ExitCodes.Failure;
         }
         catch (Exception e) when (e is SqlClientException or ShellException or InvalidDataException)
@@ -166,7 +179,7 @@ public sealed class SqlCommand : ICommand
         }
         catch (Exception e) when (e is OperationCanceledException or OutputClosedException)
         {
-            // This is how queries end that go on.
+            // This is the normal end of a push query.
             return ExitCodes.Success;
         }
     }

@@ -6,13 +6,14 @@ namespace Milena.Cli.Sql;
 
 /// <summary>A session with a SQL server: runs statements one after the other, and writes their results.</summary>
 /// <remarks>
-/// A statement that fails throws: <see cref="SqlClientException"/> from the server, <see cref="HttpRequestException"/> if there is none, <see cref="ShellException"/> from the session itself.
+/// A statement that fails throws: <see cref="SqlClientException"/> from the server, <see cref="HttpRequestException"/> if there is none,
+/// <see cref="ShellException"/> from the session itself.
 /// </remarks>
 internal sealed partial class SqlShell : IDisposable
 {
     private const int MaxScripts = 10;
 
-    /// <summary>How long rows are waited for that may share the columns of a table.</summary>
+    /// <summary>How long to wait for more rows before the column widths of a table are fixed.</summary>
     private static readonly TimeSpan PauseOfRows = TimeSpan.FromMilliseconds(200);
 
     private readonly Screen _screen;
@@ -25,7 +26,7 @@ internal sealed partial class SqlShell : IDisposable
     private int _scripts;
 
     /// <param name="settings">The login, where the address has none, and certificates; null for neither.</param>
-    /// <exception cref="ArgumentException">The address is none.</exception>
+    /// <exception cref="ArgumentException">The address is invalid.</exception>
     /// <exception cref="CommandException">A setting is not understood.</exception>
     public SqlShell(string server, Screen screen, ClientSettings? settings = null)
     {
@@ -39,7 +40,7 @@ internal sealed partial class SqlShell : IDisposable
     /// <summary>The address, without a password.</summary>
     public Uri Server => _http.BaseAddress!;
 
-    /// <summary>With the settings of the session.</summary>
+    /// <summary>The client, with the settings of the session.</summary>
     public SqlClient Client => _properties.Aggregate(_client, (client, property) => client.With(property.Key, property.Value));
 
     public OutputFormat Format { get; set; }
@@ -54,12 +55,13 @@ internal sealed partial class SqlShell : IDisposable
 
     public ShellVariables Variables => _variables;
 
-    /// <exception cref="ArgumentException">The address is none.</exception>
+    /// <exception cref="ArgumentException">The address is invalid.</exception>
     /// <exception cref="CommandException">A setting is not understood.</exception>
     internal static HttpClient Open(string server, ClientSettings settings)
     {
         var address = Connection.AddressOf(server);
-        var http = ServiceHttp.Open(Uri.TryCreate(server, UriKind.Absolute, out var whole) && whole.Scheme == address.Scheme ? whole : address, settings);
+        var http = ServiceHttp.Open(
+            Uri.TryCreate(server, UriKind.Absolute, out var whole) && whole.Scheme == address.Scheme ? whole : address, settings);
         http.BaseAddress = address;
         return http;
     }
@@ -70,7 +72,7 @@ internal sealed partial class SqlShell : IDisposable
         _http.Dispose();
     }
 
-    /// <exception cref="ShellException">The address is none.</exception>
+    /// <exception cref="ShellException">The address is invalid.</exception>
     public void Connect(string server)
     {
         try
@@ -176,7 +178,7 @@ internal sealed partial class SqlShell : IDisposable
         }
         finally
         {
-            // Also what came before an error or Ctrl+C.
+            // Also print the rows that arrived before an error or Ctrl+C.
             printer.End();
         }
     }
@@ -201,11 +203,14 @@ internal sealed partial class SqlShell : IDisposable
         }
         else if (Undefine().Match(statement) is { Success: true } undefine)
         {
-            _ = _variables.Undefine(undefine.Groups[1].Value) ? true : throw new ShellException($"The variable {undefine.Groups[1].Value} is not defined.");
+            _ = _variables.Undefine(undefine.Groups[1].Value)
+                ? true
+                : throw new ShellException($"The variable {undefine.Groups[1].Value} is not defined.");
         }
         else if (ShowVariables().IsMatch(statement))
         {
-            new AnswerPrinter(_screen, Format, Table).WriteTable(["Variable", "Value"], [.. _variables.All.Select(variable => new[] { variable.Key, variable.Value })]);
+            new AnswerPrinter(_screen, Format, Table)
+                .WriteTable(["Variable", "Value"], [.. _variables.All.Select(variable => new[] { variable.Key, variable.Value })]);
         }
         else
         {

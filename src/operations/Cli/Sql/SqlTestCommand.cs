@@ -29,7 +29,7 @@ public sealed class SqlTestCommand : ICommand
             throw new CommandException($"'{first}' is not understood: milena sql test reads its cases from standard input.");
         }
 
-        // In UTF-8, whatever the console is set to.
+        // Read UTF-8, whatever the console's encoding is.
         using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
         await SqlTests.RunAsync(input, terminal.Output);
         return ExitCodes.Success;

@@ -7,11 +7,11 @@ namespace Milena.Cli.Sql;
 /// <summary>Divides text into statements, which end with a semicolon, and into the shell's own commands, which may end with their line.</summary>
 internal static class StatementReader
 {
-    /// <returns>Each as soon as it is complete, without the comments before it.</returns>
+    /// <returns>Each statement as soon as it is complete, without the comments before it.</returns>
     public static async IAsyncEnumerable<string> ReadAsync(TextReader text, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         var (pending, scanner) = (new StringBuilder(), new SqlScanner());
-        // Reading from a terminal cannot be cancelled, but left.
+        // A read from a terminal cannot be cancelled, so WaitAsync abandons it.
         while (await text.ReadLineAsync(cancellation).AsTask().WaitAsync(cancellation) is { } line)
         {
             foreach (var character in line.Append('\n'))
@@ -29,7 +29,7 @@ internal static class StatementReader
                 }
             }
 
-            // Only what began on this line: a long statement is not looked through again with each of its lines.
+            // Check only text that began on this line, so that a long statement is not scanned again for each line.
             if (pending.Length <= line.Length + 1 && ShellCommands.Matches(pending.ToString()))
             {
                 yield return pending.ToString().Trim();
@@ -43,7 +43,7 @@ internal static class StatementReader
         }
     }
 
-    /// <summary>Whether a user who presses Enter has typed all.</summary>
+    /// <summary>Whether the input is complete, so that Enter should run it.</summary>
     public static bool IsComplete(string text)
     {
         var scanner = new SqlScanner();

@@ -4,7 +4,7 @@ using PrettyPrompt.Highlighting;
 
 namespace Milena.Cli.Sql;
 
-/// <summary>Lays out rows in columns that fit the terminal. What is longer than its column goes on below.</summary>
+/// <summary>Lays out rows in columns that fit the terminal. Values longer than their column continue on the next line.</summary>
 internal sealed class TextTable
 {
     private const string Separator = " | ";
@@ -16,15 +16,25 @@ internal sealed class TextTable
     private readonly int[] _widths;
     private readonly bool _wraps;
 
-    /// <param name="areNumbers">Which columns stand on the right.</param>
+    /// <param name="areNumbers">Which columns are right-aligned.</param>
     /// <param name="sample">Rows whose values should fit.</param>
-    /// <param name="width">Of the whole table.</param>
+    /// <param name="width">The width of the whole table.</param>
     /// <param name="fills">Whether the table takes all of that width, for rows that are not known yet.</param>
     /// <param name="settings">What the user has set.</param>
-    public TextTable(IReadOnlyList<string> headers, IReadOnlyList<bool> areNumbers, IReadOnlyList<IReadOnlyList<string>> sample, int width, bool fills, TableSettings settings)
+    public TextTable(
+        IReadOnlyList<string> headers,
+        IReadOnlyList<bool> areNumbers,
+        IReadOnlyList<IReadOnlyList<string>> sample,
+        int width,
+        bool fills,
+        TableSettings settings)
     {
         (_headers, _areNumbers, _wraps) = (headers, areNumbers, settings.Wraps);
-        _widths = [.. headers.Select((header, column) => Math.Max(WidthOf(SafeText.Line(header)), sample.Select(row => WidthOf(SafeText.Line(row[column]))).DefaultIfEmpty().Max()))];
+        _widths =
+        [
+            .. headers.Select((header, column) =>
+                Math.Max(WidthOf(SafeText.Line(header)), sample.Select(row => WidthOf(SafeText.Line(row[column]))).DefaultIfEmpty().Max()))
+        ];
         if (settings.ColumnWidth > 0)
         {
             Array.Fill(_widths, settings.ColumnWidth);
@@ -60,14 +70,15 @@ internal sealed class TextTable
                 }
 
                 var blanks = new string(' ', Math.Max(0, _widths[column] - WidthOf(part)));
-                text.Append(column == 0 ? "" : Separator).Append(_areNumbers[column] ? blanks + part : column == cells.Length - 1 ? part : part + blanks);
+                text.Append(column == 0 ? "" : Separator)
+                    .Append(_areNumbers[column] ? blanks + part : column == cells.Length - 1 ? part : part + blanks);
             }
         }
 
         return text.ToString();
     }
 
-    /// <summary>Cuts a text into parts that are no wider than a column, but never within a character.</summary>
+    /// <summary>Splits a string into parts no wider than a column, never within a character.</summary>
     private static List<string> Divide(string text, int width)
     {
         if (text.Length <= width && WidthOf(text) <= width)
@@ -95,7 +106,7 @@ internal sealed class TextTable
         return parts;
     }
 
-    /// <summary>Takes from the widest columns first, so that narrow ones keep their values on one line.</summary>
+    /// <summary>Shrinks the widest columns first, so that narrow ones keep their values on one line.</summary>
     private void Fit(int room, bool fills)
     {
         while (_widths.Sum() > room && _widths.Max() > Narrowest)
@@ -118,6 +129,6 @@ internal sealed class TextTable
 }
 
 /// <summary>What <c>SET CLI</c> changes.</summary>
-/// <param name="Wraps">Whether long values go on below, instead of being cut.</param>
-/// <param name="ColumnWidth">Of each column; 0: as wide as its values, as far as the terminal allows.</param>
+/// <param name="Wraps">Whether long values continue on the next line, instead of being cut.</param>
+/// <param name="ColumnWidth">The width of each column; 0 to fit its values, as far as the terminal allows.</param>
 internal sealed record TableSettings(bool Wraps = true, int ColumnWidth = 0);

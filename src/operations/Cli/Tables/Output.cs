@@ -8,7 +8,7 @@ namespace Milena.Cli.Tables;
 /// <summary>Writes results: tables and sentences for people, or JSON with an object a line for scripts.</summary>
 internal sealed class Output(TextWriter writer, bool isJson)
 {
-    /// <summary>Names keep their letters; what a terminal would act on is escaped all the same.</summary>
+    /// <summary>Non-ASCII letters are not escaped. Control characters, which a terminal would interpret, still are.</summary>
     private static readonly JsonWriterOptions JsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private ArrayBufferWriter<byte>? _buffer;
@@ -37,7 +37,7 @@ internal sealed class Output(TextWriter writer, bool isJson)
         }
     }
 
-    /// <summary>One thing: its fields below each other, and its tables below those.</summary>
+    /// <summary>Prints one item: a line for each field, and then its tables.</summary>
     /// <param name="fields">Values of a kind that <see cref="Cell"/> knows, or an <see cref="ITable"/>.</param>
     public void Details(params IReadOnlyList<(string Name, object? Value)> fields)
     {

@@ -3,12 +3,12 @@ using System.Text.Json;
 
 namespace Milena.Cli.Tables;
 
-/// <summary>Rows under heads.</summary>
+/// <summary>A table that can be written as text or as JSON.</summary>
 internal interface ITable
 {
     bool IsEmpty { get; }
 
-    /// <summary>Lines in columns, the heads first.</summary>
+    /// <summary>Writes aligned lines, the headers first.</summary>
     void Write(TextWriter text);
 
     /// <summary>An array with an object for each row.</summary>
@@ -55,7 +55,10 @@ internal sealed class Table<T>(IEnumerable<T> rows, params IReadOnlyList<Column<
             for (var i = 0; i < line.Length; i++)
             {
                 var blanks = widths[i] - TextWidth.Of(line[i]);
-                written.Append(i == 0 ? "" : Gap).Append(' ', areNumbers[i] ? blanks : 0).Append(line[i]).Append(' ', areNumbers[i] || i == line.Length - 1 ? 0 : blanks);
+                written.Append(i == 0 ? "" : Gap)
+                    .Append(' ', areNumbers[i] ? blanks : 0)
+                    .Append(line[i])
+                    .Append(' ', areNumbers[i] || i == line.Length - 1 ? 0 : blanks);
             }
 
             text.WriteLine(written);
@@ -74,7 +77,7 @@ internal sealed class Table<T>(IEnumerable<T> rows, params IReadOnlyList<Column<
     }
 
     /// <summary>Writes each row as a value of its own.</summary>
-    /// <param name="next">Called behind each.</param>
+    /// <param name="next">Called after each row.</param>
     public void WriteRows(Utf8JsonWriter json, Action next)
     {
         foreach (var row in rows)
@@ -105,8 +108,12 @@ internal static class TextWidth
         var width = text.Length;
         foreach (var character in text)
         {
-            // East Asian characters take two, and those beyond the first plane, which are two here already, mostly do too.
-            width += character is >= '\u1100' and (<= '\u115F' or (>= '\u2E80' and <= '\uA4CF') or (>= '\uAC00' and <= '\uD7A3') or (>= '\uF900' and <= '\uFAFF') or (>= '\uFF00' and <= '\uFF60')) ? 1 : 0;
+            // East Asian characters take two columns. So do most characters outside the BMP, which already count as two chars.
+            width += character is >= '\u1100' and (
+                <= '\u115F' or (>= '\u2E80' and <= '\uA4CF') or (>= '\uAC00' and <= '\uD7A3') or (>= '\uF900' and <= '\uFAFF')
+                    or (>= '\uFF00' and <= '\uFF60'))
+                ? 1
+                : 0;
         }
 
         return width;

@@ -6,10 +6,11 @@ using Milena.Model;
 
 namespace Milena.Cli.Topics;
 
-/// <summary><c>milena topic</c>: what there is, and what it is made of.</summary>
+/// <summary><c>milena topic</c>: lists, describes and changes topics.</summary>
 internal static class TopicCommands
 {
-    public static Command Create() => new("topic") { List(), Describe(), TopicChanges.Create(), TopicChanges.Alter(), TopicChanges.Empty(), TopicChanges.Delete() };
+    public static Command Create() =>
+        new("topic") { List(), Describe(), TopicChanges.Create(), TopicChanges.Alter(), TopicChanges.Empty(), TopicChanges.Delete() };
 
     /// <summary>What is wrong with a topic's partitions, in a word or two.</summary>
     internal static string HealthOf(TopicDescription topic)
@@ -27,7 +28,11 @@ internal static class TopicCommands
 
     private static ClusterCommand List()
     {
-        var pattern = new Argument<string?>("PATTERN") { Arity = ArgumentArity.ZeroOrOne, Description = "only topics whose names match; * stands for any characters" }.Completing(ClusterNames.Topics);
+        var pattern = new Argument<string?>("PATTERN")
+        {
+            Arity = ArgumentArity.ZeroOrOne,
+            Description = "only topics whose names match; * stands for any characters"
+        }.Completing(ClusterNames.Topics);
         var internals = new Option<bool>("--internal") { Description = "also the topics that only brokers write to" };
         var unhealthy = new Option<bool>("--unhealthy") { Description = "only topics with partitions that have no leader, or lack replicas" };
         return new ClusterCommand("list", "list topics", async session =>
@@ -35,8 +40,11 @@ internal static class TopicCommands
             var listed = await session.Admin.ListTopicsAsync(session.Get(internals)).ConfigureAwait(false);
             var names = listed.Select(topic => topic.Name).Where(Matcher(session.Get(pattern))).ToList();
             var described = await session.Admin.DescribeTopicsAsync(names).ConfigureAwait(false);
-            // A topic that was deleted between the two questions is none to list.
-            var topics = names.Where(described.Values.ContainsKey).Select(name => described[name]).Where(topic => !session.Get(unhealthy) || HealthOf(topic) != "ok").ToList();
+            // Skip a topic that was deleted between the two requests.
+            var topics = names.Where(described.Values.ContainsKey)
+                .Select(name => described[name])
+                .Where(topic => !session.Get(unhealthy) || HealthOf(topic) != "ok")
+                .ToList();
             session.Output.Rows(
                 topics,
                 session.Get(unhealthy) ? "All partitions have a leader and all their replicas."
@@ -76,18 +84,23 @@ internal static class TopicCommands
                         new("first offset", partition => First(partition)),
                         new("end offset", partition => End(partition)))),
                     ("settings", new Table<ConfigEntry>(
-                        settings.Values.Where(setting => setting.Source == ConfigSource.Topic).OrderBy(setting => setting.Name, StringComparer.Ordinal),
+                        settings.Values.Where(setting => setting.Source == ConfigSource.Topic)
+                            .OrderBy(setting => setting.Name, StringComparer.Ordinal),
                         new("setting", setting => setting.Name),
                         new("value", setting => setting.Value))));
             }
         }, "Settings are those that the topic has of its own; 'milena config describe topic NAME' shows all.") { names };
     }
 
-    /// <summary>Partitions without a leader have none.</summary>
-    private static async Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> OffsetsAsync(AdminClient admin, TopicDescription topic, OffsetSpec spec) =>
-        (await admin.ListOffsetsAsync(topic.Partitions.Where(partition => partition.Leader is not null).ToDictionary(partition => new TopicPartition(topic.Name, partition.Partition), _ => spec)).ConfigureAwait(false)).Values;
+    /// <summary>The offsets of a topic's partitions, except those without a leader.</summary>
+    private static async Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> OffsetsAsync(
+        AdminClient admin, TopicDescription topic, OffsetSpec spec) =>
+        (await admin.ListOffsetsAsync(
+            topic.Partitions.Where(partition => partition.Leader is not null)
+                .ToDictionary(partition => new TopicPartition(topic.Name, partition.Partition), _ => spec)).ConfigureAwait(false)).Values;
 
-    /// <remarks>No regular expression: their machinery takes longer to load than the command runs.</remarks>
+    /// <remarks>Uses no regular expression, because loading the engine takes longer than the command itself.</remarks>
     /// <param name="pattern">Where <c>*</c> stands for any characters; null for all names.</param>
-    internal static Func<string, bool> Matcher(string? pattern) => pattern is null ? _ => true : name => FileSystemName.MatchesSimpleExpression(pattern, name, ignoreCase: false);
+    internal static Func<string, bool> Matcher(string? pattern) =>
+        pattern is null ? _ => true : name => FileSystemName.MatchesSimpleExpression(pattern, name, ignoreCase: false);
 }

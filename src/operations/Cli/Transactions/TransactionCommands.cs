@@ -6,16 +6,25 @@ using Milena.Operations.Transactions;
 
 namespace Milena.Cli.Transactions;
 
-/// <summary><c>milena transaction</c>: what producers write together, and what keeps consumers waiting.</summary>
+/// <summary><c>milena transaction</c>: shows transactions, and ends those that block consumers.</summary>
 internal static class TransactionCommands
 {
     public static Command Create() => new("transaction") { List(), Describe(), Producers(), Hanging(), End(), Abort() };
 
     private static ClusterCommand List()
     {
-        var states = new Option<string[]>("--state") { HelpName = "STATE", Description = "only transactions in this state, such as Ongoing; may be repeated", DefaultValueFactory = _ => [] };
+        var states = new Option<string[]>("--state")
+        {
+            HelpName = "STATE",
+            Description = "only transactions in this state, such as Ongoing; may be repeated",
+            DefaultValueFactory = _ => []
+        };
         states.CompletionSources.Add("Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort");
-        var longer = new Option<string?>("--longer-than") { HelpName = "TIME", Description = "only transactions that have been open for longer, such as 30s, 15m or 2h" };
+        var longer = new Option<string?>("--longer-than")
+        {
+            HelpName = "TIME",
+            Description = "only transactions that have been open for longer, such as 30s, 15m or 2h"
+        };
         return new ClusterCommand("list", "list transactional producers", async session =>
         {
             TimeSpan? open = session.Get(longer) is { } text ? DateTimeOffset.UtcNow - Before(text) : null;
@@ -57,7 +66,10 @@ internal static class TransactionCommands
         {
             var wanted = await PartitionText.FindAsync(session.Admin, session.Get(partitions)).ConfigureAwait(false);
             var found = await session.Admin.DescribeProducersAsync(wanted.Keys).ConfigureAwait(false);
-            Write(session, [.. found.Values.SelectMany(one => one.Value.Select(producer => new HangingTransaction(one.Key, producer)))], "These partitions remember no producers.");
+            Write(
+                session,
+                [.. found.Values.SelectMany(one => one.Value.Select(producer => new HangingTransaction(one.Key, producer)))],
+                "These partitions remember no producers.");
             found.ThrowIfFailed();
         }, "Those are idempotent producers, and remembered for a day after their last record.") { partitions };
     }
@@ -65,16 +77,26 @@ internal static class TransactionCommands
     private static ClusterCommand Hanging()
     {
         var partitions = new Argument<string[]>("TOPIC[:N,...]") { Arity = ArgumentArity.ZeroOrMore }.Completing(ClusterNames.Topics);
-        var older = new Option<string>("--older-than") { HelpName = "TIME", Description = "only transactions with no record for so long  (default: 15m)", DefaultValueFactory = _ => "15m" };
+        var older = new Option<string>("--older-than")
+        {
+            HelpName = "TIME",
+            Description = "only transactions with no record for so long  (default: 15m)",
+            DefaultValueFactory = _ => "15m"
+        };
         return new ClusterCommand("hanging", "find transactions that nothing will end", async session =>
         {
-            var wanted = session.Get(partitions) is { Length: > 0 } some ? some : [.. (await session.Admin.ListTopicsAsync(includeInternal: true).ConfigureAwait(false)).Select(topic => topic.Name)];
-            // Partitions without a leader say nothing, and keep no consumer waiting that does not wait anyway.
-            var found = (await PartitionText.FindAsync(session.Admin, wanted).ConfigureAwait(false)).Where(one => one.Value.Leader is not null).Select(one => one.Key);
+            var wanted = session.Get(partitions) is { Length: > 0 } some
+                ? some
+                : [.. (await session.Admin.ListTopicsAsync(includeInternal: true).ConfigureAwait(false)).Select(topic => topic.Name)];
+            // Skip partitions without a leader: they cannot be queried, and their consumers are blocked anyway.
+            var found = (await PartitionText.FindAsync(session.Admin, wanted).ConfigureAwait(false))
+                .Where(one => one.Value.Leader is not null)
+                .Select(one => one.Key);
             var hanging = await session.Admin.FindHangingTransactionsAsync(found, Before(session.Get(older)!)).ConfigureAwait(false);
             Write(session, hanging, "No transaction hangs.");
             return hanging.Count == 0 ? ExitCodes.Success : ExitCodes.Failure;
-        }, "Consumers that read only what is committed wait behind them. 'milena transaction abort' ends one. Ends with 1 if there are any.") { partitions, older };
+        }, "Consumers that read only what is committed wait behind them. 'milena transaction abort' ends one. Ends with 1 if there are any.")
+        { partitions, older };
     }
 
     private static ClusterCommand End()
@@ -84,9 +106,10 @@ internal static class TransactionCommands
         return new ClusterCommand("end", "abort the open transactions of producers, and shut these out", async session =>
         {
             var ids = session.Get(names).Distinct().ToList();
-            // Asking for the next epoch would make a producer that there never was.
+            // Check that the ids exist. Fencing an unknown id would create a producer for it.
             (await session.Admin.DescribeTransactionsAsync(ids).ConfigureAwait(false)).ThrowIfFailed();
-            session.Confirm(yes, $"This aborts what {string.Join(", ", ids.Select(id => $"'{id}'"))} write now. Their applications fail until they start again.");
+            session.Confirm(
+                yes, $"This aborts what {string.Join(", ", ids.Select(id => $"'{id}'"))} write now. Their applications fail until they start again.");
             var ended = await session.Admin.FenceProducersAsync(ids).ConfigureAwait(false);
             foreach (var id in ended.Succeeded)
             {
@@ -109,15 +132,21 @@ internal static class TransactionCommands
                 throw new CommandException($"One partition is expected, such as {session.Get(partition)}:0.");
             }
 
-            var found = (await session.Admin.DescribeProducersAsync([one]).ConfigureAwait(false))[one].FirstOrDefault(state => state.ProducerId == session.Get(producer));
+            var found = (await session.Admin.DescribeProducersAsync([one])
+                .ConfigureAwait(false))[one].FirstOrDefault(state => state.ProducerId == session.Get(producer));
             if (found?.TransactionStart is not { } start)
             {
-                throw new CommandException($"Producer {session.Get(producer)} has no open transaction in {one.Topic}:{one.Partition}.", ExitCodes.Failure);
+                throw new CommandException(
+                    $"Producer {session.Get(producer)} has no open transaction in {one.Topic}:{one.Partition}.", ExitCodes.Failure);
             }
 
             session.Confirm(yes, $"This aborts what producer {found.ProducerId} has written to {one.Topic}:{one.Partition} since offset {start}.");
             await session.Admin.AbortTransactionAsync(one, found).ConfigureAwait(false);
-            session.Output.Done($"Aborted the transaction in {one.Topic}:{one.Partition}.", ("topic", one.Topic), ("partition", one.Partition), ("producer", found.ProducerId));
+            session.Output.Done(
+                $"Aborted the transaction in {one.Topic}:{one.Partition}.",
+                ("topic", one.Topic),
+                ("partition", one.Partition),
+                ("producer", found.ProducerId));
         }, "For a producer that still runs, use 'milena transaction end'.") { partition, producer, yes };
     }
 
@@ -132,12 +161,18 @@ internal static class TransactionCommands
         new("last record", one => one.Producer.LastTimestamp),
         new("open since offset", one => one.Producer.TransactionStart));
 
-    private static Argument<string[]> Names() => new Argument<string[]>("TRANSACTIONAL-ID") { Arity = ArgumentArity.OneOrMore }.Completing(context => ClusterNames.Ask(
-        context, async (session, cancellation) => (await session.Admin.ListTransactionsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(one => one.TransactionalId)));
+    private static Argument<string[]> Names() =>
+        new Argument<string[]>("TRANSACTIONAL-ID") { Arity = ArgumentArity.OneOrMore }.Completing(context => ClusterNames.Ask(
+            context,
+            async (session, cancellation) =>
+                (await session.Admin.ListTransactionsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(one => one.TransactionalId)));
 
-    private static Argument<string[]> Partitions() => new Argument<string[]>("TOPIC[:N,...]") { Arity = ArgumentArity.OneOrMore }.Completing(ClusterNames.Topics);
+    private static Argument<string[]> Partitions() =>
+        new Argument<string[]>("TOPIC[:N,...]") { Arity = ArgumentArity.OneOrMore }.Completing(ClusterNames.Topics);
 
-    /// <exception cref="CommandException">The text is no time.</exception>
+    /// <exception cref="CommandException">The text is not a time.</exception>
     private static DateTimeOffset Before(string text) =>
-        TimeText.TryParse(text, DateTimeOffset.UtcNow, out var time) ? time : throw new CommandException($"'{text}' is no length of time, such as 30s, 15m or 2h.");
+        TimeText.TryParse(text, DateTimeOffset.UtcNow, out var time)
+            ? time
+            : throw new CommandException($"'{text}' is no length of time, such as 30s, 15m or 2h.");
 }

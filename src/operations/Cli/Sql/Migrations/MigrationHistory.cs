@@ -3,7 +3,7 @@ using Milena.Client.Sql;
 
 namespace Milena.Cli.Sql.Migrations;
 
-/// <summary>What the server knows of its migrations, in the stream and the table that ksqlDB's own tool uses.</summary>
+/// <summary>The migration history on the server, in the stream and the table that ksqlDB's own tool uses.</summary>
 internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
 {
     public const string None = "<none>";
@@ -17,7 +17,7 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
     private readonly SqlStatement _stream = SqlNames.InStatement(project.Stream);
     private readonly SqlStatement _table = SqlNames.InStatement(project.Table);
 
-    /// <summary>A server without the table has run nothing.</summary>
+    /// <summary>Whether the table is known to exist. Without it, no migration has run.</summary>
     private bool _exists;
 
     public async Task CreateAsync()
@@ -35,7 +35,7 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
             """);
     }
 
-    /// <summary>Ends the query of the table, and drops both with their topics.</summary>
+    /// <summary>Terminates the table's query, and drops the table and the stream with their topics.</summary>
     public async Task DropAsync()
     {
         foreach (var query in (await sql.DescribeAsync(project.Table)).WrittenBy)
@@ -47,16 +47,18 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
         await sql.ExecuteAsync($"DROP STREAM {_stream} DELETE TOPIC");
     }
 
-    public async Task<bool> ExistsAsync() => (await sql.ListTablesAsync()).Any(table => table.Name.Equals(project.Table, StringComparison.OrdinalIgnoreCase));
+    public async Task<bool> ExistsAsync() =>
+        (await sql.ListTablesAsync()).Any(table => table.Name.Equals(project.Table, StringComparison.OrdinalIgnoreCase));
 
     /// <returns>What the server knows of a version; null if it never ran.</returns>
     public async Task<MigrationRun?> FindAsync(string version) => !(_exists = _exists || await ExistsAsync()) ? null
         : await sql.QueryAsync<MigrationRun>($"SELECT * FROM {_table} WHERE version_key = {version}").SingleOrDefaultAsync();
 
-    /// <returns>The version that the server has; <see cref="None"/> without any. One that has failed does not count.</returns>
-    public async Task<string> LatestAsync() => await FindAsync(Current) is not { } current ? None : current.State == Migrated ? current.Version : current.Previous;
+    /// <returns>The last successfully applied version; <see cref="None"/> if there is none.</returns>
+    public async Task<string> LatestAsync() =>
+        await FindAsync(Current) is not { } current ? None : current.State == Migrated ? current.Version : current.Previous;
 
-    /// <summary>Notes how a migration goes, and waits until everybody can see it: the next run depends on it.</summary>
+    /// <summary>Records the state of a migration, and waits until the table shows it, because the next run depends on it.</summary>
     public async Task WriteAsync(Migration migration, string state, DateTimeOffset started, string previous, string? error = null)
     {
         var now = DateTimeOffset.UtcNow;
@@ -66,14 +68,29 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
             state is "RUNNING" ? "" : now.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture), previous, error ?? "N/A");
         foreach (var key in new[] { version, Current })
         {
-            await sql.InsertAsync(project.Stream, new { VersionKey = key, run.Version, run.Name, run.State, run.Checksum, run.StartedOn, run.CompletedOn, run.Previous, run.ErrorReason });
+            await sql.InsertAsync(
+                project.Stream,
+                new
+                {
+                    VersionKey = key,
+                    run.Version,
+                    run.Name,
+                    run.State,
+                    run.Checksum,
+                    run.StartedOn,
+                    run.CompletedOn,
+                    run.Previous,
+                    run.ErrorReason
+                });
         }
 
         while (await FindAsync(Current) != run)
         {
             if (DateTimeOffset.UtcNow - now > Patience)
             {
-                throw new ShellException($"The table {project.Table} does not show within {Patience.TotalSeconds} s that version {version} is {state}. Does its query run?");
+                throw new ShellException(
+                    $"The table {project.Table} does not show within {Patience.TotalSeconds} s that version {version} is {state}. "
+                        + "Does its query run?");
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(100));
@@ -82,4 +99,5 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
 }
 
 /// <summary>A row of the table. Times are milliseconds since 1970, as text.</summary>
-internal sealed record MigrationRun(string Version, string Name, string State, string Checksum, string StartedOn, string CompletedOn, string Previous, string ErrorReason);
+internal sealed record MigrationRun(
+    string Version, string Name, string State, string Checksum, string StartedOn, string CompletedOn, string Previous, string ErrorReason);

@@ -22,7 +22,7 @@ internal sealed partial class MigrationProject
 
     public string Server => Find("ksql.server.url") ?? throw new CommandException("The file with the settings has no ksql.server.url");
 
-    /// <summary>Its certificates, by the names that they have in Kafka's clients too.</summary>
+    /// <summary>The TLS settings, under the same names as in Kafka's clients.</summary>
     /// <exception cref="CommandException">A setting is not understood.</exception>
     public ClientSettings Security => new(_settings);
 
@@ -30,13 +30,16 @@ internal sealed partial class MigrationProject
 
     public string Table => Find("ksql.migrations.table.name") ?? "MIGRATION_SCHEMA_VERSIONS";
 
-    /// <summary>Null: it has the name that the server's service id and the stream give it.</summary>
+    /// <summary>Null for the default, which is formed from the server's service id and the name of the stream or table.</summary>
     public string? StreamTopic => Find("ksql.migrations.stream.topic.name");
 
     /// <inheritdoc cref="StreamTopic"/>
     public string? TableTopic => Find("ksql.migrations.table.topic.name");
 
-    public int Replicas => int.TryParse(Find("ksql.migrations.topic.replicas") ?? "1", out var replicas) && replicas > 0 ? replicas : throw new CommandException("ksql.migrations.topic.replicas is no number of replicas");
+    public int Replicas =>
+        int.TryParse(Find("ksql.migrations.topic.replicas") ?? "1", out var replicas) && replicas > 0
+            ? replicas
+            : throw new CommandException("ksql.migrations.topic.replicas is no number of replicas");
 
     /// <exception cref="CommandException">There is one already, or it cannot be written.</exception>
     public static void Create(string folder, string server) => Try(() =>
@@ -68,13 +71,15 @@ internal sealed partial class MigrationProject
             settings[key] = value;
         }
 
-        var folder = settings.GetValueOrDefault("ksql.migrations.dir.override") is { Length: > 0 } other ? other : Path.Combine(Path.GetDirectoryName(Path.GetFullPath(configFile))!, FilesFolder);
+        var folder = settings.GetValueOrDefault("ksql.migrations.dir.override") is { Length: > 0 } other
+            ? other
+            : Path.Combine(Path.GetDirectoryName(Path.GetFullPath(configFile))!, FilesFolder);
         return new MigrationProject(settings, folder);
     });
 
-    /// <param name="warn">Is told of files that have another name.</param>
+    /// <param name="warn">Called for files whose names do not match the pattern.</param>
     /// <returns>The migrations, the oldest first.</returns>
-    /// <exception cref="CommandException">Two files have one version, or the folder cannot be read.</exception>
+    /// <exception cref="CommandException">Two files have the same version, or the folder cannot be read.</exception>
     public IReadOnlyList<Migration> Read(Action<string>? warn = null) => Try(() =>
     {
         var migrations = new List<Migration>();
@@ -98,7 +103,7 @@ internal sealed partial class MigrationProject
         return migrations;
     });
 
-    /// <param name="version">Null: the one behind the last.</param>
+    /// <param name="version">Null for the version after the last.</param>
     /// <returns>The new file.</returns>
     public string Add(string description, int? version)
     {
@@ -124,7 +129,8 @@ internal sealed partial class MigrationProject
             return Server;
         }
 
-        var address = new UriBuilder(Server) { UserName = Uri.EscapeDataString(user), Password = Uri.EscapeDataString(Find("ksql.auth.basic.password") ?? "") };
+        var address =
+            new UriBuilder(Server) { UserName = Uri.EscapeDataString(user), Password = Uri.EscapeDataString(Find("ksql.auth.basic.password") ?? "") };
         return address.Uri.AbsoluteUri;
     }
 
@@ -152,7 +158,7 @@ internal sealed partial class MigrationProject
 /// <summary>A file that takes the server from one version to the next.</summary>
 internal sealed record Migration(int Version, string Name, string File)
 {
-    /// <summary>Tells whether a file was changed after it ran. ksqlDB's tool uses MD5, and must understand what is written here.</summary>
+    /// <summary>Detects whether a file was changed after it ran. Uses MD5 to stay compatible with ksqlDB's tool.</summary>
 #pragma warning disable CA5351 // Nothing is kept secret with it.
     public string Checksum() => Convert.ToHexStringLower(MD5.HashData(System.IO.File.ReadAllBytes(File)));
 #pragma warning restore CA5351

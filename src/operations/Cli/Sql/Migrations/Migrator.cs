@@ -3,7 +3,7 @@ using Milena.Client.Sql;
 
 namespace Milena.Cli.Sql.Migrations;
 
-/// <summary>What can be done with a project and its server.</summary>
+/// <summary>Applies, validates and lists the migrations of a project on its server.</summary>
 internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen screen)
 {
     private readonly MigrationHistory _history = new(sql, project);
@@ -20,14 +20,15 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
         screen.WriteLine($"Dropped the stream {project.Stream} and the table {project.Table}");
     }
 
-    /// <summary>Goes back from the server's version, and compares each with its file.</summary>
+    /// <summary>Compares each applied version with its file, from the newest back.</summary>
     /// <exception cref="ShellException">A file is gone, or was changed after it ran.</exception>
     public async Task ValidateAsync()
     {
         var migrations = project.Read();
         for (var version = await _history.LatestAsync(); version != MigrationHistory.None;)
         {
-            var run = await _history.FindAsync(version) ?? throw new ShellException($"The server has version {version}, but does not know how it came to it.");
+            var run = await _history.FindAsync(version)
+                ?? throw new ShellException($"The server has version {version}, but does not know how it came to it.");
             var file = migrations.FirstOrDefault(migration => migration.Version.ToString(CultureInfo.InvariantCulture) == version)
                 ?? throw new ShellException($"The server has version {version}, and {project.Folder} has no file for it.");
             if (run.Checksum != file.Checksum())
@@ -47,14 +48,24 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
         foreach (var migration in project.Read())
         {
             var run = await _history.FindAsync(migration.Version.ToString(CultureInfo.InvariantCulture));
-            rows.Add([$"{migration.Version}", migration.Name, run?.State ?? "PENDING", run?.Previous ?? "", TimeOf(run?.StartedOn), TimeOf(run?.CompletedOn), run?.ErrorReason is { } error && error != "N/A" ? error : ""]);
+            rows.Add(
+                [
+                    $"{migration.Version}",
+                    migration.Name,
+                    run?.State ?? "PENDING",
+                    run?.Previous ?? "",
+                    TimeOf(run?.StartedOn),
+                    TimeOf(run?.CompletedOn),
+                    run?.ErrorReason is { } error && error != "N/A" ? error : ""
+                ]);
         }
 
         screen.WriteLine($"The server has version {await _history.LatestAsync()}.");
-        new AnswerPrinter(screen, OutputFormat.Table, new TableSettings()).WriteTable(["Version", "Name", "State", "After", "Started", "Completed", "Error"], rows);
+        new AnswerPrinter(screen, OutputFormat.Table, new TableSettings())
+            .WriteTable(["Version", "Name", "State", "After", "Started", "Completed", "Error"], rows);
     }
 
-    /// <param name="choose">From the versions that the server does not have.</param>
+    /// <param name="choose">Selects from the versions that are not applied yet.</param>
     /// <param name="variables">Each as <c>NAME=VALUE</c>.</param>
     public async Task ApplyAsync(Func<IEnumerable<Migration>, IEnumerable<Migration>> choose, IReadOnlyList<string> variables, bool isDryRun)
     {
@@ -93,13 +104,15 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
     }
 
     private static string TimeOf(string? milliseconds) =>
-        long.TryParse(milliseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var time) ? DateTimeOffset.FromUnixTimeMilliseconds(time).ToString("u", CultureInfo.InvariantCulture) : "";
+        long.TryParse(milliseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var time)
+            ? DateTimeOffset.FromUnixTimeMilliseconds(time).ToString("u", CultureInfo.InvariantCulture)
+            : "";
 
     private async Task ApplyAsync(Migration migration, string previous, IReadOnlyList<string> variables)
     {
         var started = DateTimeOffset.UtcNow;
         await _history.WriteAsync(migration, "RUNNING", started, previous);
-        // Settings and variables of one file do not reach the next.
+        // Use a new shell for each file, so that its settings and variables do not affect the next.
         using var shell = new SqlShell(project.ServerWithUser(), screen, project.Security);
         foreach (var variable in variables)
         {

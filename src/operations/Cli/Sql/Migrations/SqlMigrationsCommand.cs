@@ -76,7 +76,7 @@ public sealed class SqlMigrationsCommand : ICommand
         }
     }
 
-    /// <summary>Which of the versions are run that the server does not have.</summary>
+    /// <summary>Selects which of the pending versions to run.</summary>
     private static Func<IEnumerable<Migration>, IEnumerable<Migration>> ChoiceOf(Arguments read, string[] flags)
     {
         var (until, only) = (VersionOf(read, "-u", "--until"), VersionOf(read, "-v", "--version"));
@@ -89,7 +89,8 @@ public sealed class SqlMigrationsCommand : ICommand
                 : pending;
     }
 
-    private static int? VersionOf(Arguments read, params string[] names) => names.Select(read.Find).OfType<string>().FirstOrDefault() is not { } text ? null
+    private static int? VersionOf(Arguments read, params string[] names) =>
+        names.Select(read.Find).OfType<string>().FirstOrDefault() is not { } text ? null
         : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version
         : throw new CommandException($"'{text}' is no version");
 }
