@@ -22,12 +22,13 @@ public sealed class ConsoleServer : IAsyncDisposable
     /// <inheritdoc cref="HttpHost.Routes"/>
     public IEnumerable<string> Routes => _host.Routes;
 
-    /// <summary>Takes the address. Pages say that the node starts until <see cref="Open"/> was called.</summary>
+    /// <summary>Binds the address. Until <see cref="Open"/> is called, pages say that the node is starting.</summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public static async Task<ConsoleServer> BindAsync(IPEndPoint listen, ILoggerFactory? logs = null, HttpSecurity? security = null)
     {
         var server = new ConsoleServer();
-        server._host = await HttpHost.StartAsync(listen, ConsolePages.Api(server._cluster, listen.Address), logs ?? NullLoggerFactory.Instance, security: security);
+        server._host = await HttpHost.StartAsync(
+            listen, ConsolePages.Api(server._cluster, listen.Address), logs ?? NullLoggerFactory.Instance, security: security);
         return server;
     }
 
@@ -35,8 +36,8 @@ public sealed class ConsoleServer : IAsyncDisposable
     /// <param name="ways">The caller disposes the client after the server.</param>
     public void Open(ClusterWays ways) => _cluster.Open(ways);
 
-    /// <summary>Begins to show the cluster to users that log in, to each with its own rights. Called once.</summary>
-    /// <param name="connect">Makes the ways of a user. The console disposes the client.</param>
+    /// <summary>Starts showing the cluster to authenticated users, each with their own rights. Call it once.</summary>
+    /// <param name="connect">Creates the client and service addresses for a user. The console disposes the client.</param>
     public void Open(Func<Requester, ClusterWays> connect) => _cluster.Open(connect);
 
     public async ValueTask DisposeAsync()

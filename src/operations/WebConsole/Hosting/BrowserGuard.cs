@@ -4,12 +4,18 @@ using Microsoft.Net.Http.Headers;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>Keeps other web sites, open in the same browser, from using the console, and the console's pages from running what lies in records.</summary>
-/// <param name="listen">Where the console is served. On a loopback address it answers to the machine's own names alone: another name that leads there belongs to another site.</param>
+/// <summary>
+/// Keeps other web sites in the same browser from using the console, and the console's pages from running scripts found in records.
+/// </summary>
+/// <param name="listen">
+/// The console's address. On a loopback address it accepts only localhost and IP addresses as host names: any other name that resolves
+/// there belongs to another site.
+/// </param>
 internal sealed class BrowserGuard(IPAddress listen)
 {
     private const string Policy =
-        "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; connect-src 'self'; object-src 'none'; base-uri 'self'; form-action 'self'; frame-ancestors 'none'";
+        "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; connect-src 'self'; object-src 'none'; base-uri 'self'; "
+            + "form-action 'self'; frame-ancestors 'none'";
 
     public Task CheckAsync(HttpContext context, RequestDelegate next)
     {
@@ -19,8 +25,9 @@ internal sealed class BrowserGuard(IPAddress listen)
             return RefuseAsync(context, $"The console is not served under the name '{name}'.");
         }
 
-        // A browser names the site whose page sends a request; programs send no such header.
-        if (request.Headers.Origin is [{ } origin] && (!Uri.TryCreate(origin, UriKind.Absolute, out var site) || site.Authority != request.Host.Value))
+        // Browsers send the requesting site in the Origin header. Other programs send none.
+        if (request.Headers.Origin is [{ } origin]
+            && (!Uri.TryCreate(origin, UriKind.Absolute, out var site) || site.Authority != request.Host.Value))
         {
             return RefuseAsync(context, "The console takes no requests from other sites.");
         }

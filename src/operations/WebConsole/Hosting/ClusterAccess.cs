@@ -45,11 +45,16 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
 
     public void Dispose() => _share?.Dispose();
 
-    /// <summary>Pages know their user by the request that has opened them.</summary>
-    public static ClaimsPrincipal IdentityOf(Requester user) => new(new ClaimsIdentity([new Claim(ClaimTypes.Name, user.Principal.ToString()), new Claim(HostClaim, user.Host)], "HTTP"));
+    /// <summary>The identity that passes the user from the opening request to the pages.</summary>
+    public static ClaimsPrincipal IdentityOf(Requester user) =>
+        new(new ClaimsIdentity([new Claim(ClaimTypes.Name, user.Principal.ToString()), new Claim(HostClaim, user.Host)], "HTTP"));
 
     private static Requester UserOf(AuthenticationStateProvider authentication) =>
-        authentication.GetAuthenticationStateAsync() is { IsCompletedSuccessfully: true, Result.User: { Identity: { IsAuthenticated: true, Name: { } name } } user }
+        authentication.GetAuthenticationStateAsync() is
+        {
+            IsCompletedSuccessfully: true,
+            Result.User: { Identity: { IsAuthenticated: true, Name: { } name } } user
+        }
             ? new Requester(Principal.Parse(name), user.FindFirst(HostClaim)!.Value)
             : throw new InvalidOperationException("The page was opened without a login.");
 }

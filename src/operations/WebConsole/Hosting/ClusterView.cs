@@ -4,11 +4,12 @@ using Milena.Operations.Clusters;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>The cluster as one user sees it: what its pages ask with, and what they have in common.</summary>
-/// <param name="ownsClient">Whether the client ends with this.</param>
+/// <summary>The cluster as one user sees it: the clients and caches that the user's pages share.</summary>
+/// <param name="ownsClient">Whether this view disposes the client.</param>
 internal sealed class ClusterView(ClusterWays ways, bool ownsClient) : IAsyncDisposable
 {
-    private readonly Lazy<HttpClient> _http = new(() => new HttpClient(ways.Handler ?? new SocketsHttpHandler()) { Timeout = TimeSpan.FromMinutes(1) });
+    private readonly Lazy<HttpClient> _http = new(
+        () => new HttpClient(ways.Handler ?? new SocketsHttpHandler()) { Timeout = TimeSpan.FromMinutes(1) });
 
     public ClusterWays Ways => ways;
 
@@ -24,7 +25,7 @@ internal sealed class ClusterView(ClusterWays ways, bool ownsClient) : IAsyncDis
     {
         { Sql: null } => null,
         { Handler: null, Sql: { } address } => new SqlClient(address.ToString()),
-        // Nothing of it is to be disposed: the handler ends with this object.
+        // The HttpClient needs no disposal, because this view owns and disposes the handler.
         { Handler: { } handler, Sql: { } address } => new SqlClient(new HttpClient(handler, disposeHandler: false) { BaseAddress = address }),
     };
 

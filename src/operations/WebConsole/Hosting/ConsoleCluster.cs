@@ -3,7 +3,7 @@ using Milena.Security;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>The cluster behind the console, which may be asked for before the node can give it.</summary>
+/// <summary>The cluster behind the console. Pages may be requested before the node has opened it.</summary>
 internal sealed class ConsoleCluster : IAsyncDisposable
 {
     private readonly CancellationTokenSource _closing = new();
@@ -15,13 +15,13 @@ internal sealed class ConsoleCluster : IAsyncDisposable
 
     public bool IsOpen => _opened.Task.IsCompleted;
 
-    /// <summary>Completes when <see cref="IsOpen"/> does hold.</summary>
+    /// <summary>Completes when <see cref="IsOpen"/> becomes true.</summary>
     public Task Opened => _opened.Task;
 
-    /// <summary>Is cancelled when the node stops: pages that are still open ask for nothing more, and are not drawn again.</summary>
+    /// <summary>Cancelled when the node stops. Open pages then make no more requests, and are not rendered again.</summary>
     public CancellationToken Closing { get; }
 
-    /// <summary>What all see; null where each user has a view of its own.</summary>
+    /// <summary>The view that all users share; null if each user has their own.</summary>
     public ClusterView? Common => IsOpen ? _common : throw new InvalidOperationException("The node is still starting.");
 
     public void Open(ClusterWays ways)

@@ -21,8 +21,10 @@ internal static class ConsolePages
     public static HttpApi Api(ConsoleCluster cluster, IPAddress listen) => new("console", [], routes =>
     {
         EmbeddedFiles.Map(routes);
-        // What a page changes needs the rights for that: it asks the cluster as its user.
-        routes.MapRazorComponents<App>().AddInteractiveServerRenderMode(options => options.ContentSecurityFrameAncestorsPolicy = "'none'").WithMetadata(new ClusterRight(Operation.Describe));
+        // Opening a page needs only Describe. The cluster checks each change, because pages call it with their user's rights.
+        routes.MapRazorComponents<App>()
+            .AddInteractiveServerRenderMode(options => options.ContentSecurityFrameAncestorsPolicy = "'none'")
+            .WithMetadata(new ClusterRight(Operation.Describe));
     })
     {
         NeedsClusterRights = true,
@@ -31,21 +33,22 @@ internal static class ConsolePages
             {
                 services.AddSingleton(cluster);
                 services.AddScoped<ClusterAccess>();
-                // Schemas and records are typed or pasted whole, and a browser sends each text in one message.
+                // Allow large messages: schemas and records are pasted whole, and a browser sends each text in one message.
                 services.AddRazorComponents().AddInteractiveServerComponents().AddHubOptions(options =>
                 {
                     options.MaximumReceiveMessageSize = MostOfMessage;
-                    // console.js takes three of these for the node's end.
+                    // console.js assumes that the node has stopped after three intervals without a message.
                     options.KeepAliveInterval = TimeSpan.FromSeconds(5);
                 });
                 services.Configure<CircuitOptions>(options =>
                 {
-                    // A page whose connection is lost keeps its state on the node for so long.
+                    // Limit how many disconnected pages keep their state on the node, and for how long.
                     options.DisconnectedCircuitMaxRetained = 20;
                     options.DisconnectedCircuitRetentionPeriod = TimeSpan.FromMinutes(1);
                 });
                 services.AddMudServices(options => options.SnackbarConfiguration.PositionClass = Defaults.Classes.Position.BottomRight);
-                services.Configure<KeyManagementOptions>(options => (options.XmlRepository, options.XmlEncryptor) = (new MemoryKeys(), new NullXmlEncryptor()));
+                services.Configure<KeyManagementOptions>(
+                    options => (options.XmlRepository, options.XmlEncryptor) = (new MemoryKeys(), new NullXmlEncryptor()));
             },
             application =>
             {

@@ -8,17 +8,18 @@ using Microsoft.Net.Http.Headers;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>Scripts, styles and pictures, which lie within the program.</summary>
+/// <summary>Scripts, styles and pictures that are embedded in the program.</summary>
 internal static class EmbeddedFiles
 {
     private const string Folder = "assets/";
 
     private static readonly ConcurrentDictionary<string, Packed> Files = new();
 
-    /// <summary>The address of a file. It changes with the content, so that browsers may keep what they have.</summary>
+    /// <summary>The URL of a file. It changes with the content, so browsers may cache the file indefinitely.</summary>
     public static string AddressOf(string name) => $"{Folder}{name}?v={Get(name).Version}";
 
-    public static void Map(IEndpointRouteBuilder routes) => routes.MapGet($"/{Folder}{{name}}", (HttpContext context, string name) => SendAsync(context, name));
+    public static void Map(IEndpointRouteBuilder routes) =>
+        routes.MapGet($"/{Folder}{{name}}", (HttpContext context, string name) => SendAsync(context, name));
 
     private static async Task SendAsync(HttpContext context, string name)
     {
@@ -30,7 +31,13 @@ internal static class EmbeddedFiles
         }
 
         var file = Get(name);
-        response.ContentType = Path.GetExtension(name) switch { ".css" => "text/css", ".js" => "text/javascript", ".svg" => "image/svg+xml", _ => "application/octet-stream" };
+        response.ContentType = Path.GetExtension(name) switch
+        {
+            ".css" => "text/css",
+            ".js" => "text/javascript",
+            ".svg" => "image/svg+xml",
+            _ => "application/octet-stream"
+        };
         response.Headers.CacheControl = "public, max-age=31536000, immutable";
         response.Headers.Vary = HeaderNames.AcceptEncoding;
         if (context.Request.Headers.AcceptEncoding.ToString().Contains("gzip", StringComparison.OrdinalIgnoreCase))
@@ -58,7 +65,9 @@ internal static class EmbeddedFiles
         return new Packed(packed.ToArray(), Convert.ToHexStringLower(SHA256.HashData(packed.GetBuffer().AsSpan(0, (int)packed.Length)).AsSpan(0, 6)));
     });
 
-    private static Stream Open(string name) => typeof(EmbeddedFiles).Assembly.GetManifestResourceStream(Folder + name) ?? throw new FileNotFoundException($"The program holds no file '{name}'.");
+    private static Stream Open(string name) =>
+        typeof(EmbeddedFiles).Assembly.GetManifestResourceStream(Folder + name)
+            ?? throw new FileNotFoundException($"The program holds no file '{name}'.");
 
     private sealed record Packed(byte[] Content, string Version);
 }

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.DataProtection.Repositories;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>The keys that pages are signed with. Pages do not outlive the node, so that these need no place on its disk.</summary>
+/// <summary>Keeps the keys that sign pages in memory. Pages do not outlive the node, so the keys need not be stored on disk.</summary>
 internal sealed class MemoryKeys : IXmlRepository
 {
     private readonly ConcurrentQueue<XElement> _keys = new();

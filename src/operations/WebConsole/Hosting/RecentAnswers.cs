@@ -2,15 +2,15 @@ using System.Collections.Concurrent;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>The last answers to questions that many pages ask, so that a page has something to show while it asks itself.</summary>
+/// <summary>The latest answers to queries that many pages make, so that a page can show something while its own query runs.</summary>
 internal sealed class RecentAnswers(TimeProvider time)
 {
-    /// <summary>An older answer would show a cluster as it was, for as long as the new one takes.</summary>
+    /// <summary>Older answers are not used, because they would show an outdated cluster until the new answer arrives.</summary>
     private static readonly TimeSpan Age = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<string, (DateTimeOffset At, object Answer)> _answers = new();
 
-    /// <param name="question">The name of one of the few questions of the console; never a user's text.</param>
+    /// <param name="question">One of the console's few fixed query names; never user input.</param>
     public void Keep(string question, object answer) => _answers[question] = (time.GetUtcNow(), answer);
 
     public bool TryFind<T>(string question, out T? answer)

@@ -2,11 +2,12 @@ using MudBlazor;
 
 namespace Milena.WebConsole.Components.Layout;
 
-/// <summary>Colours and letters of all pages, in light and dark.</summary>
+/// <summary>Colours and fonts of all pages, in light and dark.</summary>
 internal static class ConsoleTheme
 {
-    // Letters come from the machine that shows the page: nothing is fetched from elsewhere.
-    private static readonly string[] Letters = ["system-ui", "-apple-system", "Segoe UI", "Roboto", "Helvetica Neue", "Noto Sans", "Arial", "sans-serif"];
+    // Use only the system fonts of the browser's machine, so that nothing is fetched from other sites.
+    private static readonly string[] Letters =
+        ["system-ui", "-apple-system", "Segoe UI", "Roboto", "Helvetica Neue", "Noto Sans", "Arial", "sans-serif"];
 
     public static MudTheme Instance { get; } = new()
     {

@@ -4,10 +4,10 @@ namespace Milena.WebConsole.Components.Shared;
 
 internal static class Dialogs
 {
-    /// <summary>Asks before something is lost.</summary>
+    /// <summary>Asks for confirmation of a destructive action.</summary>
     /// <param name="text">Names what is lost.</param>
-    /// <param name="action">What the button says that does it.</param>
-    /// <param name="word">Has to be typed first; null where a click is enough.</param>
+    /// <param name="action">The label of the confirming button.</param>
+    /// <param name="word">The word that the user must type first; null if a click is enough.</param>
     public static async Task<bool> ConfirmAsync(this IDialogService dialogs, string title, string text, string action, string? word = null)
     {
         var dialog = await dialogs.ShowAsync<ConfirmDialog>(title, new DialogParameters<ConfirmDialog>

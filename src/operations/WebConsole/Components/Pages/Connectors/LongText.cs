@@ -3,7 +3,7 @@ using Milena.WebConsole.Texts;
 
 namespace Milena.WebConsole.Components.Pages.Connectors;
 
-/// <summary>Cuts what may be a megabyte long, and says so.</summary>
+/// <summary>Shortens text that may be very long, and notes its full length.</summary>
 internal static class LongText
 {
     public static string Cut(string? text, int most) =>

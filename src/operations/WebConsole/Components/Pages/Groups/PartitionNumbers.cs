@@ -6,7 +6,7 @@ namespace Milena.WebConsole.Components.Pages.Groups;
 /// <summary>Numbers of partitions as people write them: 0, 3-5.</summary>
 internal static class PartitionNumbers
 {
-    /// <summary>No topic has more partitions. Keeps a range with a slip of the finger from filling the memory.</summary>
+    /// <summary>No topic has more partitions. The limit keeps a mistyped range from filling the memory.</summary>
     private const int Most = 1_000_000;
 
     public static string Write(IEnumerable<int> partitions)
@@ -27,7 +27,7 @@ internal static class PartitionNumbers
         return string.Join(", ", ranges.Select(range => range.First == range.Last ? $"{range.First}" : $"{range.First}-{range.Last}"));
     }
 
-    /// <returns>Null for all: there is no text.</returns>
+    /// <returns>Null, which means all partitions, if the text is empty.</returns>
     /// <exception cref="FormatException">The text has something else than numbers and ranges.</exception>
     public static IReadOnlyCollection<int>? Read(string? text)
     {
@@ -51,5 +51,6 @@ internal static class PartitionNumbers
         return partitions;
     }
 
-    private static bool TryRead(string text, out int number) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number) && number < Most;
+    private static bool TryRead(string text, out int number) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number) && number < Most;
 }

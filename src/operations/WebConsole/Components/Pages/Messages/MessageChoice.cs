@@ -35,10 +35,12 @@ public sealed record MessageChoice
     /// <summary>Whether new messages appear as they come.</summary>
     public bool IsLive { get; init; }
 
-    /// <summary>Whether there is more to choose from than the first line of the form has.</summary>
-    public bool HasDetails => Key is not null || Header is not null || Where is not null || Partitions is not null || Limit != DefaultLimit || KeyFormat != default || ValueFormat != default;
+    /// <summary>Whether any option beyond the form's first line is set.</summary>
+    public bool HasDetails =>
+        Key is not null || Header is not null || Where is not null || Partitions is not null || Limit != DefaultLimit || KeyFormat != default
+            || ValueFormat != default;
 
-    /// <summary>What changes in the page's address; null takes a parameter away.</summary>
+    /// <summary>The query parameters of the page's address. Null removes a parameter.</summary>
     public IReadOnlyDictionary<string, object?> ToAddress() => new Dictionary<string, object?>
     {
         ["from"] = From == default ? null : From.ToString().ToLowerInvariant(),
@@ -68,20 +70,25 @@ public sealed record MessageChoice
         MaxText = maxText,
     };
 
-    /// <summary>An empty field of a form chooses nothing.</summary>
+    /// <summary>Null for an empty form field.</summary>
     public static string? Given(string? text) => string.IsNullOrWhiteSpace(text) ? null : text;
 
-    /// <returns>The type's default where an address names none, or one that there is not.</returns>
+    /// <returns>The type's default if the name is missing or unknown.</returns>
     public static T Read<T>(string? name)
         where T : struct, Enum => Enum.TryParse<T>(name, ignoreCase: true, out var value) && Enum.IsDefined(value) ? value : default;
 
     private static long ReadOffset(string? text) =>
-        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var offset) ? offset : throw new FormatException(string.Format(null, MessageTexts.NoOffset, text));
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var offset)
+            ? offset
+            : throw new FormatException(string.Format(null, MessageTexts.NoOffset, text));
 
-    private static DateTimeOffset ReadTime(string? text) => DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
+    private static DateTimeOffset ReadTime(string? text) =>
+        DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
         ? time
         : throw new FormatException(string.Format(null, MessageTexts.NoTime, text));
 
     private static int ReadPartition(string text) =>
-        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var partition) ? partition : throw new FormatException(string.Format(null, MessageTexts.NoPartition, text));
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
+            ? partition
+            : throw new FormatException(string.Format(null, MessageTexts.NoPartition, text));
 }

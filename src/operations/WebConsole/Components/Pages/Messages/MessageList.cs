@@ -2,10 +2,10 @@ using Milena.Operations.Records;
 
 namespace Milena.WebConsole.Components.Pages.Messages;
 
-/// <summary>What searches have found one after the other.</summary>
+/// <summary>The combined results of consecutive searches.</summary>
 internal sealed class MessageList
 {
-    /// <summary>A page that shows more is slow in the browser: a filter helps more than another page.</summary>
+    /// <summary>More records make the page slow in the browser, and a filter then helps more than another page.</summary>
     private const int MaxShown = 2000;
 
     public List<ShownRecord> Records { get; } = [];

@@ -11,5 +11,6 @@ internal static class RecordText
 
     public static JsonDocumentOptions Deep { get; } = new() { MaxDepth = MaxDepth };
 
-    public static JsonSerializerOptions Indented { get; } = new() { WriteIndented = true, MaxDepth = MaxDepth, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    public static JsonSerializerOptions Indented { get; } =
+        new() { WriteIndented = true, MaxDepth = MaxDepth, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 }

@@ -15,23 +15,32 @@ internal static class ClusterFindings
         {
             if (broker.IsFenced)
             {
-                yield return new Finding(string.Format(null, OverviewTexts.BrokerAway, broker.Id, broker.Host), OverviewTexts.BrokerAwayRemedy, $"brokers/{broker.Id}");
+                yield return new Finding(
+                    string.Format(null, OverviewTexts.BrokerAway, broker.Id, broker.Host), OverviewTexts.BrokerAwayRemedy, $"brokers/{broker.Id}");
             }
 
             foreach (var directory in broker.FailedDirectories)
             {
-                yield return new Finding(string.Format(null, OverviewTexts.DirectoryFailed, directory, broker.Id), OverviewTexts.DirectoryFailedRemedy, $"brokers/{broker.Id}");
+                yield return new Finding(
+                    string.Format(null, OverviewTexts.DirectoryFailed, directory, broker.Id),
+                    OverviewTexts.DirectoryFailedRemedy,
+                    $"brokers/{broker.Id}");
             }
         }
 
         if (cluster.WithoutLeader is > 0 and var leaderless)
         {
-            yield return new Finding(string.Format(null, OverviewTexts.WithoutLeader, Amounts.Count(leaderless)), OverviewTexts.WithoutLeaderRemedy, TroubledTopics);
+            yield return new Finding(
+                string.Format(null, OverviewTexts.WithoutLeader, Amounts.Count(leaderless)), OverviewTexts.WithoutLeaderRemedy, TroubledTopics);
         }
 
         if (cluster.UnderReplicated is > 0 and var incomplete)
         {
-            yield return new Finding(string.Format(null, OverviewTexts.UnderReplicated, Amounts.Count(incomplete)), OverviewTexts.UnderReplicatedRemedy, TroubledTopics, IsError: false);
+            yield return new Finding(
+                string.Format(null, OverviewTexts.UnderReplicated, Amounts.Count(incomplete)),
+                OverviewTexts.UnderReplicatedRemedy,
+                TroubledTopics,
+                IsError: false);
         }
 
         if (!cluster.HasNumbers)

@@ -10,12 +10,17 @@ namespace Milena.WebConsole.Components.Pages.Overview;
 /// <summary>Finds connectors and queries that have failed, and services that do not answer.</summary>
 internal static class ServiceFindings
 {
-    /// <summary>The overview is not held up by a service for longer.</summary>
+    /// <summary>The longest that a service may delay the overview.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     public static async Task<IReadOnlyList<Finding>> FindAsync(ClusterAccess cluster, CancellationToken cancellation)
     {
-        var connectors = AskAsync(cluster.Ways.Connect, "connectors", CommonTexts.Connectors, (address, within) => ConnectorsAsync(cluster.Http, address, within), cancellation);
+        var connectors = AskAsync(
+            cluster.Ways.Connect,
+            "connectors",
+            CommonTexts.Connectors,
+            (address, within) => ConnectorsAsync(cluster.Http, address, within),
+            cancellation);
         var queries = AskAsync(cluster.Ways.Sql, "sql", CommonTexts.Sql, (_, within) => QueriesAsync(cluster, within), cancellation);
         return [.. await connectors, .. await queries];
     }
@@ -24,7 +29,8 @@ internal static class ServiceFindings
     internal static IReadOnlyList<Finding> FailedConnectors(JsonElement connectors) =>
     [
         .. connectors.EnumerateObject()
-            .Select(connector => (connector.Name, Parts: PartsOf(connector.Value.GetProperty("status")).Where(part => part.State == "FAILED").ToList()))
+            .Select(
+                connector => (connector.Name, Parts: PartsOf(connector.Value.GetProperty("status")).Where(part => part.State == "FAILED").ToList()))
             .Where(connector => connector.Parts.Count > 0)
             .Select(connector => new Finding(
                 string.Format(null, OverviewTexts.ConnectorFailed, connector.Name, FirstLine(connector.Parts[0].Trace)),
@@ -46,9 +52,18 @@ internal static class ServiceFindings
         {
             return await ask(address, within.Token);
         }
-        catch (Exception e) when (e is HttpRequestException or SqlClientException or JsonException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
+        catch (Exception e)
+            when (e is HttpRequestException or SqlClientException or JsonException
+                || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            return [new Finding(string.Format(null, OverviewTexts.ServiceSilent, service, Failures.Say(e)), OverviewTexts.ServiceSilentRemedy, page, IsError: false)];
+            return
+            [
+                new Finding(
+                    string.Format(null, OverviewTexts.ServiceSilent, service, Failures.Say(e)),
+                    OverviewTexts.ServiceSilentRemedy,
+                    page,
+                    IsError: false)
+            ];
         }
     }
 
@@ -69,7 +84,7 @@ internal static class ServiceFindings
         status.GetProperty("tasks").EnumerateArray().Prepend(status.GetProperty("connector"))
             .Select(part => (part.GetProperty("state").GetString(), part.TryGetProperty("trace", out var trace) ? trace.GetString() ?? "" : ""));
 
-    /// <summary>The reason without the places in the program, and no longer than a line.</summary>
+    /// <summary>The first line of a stack trace, cut to a displayable length.</summary>
     private static string FirstLine(string trace)
     {
         const int most = 200;

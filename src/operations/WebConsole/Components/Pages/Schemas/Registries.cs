@@ -7,12 +7,21 @@ namespace Milena.WebConsole.Components.Pages.Schemas;
 internal static class Registries
 {
     /// <summary>The cluster's schemas; null where the node serves none.</summary>
-    public static SubjectRegistry? SchemasOf(ClusterAccess cluster) => cluster.Ways.Registry is { } address ? new SubjectRegistry(cluster.Http, address) : null;
+    public static SubjectRegistry? SchemasOf(ClusterAccess cluster) =>
+        cluster.Ways.Registry is { } address ? new SubjectRegistry(cluster.Http, address) : null;
 
-    /// <summary>Reads records by their schemas; null where the node serves none. A user waits: what needs no schema is shown without the registry.</summary>
+    /// <summary>
+    /// A registry client for decoding records; null if the node serves no registry. It fails fast, because a user is waiting and records without
+    /// a schema need no registry.
+    /// </summary>
     public static SchemaRegistryClient? ClientOf(ClusterAccess cluster) =>
-        cluster.Ways.Registry is { } address ? new SchemaRegistryClient(address.AbsoluteUri, new SchemaRegistryOptions { Retries = 0, RequestTimeout = TimeSpan.FromSeconds(5), Handler = cluster.Ways.Handler }) : null;
+        cluster.Ways.Registry is { } address
+            ? new SchemaRegistryClient(
+                address.AbsoluteUri,
+                new SchemaRegistryOptions { Retries = 0, RequestTimeout = TimeSpan.FromSeconds(5), Handler = cluster.Ways.Handler })
+            : null;
 
     /// <summary>Where a subject has its page. Its name may hold any character.</summary>
-    public static string AddressOf(string subject, int? version = null) => $"schema?subject={Uri.EscapeDataString(subject)}{(version is { } number ? $"&version={number}" : "")}";
+    public static string AddressOf(string subject, int? version = null) =>
+        $"schema?subject={Uri.EscapeDataString(subject)}{(version is { } number ? $"&version={number}" : "")}";
 }

@@ -2,7 +2,7 @@ using Milena.WebConsole.Components.Shared;
 
 namespace Milena.WebConsole.Components.Pages.Topics;
 
-/// <summary>Writes rates as people read them. There is none before a topic was seen twice.</summary>
+/// <summary>Formats rates for display. A rate is null until its topic was surveyed twice.</summary>
 internal static class Rates
 {
     public static string Records(double? perSecond) => perSecond switch

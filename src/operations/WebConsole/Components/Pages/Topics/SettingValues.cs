@@ -10,7 +10,7 @@ internal static class SettingValues
 {
     public static string Say(ConfigEntry setting) => $"{setting.Name}={setting.Value}";
 
-    /// <summary>What a number of milliseconds or bytes amounts to; null where the value says it already.</summary>
+    /// <summary>A number of milliseconds or bytes in larger units; null if the value is already easy to read.</summary>
     public static string? InWords(string name, string? value)
     {
         if (!long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number))
@@ -24,8 +24,9 @@ internal static class SettingValues
             (false, _) => null,
             (_, -1) or (_, long.MaxValue) => TopicTexts.Unlimited,
             (_, < 1000) => null,
-            // A TimeSpan ends after 29,000 years.
-            _ when isTime => number / 1000 < TimeSpan.MaxValue.TotalSeconds ? Amounts.Duration(TimeSpan.FromMilliseconds(number)) : TopicTexts.Unlimited,
+            // A TimeSpan holds at most 29,000 years.
+            _ when isTime =>
+                number / 1000 < TimeSpan.MaxValue.TotalSeconds ? Amounts.Duration(TimeSpan.FromMilliseconds(number)) : TopicTexts.Unlimited,
             _ => Amounts.Bytes(number),
         };
     }
@@ -33,7 +34,7 @@ internal static class SettingValues
     /// <summary>What the setting does, in a sentence; null where nothing is known about it.</summary>
     public static string? MeaningOf(ConfigEntry setting) =>
         string.IsNullOrWhiteSpace(setting.Documentation)
-            // Many settings of brokers are the defaults for topics, and are called after those.
+            // Many broker settings are the defaults of topic settings, and have the same name with a prefix.
             ? Find(setting.Name) ?? Find(Without(setting.Name, "log.cleaner.")) ?? Find(Without(setting.Name, "log."))
             : setting.Documentation;
 
@@ -49,5 +50,6 @@ internal static class SettingValues
 
     private static string? Find(string? name) => name is null ? null : SettingTexts.ResourceManager.GetString(name, SettingTexts.Culture);
 
-    private static string? Without(string name, string beginning) => name.StartsWith(beginning, StringComparison.Ordinal) ? name[beginning.Length..] : null;
+    private static string? Without(string name, string beginning) =>
+        name.StartsWith(beginning, StringComparison.Ordinal) ? name[beginning.Length..] : null;
 }
