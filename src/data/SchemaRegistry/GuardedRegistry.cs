@@ -6,7 +6,7 @@ using Milena.Security;
 
 namespace Milena.SchemaRegistry;
 
-/// <summary>Asks a registry within this process for a client that has logged in elsewhere, such as at the REST proxy, with that client's rights.</summary>
+/// <summary>Calls an in-process registry with the rights of a client that has logged in elsewhere, such as at the REST proxy.</summary>
 internal sealed class GuardedRegistry(LocalRegistry registry, HttpCaller caller) : ISchemaRegistry
 {
     public async ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default)
@@ -26,19 +26,22 @@ internal sealed class GuardedRegistry(LocalRegistry registry, HttpCaller caller)
     public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
         registry.GetVersionAsync(subject, version, found => Check(Operation.Describe, found), cancellation);
 
-    public async ValueTask<RegisteredSchema> FindAsync(string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
+    public async ValueTask<RegisteredSchema> FindAsync(
+        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
         CheckReferences(schema);
         return await registry.FindAsync(subject, schema, normalize, found => Check(Operation.Describe, found), cancellation);
     }
 
-    public async ValueTask<RegisteredSchema> RegisterAsync(string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
+    public async ValueTask<RegisteredSchema> RegisterAsync(
+        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
         CheckReferences(schema);
         return await registry.RegisterAsync(subject, schema, normalize, found => Check(Operation.Write, found), cancellation);
     }
 
-    public ValueTask DeleteSubjectAsync(string subject, CancellationToken cancellation = default) => registry.DeleteSubjectAsync(subject, found => Check(Operation.Delete, found), cancellation);
+    public ValueTask DeleteSubjectAsync(string subject, CancellationToken cancellation = default) =>
+        registry.DeleteSubjectAsync(subject, found => Check(Operation.Delete, found), cancellation);
 
     private void CheckUses(ContextId? id)
     {
@@ -64,5 +67,6 @@ internal sealed class GuardedRegistry(LocalRegistry registry, HttpCaller caller)
         }
     }
 
-    private RegistryException Denied(Operation operation, string what) => new(HttpAccess.Forbidden, $"{caller.Principal} is denied the operation {operation} on {what}.");
+    private RegistryException Denied(Operation operation, string what) =>
+        new(HttpAccess.Forbidden, $"{caller.Principal} is denied the operation {operation} on {what}.");
 }

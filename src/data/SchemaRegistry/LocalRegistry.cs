@@ -10,10 +10,13 @@ using Milena.Schemas;
 
 namespace Milena.SchemaRegistry;
 
-/// <summary>The schemas of a cluster, asked within this process. It has the state and the rules of every <see cref="RegistryServer"/> on the cluster, and needs none of them.</summary>
+/// <summary>
+/// The schemas of a cluster, for use within this process. It has the same state and rules as every <see cref="RegistryServer"/> on the
+/// cluster, and needs no server.
+/// </summary>
 /// <remarks>
-/// It may be asked at once, and answers when <see cref="Open"/> was called and the topic is read. A schema that was asked for before is answered synchronously, without an allocation in
-/// the default context. The topic is created with the first schema that is registered.
+/// Calls wait until <see cref="Open"/> was called and the topic is read. A schema that was requested before is returned synchronously, and in the
+/// default context without an allocation. The first registration creates the topic.
 /// </remarks>
 public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
 {
@@ -34,63 +37,78 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
 
     internal Registration Registration { get; }
 
-    /// <summary>Begins to read. Called once.</summary>
-    /// <param name="client">The way to the cluster. The caller disposes it after the registry.</param>
+    /// <summary>Starts reading the topic. Call it once.</summary>
+    /// <param name="client">The cluster's client. The caller disposes it after the registry.</param>
     public void Open(MilenaClient client) => Log.Open(client, createTopic: false);
 
     public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default)
     {
         var key = new ContextId(subject is null ? SubjectName.DefaultContext : SubjectName.ContextOf(subject), id);
-        return Known(Log.State, key) is { } known ? new ValueTask<RegisteredSchema>(known) : new ValueTask<RegisteredSchema>(ReadAsync(key, cancellation));
+        return Known(Log.State, key) is { } known
+            ? new ValueTask<RegisteredSchema>(known)
+            : new ValueTask<RegisteredSchema>(ReadAsync(key, cancellation));
     }
 
     public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default)
     {
         var state = Log.State;
-        return state.IdOf(guid) is { } key && Known(state, key) is { } known ? new ValueTask<RegisteredSchema>(known) : new ValueTask<RegisteredSchema>(ReadAsync(guid, cancellation));
+        return state.IdOf(guid) is { } key && Known(state, key) is { } known
+            ? new ValueTask<RegisteredSchema>(known)
+            : new ValueTask<RegisteredSchema>(ReadAsync(guid, cancellation));
     }
 
-    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) => GetVersionAsync(subject, version, null, cancellation);
+    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+        GetVersionAsync(subject, version, null, cancellation);
 
-    public ValueTask<RegisteredSchema> FindAsync(string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> FindAsync(
+        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
         FindAsync(subject, schema, normalize, null, cancellation);
 
-    public ValueTask<RegisteredSchema> RegisterAsync(string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> RegisterAsync(
+        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
         RegisterAsync(subject, schema, normalize, null, cancellation);
 
     public ValueTask DeleteSubjectAsync(string subject, CancellationToken cancellation = default) => DeleteSubjectAsync(subject, null, cancellation);
 
-    /// <summary>The registry for a client that has logged in: it does for it what the client may ask over HTTP.</summary>
+    /// <summary>A view of the registry that allows an authenticated client only what it may do over HTTP.</summary>
     public ISchemaRegistry For(HttpCaller caller) => new GuardedRegistry(this, caller);
 
-    /// <param name="check">Throws where the subject that was found, behind an alias too, may not be used; null where each may.</param>
-    internal async ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version, Action<string>? check, CancellationToken cancellation) => await AnswerAsync(
-        async () =>
-        {
-            var state = await Log.ReadAsync(cancellation);
-            return Describe(state, VersionNumber.Find(state, Resolve(state, subject, check), version ?? VersionNumber.Latest, withDeleted: false));
-        },
-        cancellation);
+    /// <param name="check">Called with the subject after aliases are resolved, and throws if it may not be used; null to allow all.</param>
+    internal async ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version, Action<string>? check, CancellationToken cancellation) =>
+        await AnswerAsync(
+            async () =>
+            {
+                var state = await Log.ReadAsync(cancellation);
+                return Describe(
+                    state, VersionNumber.Find(state, Resolve(state, subject, check), version ?? VersionNumber.Latest, withDeleted: false));
+            },
+            cancellation);
 
     /// <inheritdoc cref="GetVersionAsync(string, int?, Action{string}?, CancellationToken)" path="/param"/>
-    internal async ValueTask<RegisteredSchema> FindAsync(string subject, SchemaDefinition schema, bool normalize, Action<string>? check, CancellationToken cancellation) => await AnswerAsync(
-        async () =>
-        {
-            var state = await Log.ReadAsync(cancellation);
-            return Describe(state, Registration.Find(state, Resolve(state, subject, check), SchemaRequest.Of(schema), normalize, withDeleted: false));
-        },
-        cancellation);
+    internal async ValueTask<RegisteredSchema> FindAsync(
+        string subject, SchemaDefinition schema, bool normalize, Action<string>? check, CancellationToken cancellation) =>
+        await AnswerAsync(
+            async () =>
+            {
+                var state = await Log.ReadAsync(cancellation);
+                return Describe(
+                    state, Registration.Find(state, Resolve(state, subject, check), SchemaRequest.Of(schema), normalize, withDeleted: false));
+            },
+            cancellation);
 
     /// <inheritdoc cref="GetVersionAsync(string, int?, Action{string}?, CancellationToken)" path="/param"/>
-    internal async ValueTask<RegisteredSchema> RegisterAsync(string subject, SchemaDefinition schema, bool normalize, Action<string>? check, CancellationToken cancellation) => await AnswerAsync(
-        async () =>
-        {
-            var request = SchemaRequest.Of(schema);
-            var version = await Log.WriteAsync(state => Registration.Register(state, Resolve(state, subject, check), request, normalize), cancellation);
-            var newest = Log.State;
-            return Describe(newest, newest.VersionsOf(version.Subject).GetValueOrDefault(version.Version, version));
-        },
-        cancellation);
+    internal async ValueTask<RegisteredSchema> RegisterAsync(
+        string subject, SchemaDefinition schema, bool normalize, Action<string>? check, CancellationToken cancellation) =>
+        await AnswerAsync(
+            async () =>
+            {
+                var request = SchemaRequest.Of(schema);
+                var version = await Log.WriteAsync(
+                    state => Registration.Register(state, Resolve(state, subject, check), request, normalize), cancellation);
+                var newest = Log.State;
+                return Describe(newest, newest.VersionsOf(version.Subject).GetValueOrDefault(version.Version, version));
+            },
+            cancellation);
 
     /// <inheritdoc cref="GetVersionAsync(string, int?, Action{string}?, CancellationToken)" path="/param"/>
     internal async ValueTask DeleteSubjectAsync(string subject, Action<string>? check, CancellationToken cancellation) => await AnswerAsync(
@@ -126,14 +144,19 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         }
     }
 
-    /// <summary>Whether a version of a subject in the default context has the schema that a record names, as far as this registry has read. Deleted versions do not count.</summary>
+    /// <summary>
+    /// Whether a version of a subject in the default context has the schema that a record names, as far as this registry has read.
+    /// Deleted versions do not count.
+    /// </summary>
     public bool Has(string subject, SchemaFrame frame)
     {
         var state = Log.State;
-        return KeyOf(state, frame) is { } key && state.ById.TryGetValue(key, out var versions) && versions.Exists(version => !version.Deleted && version.Subject == subject);
+        return KeyOf(state, frame) is { } key
+            && state.ById.TryGetValue(key, out var versions)
+            && versions.Exists(version => !version.Deleted && version.Subject == subject);
     }
 
-    /// <summary>Reads all that any registry of the cluster has answered before this call.</summary>
+    /// <summary>Reads all changes that any registry of the cluster has acknowledged before this call.</summary>
     /// <exception cref="RegistryException">The cluster does not answer.</exception>
     public async Task CatchUpAsync(CancellationToken cancellation = default)
     {
@@ -152,29 +175,31 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     private static ContextId? KeyOf(RegistryState state, SchemaFrame frame) =>
         frame.Id is { } id ? new ContextId(SubjectName.DefaultContext, id) : frame.Guid is { } guid ? state.IdOf(guid) : null;
 
-    /// <summary>Keeps the answer with the version: it goes when the schema is deleted for good.</summary>
+    /// <summary>The cached answer for an id. It is attached to the version, so it is freed when the schema is permanently deleted.</summary>
     private RegisteredSchema? Known(RegistryState state, ContextId key) =>
         state.ById.TryGetValue(key, out var versions) && _answers.TryGetValue(versions[0], out var known) ? known : null;
 
-    // Methods of their own, because a lambda would cost the calls above an allocation even where they do not reach it.
+    // Separate methods, because a lambda would make the callers above allocate even on the path that does not use it.
     private Task<RegisteredSchema> ReadAsync(ContextId key, CancellationToken cancellation) =>
         ReadAsync(state => state.ById.ContainsKey(key) ? key : null, () => Refusals.SchemaNotFound(key.Id), cancellation);
 
-    private Task<RegisteredSchema> ReadAsync(Guid guid, CancellationToken cancellation) => ReadAsync(state => state.IdOf(guid), () => Refusals.SchemaNotFound(guid), cancellation);
+    private Task<RegisteredSchema> ReadAsync(Guid guid, CancellationToken cancellation) =>
+        ReadAsync(state => state.IdOf(guid), () => Refusals.SchemaNotFound(guid), cancellation);
 
-    /// <summary>From memory where the schema is known there: what an id means never changes.</summary>
-    private Task<RegisteredSchema> ReadAsync(Func<RegistryState, ContextId?> find, Func<Exception> notFound, CancellationToken cancellation) => AnswerAsync(
-        async () =>
-        {
-            var state = Log.State;
-            if (find(state) is null)
+    /// <summary>Answers from memory if the schema is known, because the schema of an id never changes.</summary>
+    private Task<RegisteredSchema> ReadAsync(Func<RegistryState, ContextId?> find, Func<Exception> notFound, CancellationToken cancellation) =>
+        AnswerAsync(
+            async () =>
             {
-                state = await Log.ReadAsync(cancellation, neverFromMemory: true);
-            }
+                var state = Log.State;
+                if (find(state) is null)
+                {
+                    state = await Log.ReadAsync(cancellation, neverFromMemory: true);
+                }
 
-            var version = state.ById[find(state) ?? throw notFound()][0];
-            return _answers.GetValue(version, one => Describe(state, one) with { Subject = null, Version = null });
-        },
+                var version = state.ById[find(state) ?? throw notFound()][0];
+                return _answers.GetValue(version, one => Describe(state, one) with { Subject = null, Version = null });
+            },
         cancellation);
 
     private static string Resolve(RegistryState state, string subject, Action<string>? check)
@@ -184,10 +209,11 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         return found;
     }
 
-    private RegisteredSchema Describe(RegistryState state, SchemaVersion version) => new(version.Id, SchemaGuid.Of(version), version.Subject, version.Version, Reader.Read(state, version))
-    {
-        Rules = SchemaRules.Of(version.Metadata, version.RuleSet),
-    };
+    private RegisteredSchema Describe(RegistryState state, SchemaVersion version) =>
+        new(version.Id, SchemaGuid.Of(version), version.Subject, version.Version, Reader.Read(state, version))
+        {
+            Rules = SchemaRules.Of(version.Metadata, version.RuleSet),
+        };
 
     private static async Task<T> AnswerAsync<T>(Func<Task<T>> answer, CancellationToken cancellation)
     {

@@ -22,9 +22,11 @@ internal static class Refusals
 
     public static RefusedException SchemaNotFound(Guid guid) => SchemaNotFound(guid.ToString());
 
-    public static RefusedException SubjectSoftDeleted(string subject) => new(40404, $"Subject '{subject}' was soft deleted.Set permanent=true to delete permanently");
+    public static RefusedException SubjectSoftDeleted(string subject) =>
+        new(40404, $"Subject '{subject}' was soft deleted.Set permanent=true to delete permanently");
 
-    public static RefusedException SubjectNotSoftDeleted(string subject) => new(40405, $"Subject '{subject}' was not deleted first before being permanently deleted");
+    public static RefusedException SubjectNotSoftDeleted(string subject) =>
+        new(40405, $"Subject '{subject}' was not deleted first before being permanently deleted");
 
     public static RefusedException VersionSoftDeleted(string subject, int version) =>
         new(40406, $"Subject '{subject}' Version {version} was soft deleted.Set permanent=true to delete permanently");
@@ -32,13 +34,16 @@ internal static class Refusals
     public static RefusedException VersionNotSoftDeleted(string subject, int version) =>
         new(40407, $"Subject '{subject}' Version {version} was not deleted first before being permanently deleted");
 
-    public static RefusedException NoSubjectConfig(string subject) => new(40408, $"Subject '{subject}' does not have subject-level compatibility configured");
+    public static RefusedException NoSubjectConfig(string subject) =>
+        new(40408, $"Subject '{subject}' does not have subject-level compatibility configured");
 
     public static RefusedException NoSubjectMode(string subject) => new(40409, $"Subject '{subject}' does not have subject-level mode configured");
 
     /// <param name="problems">A sentence each, which names the place.</param>
     public static RefusedException Incompatible(string subject, IEnumerable<string> problems) =>
-        new(40901, $"Schema being registered is incompatible with an earlier schema for subject \"{subject}\", details: [{string.Join(", ", problems)}]");
+        new(
+            40901,
+            $"Schema being registered is incompatible with an earlier schema for subject \"{subject}\", details: [{string.Join(", ", problems)}]");
 
     public static RefusedException InvalidSchema(string reason, Exception? cause = null) => new(InvalidSchemaCode, reason, cause);
 
@@ -51,17 +56,22 @@ internal static class Refusals
 
     public static RefusedException InvalidPolicy() => new(42203, "Invalid compatibility policy. Valid values are strict and lenient");
 
-    public static RefusedException InvalidMode(string? reason = null) => new(42204, reason ?? "Invalid mode. Valid values are READWRITE, READONLY, READONLY_OVERRIDE, IMPORT, and FORWARD");
+    public static RefusedException InvalidMode(string? reason = null) =>
+        new(42204, reason ?? "Invalid mode. Valid values are READWRITE, READONLY, READONLY_OVERRIDE, IMPORT, and FORWARD");
 
     public static RefusedException NotPermitted(string reason) => new(42205, reason);
 
-    public static RefusedException ReferenceExists(string subject, int version) => new(42206, $"One or more references exist to the schema {{magic=1,keytype=SCHEMA,subject={subject},version={version}}}.");
+    public static RefusedException ReferenceExists(string subject, int version) =>
+        new(42206, $"One or more references exist to the schema {{magic=1,keytype=SCHEMA,subject={subject},version={version}}}.");
 
     public static RefusedException InvalidSubject(string subject) => new(42208, $"The specified subject '{subject}' is not a valid subject.");
 
-    /// <param name="maxBytes">Of a record, which holds the schema as JSON.</param>
+    /// <param name="maxBytes">The size limit of a record, which holds the schema as JSON.</param>
     public static RefusedException SchemaTooLarge(int maxBytes, Exception cause) =>
-        new(42209, $"Register operation failed because schema is too large: with its references, metadata and rules it may have {maxBytes} bytes", cause);
+        new(
+            42209,
+            $"Register operation failed because schema is too large: with its references, metadata and rules it may have {maxBytes} bytes",
+            cause);
 
     public static RefusedException StoreFailed(Exception cause) => new(50001, $"Error in the backend data store: {cause.Message}", cause);
 
@@ -75,7 +85,7 @@ internal static class Refusals
 
     public static RefusedException Unsupported(string what) => new(501, $"This registry does not serve {what}.");
 
-    /// <summary>What clients hear of a failure; null where it is none of a request or of the cluster.</summary>
+    /// <summary>The API error for an exception; null if it comes neither from the request nor from the cluster.</summary>
     public static RefusedException? Of(Exception failure) => failure switch
     {
         RefusedException refused => refused,

@@ -39,10 +39,10 @@ internal sealed partial class RegistryJson : JsonSerializerContext
     public static RegistryJson Relaxed { get; } = new(new JsonSerializerOptions
     {
         PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
-        // A record without its schema, or a request with a reference to nothing, is refused where it is read.
+        // Refuse nulls during deserialization, such as a record without a schema or a reference without a subject.
         RespectNullableAnnotations = true,
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-        // Names and texts stay readable in the topic, and keys get the bytes that Confluent's registry gives them.
+        // Keeps strings readable in the topic, and gives keys the same bytes as Confluent's registry does.
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     });
 }

@@ -3,15 +3,17 @@ namespace Milena.SchemaRegistry;
 /// <summary>How a registry works. Names in parentheses are those of Confluent's settings.</summary>
 public sealed record RegistryOptions
 {
-    /// <summary>(<c>kafkastore.topic</c>)</summary>
+    /// <summary>The topic that stores the schemas (<c>kafkastore.topic</c>).</summary>
     public string Topic { get; init; } = "_schemas";
 
-    /// <summary>How long a change may take, and how long a request waits while the registry starts (<c>kafkastore.timeout.ms</c>, there 500 ms).</summary>
+    /// <summary>
+    /// How long a change may take, and how long a request waits while the registry starts (<c>kafkastore.timeout.ms</c>, there 500 ms).
+    /// </summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The largest record that is sent. The topic's <c>max.message.bytes</c> is a bound too.</summary>
     public int MaxRecordBytes { get; init; } = 16 << 20;
 
-    /// <summary>The pause before the topic is read on after a failure.</summary>
+    /// <summary>The pause before reading the topic continues after a failure.</summary>
     public TimeSpan RetryPause { get; init; } = TimeSpan.FromSeconds(1);
 }

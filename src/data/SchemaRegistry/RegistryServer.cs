@@ -10,42 +10,48 @@ using Milena.Schemas;
 namespace Milena.SchemaRegistry;
 
 /// <summary>A schema registry on any Kafka-compatible cluster, with the HTTP interface of Confluent's.</summary>
-/// <remarks>It accepts requests at once, and answers them when it has read its topic. Any number may run on one cluster, and all may write.</remarks>
+/// <remarks>
+/// It accepts requests at once, and answers them when it has read its topic. Any number of registries may run on one cluster, and all may write.
+/// </remarks>
 public sealed class RegistryServer : IAsyncDisposable
 {
-    private static readonly string[] MediaTypes = ["application/vnd.schemaregistry.v1+json", "application/vnd.schemaregistry+json", "application/json"];
+    private static readonly string[] MediaTypes =
+        ["application/vnd.schemaregistry.v1+json", "application/vnd.schemaregistry+json", "application/json"];
 
     private readonly LocalRegistry _registry;
     private readonly HttpHost _host;
     private readonly bool _ownsRegistry;
 
-    private RegistryServer(LocalRegistry registry, HttpHost host, bool ownsRegistry) => (_registry, _host, _ownsRegistry) = (registry, host, ownsRegistry);
+    private RegistryServer(LocalRegistry registry, HttpHost host, bool ownsRegistry) =>
+        (_registry, _host, _ownsRegistry) = (registry, host, ownsRegistry);
 
     public Uri Address => _host.Address;
 
     /// <inheritdoc cref="HttpHost.Routes"/>
     public IEnumerable<string> Routes => _host.Routes;
 
-    /// <summary>Answers within this process. It lives as long as the server.</summary>
+    /// <summary>The registry for use within this process. It lives as long as the server.</summary>
     public ISchemaRegistry Schemas => _registry;
 
     /// <summary>How many subjects and different schemas there are, as far as this registry has read. Deleted ones do not count.</summary>
     public (int Subjects, int Schemas) Count()
     {
         var state = _registry.Log.State;
-        return (state.Subjects.Keys.Count(subject => state.LiveVersionsOf(subject).Any()), state.ById.Values.Count(versions => versions.Exists(version => !version.Deleted)));
+        return (state.Subjects.Keys.Count(subject => state.LiveVersionsOf(subject).Any()),
+            state.ById.Values.Count(versions => versions.Exists(version => !version.Deleted)));
     }
 
-    /// <param name="client">The way to the cluster. The caller disposes it after the registry.</param>
+    /// <param name="client">The cluster's client. The caller disposes it after the registry.</param>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
-    public static async Task<RegistryServer> StartAsync(IPEndPoint listen, MilenaClient client, RegistryOptions? options = null, ILoggerFactory? logs = null)
+    public static async Task<RegistryServer> StartAsync(
+        IPEndPoint listen, MilenaClient client, RegistryOptions? options = null, ILoggerFactory? logs = null)
     {
         var server = await BindAsync(listen, options, logs);
         server.Open(client);
         return server;
     }
 
-    /// <summary>Takes the address. Requests wait until <see cref="Open"/>, for no longer than <see cref="RegistryOptions.WriteTimeout"/>.</summary>
+    /// <summary>Binds the address. Requests wait until <see cref="Open"/>, for no longer than <see cref="RegistryOptions.WriteTimeout"/>.</summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public static async Task<RegistryServer> BindAsync(IPEndPoint listen, RegistryOptions? options = null, ILoggerFactory? logs = null)
     {
@@ -57,7 +63,8 @@ public sealed class RegistryServer : IAsyncDisposable
     /// <summary>Serves a registry that this process has already.</summary>
     /// <param name="registry">The caller opens it, and disposes it after the server.</param>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
-    public static async Task<RegistryServer> StartAsync(IPEndPoint listen, LocalRegistry registry, ILoggerFactory? logs = null, HttpSecurity? security = null) =>
+    public static async Task<RegistryServer> StartAsync(
+        IPEndPoint listen, LocalRegistry registry, ILoggerFactory? logs = null, HttpSecurity? security = null) =>
         new(registry, await HostAsync(listen, registry, logs ?? NullLoggerFactory.Instance, security), ownsRegistry: false);
 
     /// <summary>Reads the topic, which is created where there is none, and then answers requests. Called once.</summary>

@@ -7,12 +7,13 @@ internal static class SchemaTypes
 {
     public const string Avro = "AVRO";
 
-    private static readonly Dictionary<string, SchemaFormat> Formats = new() { ["JSON"] = SchemaFormat.Json, ["PROTOBUF"] = SchemaFormat.Protobuf, [Avro] = SchemaFormat.Avro };
+    private static readonly Dictionary<string, SchemaFormat> Formats =
+        new() { ["JSON"] = SchemaFormat.Json, ["PROTOBUF"] = SchemaFormat.Protobuf, [Avro] = SchemaFormat.Avro };
 
     public static IReadOnlyList<string> All { get; } = [.. Formats.Keys];
 
     public static SchemaFormat? Find(string? name) => Formats.TryGetValue(string.IsNullOrEmpty(name) ? Avro : name, out var format) ? format : null;
 
-    /// <summary>As records and answers say it: Avro is left out.</summary>
+    /// <summary>The type's name in records and responses; null for Avro, which is omitted there.</summary>
     public static string? Written(SchemaFormat format) => format == SchemaFormat.Avro ? null : Formats.First(one => one.Value == format).Key;
 }

@@ -8,8 +8,8 @@ namespace Milena.SchemaRegistry.Api;
 /// <summary>A schema to be registered, looked up or compared.</summary>
 /// <param name="SchemaType">Null for Avro.</param>
 /// <param name="Id">For imports; null or negative lets the registry choose.</param>
-/// <param name="Version">What the new version must be; null, 0 or negative lets the registry choose.</param>
-/// <param name="PropagateSchemaTags">Not served.</param>
+/// <param name="Version">The number that the new version must get; null, 0 or negative lets the registry choose.</param>
+/// <param name="PropagateSchemaTags">Not supported.</param>
 internal sealed record SchemaRequest(
     string? Schema,
     string? SchemaType,
@@ -28,15 +28,24 @@ internal sealed record SchemaRequest(
 /// <summary>A new version with other tags, metadata or rules.</summary>
 /// <param name="RulesToMerge">Changes the rules of the version before; not together with <paramref name="RuleSet"/>.</param>
 internal sealed record TagRequest(
-    int? NewVersion, IReadOnlyList<EntityTags>? TagsToAdd, IReadOnlyList<EntityTags>? TagsToRemove, JsonElement? Metadata, JsonElement? RuleSet, JsonElement? RulesToMerge, IReadOnlyList<string>? RulesToRemove);
+    int? NewVersion,
+    IReadOnlyList<EntityTags>? TagsToAdd,
+    IReadOnlyList<EntityTags>? TagsToRemove,
+    JsonElement? Metadata,
+    JsonElement? RuleSet,
+    JsonElement? RulesToMerge,
+    IReadOnlyList<string>? RulesToRemove);
 
 internal sealed record EntityTags(SchemaEntity SchemaEntity, IReadOnlyList<string> Tags);
 
 /// <param name="EntityType"><c>sr_record</c> or <c>sr_field</c>.</param>
 internal sealed record SchemaEntity(string EntityPath, string EntityType);
 
-/// <summary>What Confluent's registry tells about a schema. Null is left out.</summary>
-/// <remarks>Old clients fail on members that they do not know. So the later ones come with the header <c>Confluent-Accept-Unknown-Properties: true</c>, which new clients send.</remarks>
+/// <summary>A schema in a response, as Confluent's registry writes it. Null members are omitted.</summary>
+/// <remarks>
+/// Old clients fail on unknown members. So newer members are sent only if the request has the header <c>Confluent-Accept-Unknown-Properties:
+/// true</c>, as those of new clients do.
+/// </remarks>
 internal sealed record SchemaAnswer
 {
     public string? Subject { get; init; }

@@ -16,7 +16,9 @@ internal sealed class CompatibilityEndpoints(RegistryLog log, Compatibility comp
         {
             var version = VersionNumber.Parse(context.PathValue("version")!);
             return CheckAsync(context, (state, subject) =>
-                version == VersionNumber.Latest ? state.LiveVersionsOf(subject).TakeLast(1) : [VersionNumber.Find(state, subject, version, withDeleted: false)]);
+                version == VersionNumber.Latest
+                    ? state.LiveVersionsOf(subject).TakeLast(1)
+                    : [VersionNumber.Find(state, subject, version, withDeleted: false)]);
         });
     }
 
@@ -38,6 +40,7 @@ internal sealed class CompatibilityEndpoints(RegistryLog log, Compatibility comp
             problems = [e.Message];
         }
 
-        await context.WriteJsonAsync(new CompatibilityAnswer(problems.Count == 0, isVerbose ? problems : null), RegistryJson.Relaxed.CompatibilityAnswer);
+        await context.WriteJsonAsync(
+            new CompatibilityAnswer(problems.Count == 0, isVerbose ? problems : null), RegistryJson.Relaxed.CompatibilityAnswer);
     }
 }

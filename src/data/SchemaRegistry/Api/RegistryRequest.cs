@@ -14,7 +14,7 @@ namespace Milena.SchemaRegistry.Api;
 /// <summary>Reads what the paths and queries of the API have in common.</summary>
 internal static class RegistryRequest
 {
-    /// <summary>The subject in the path, within the context that the path or the name itself gives. An alias leads to another one.</summary>
+    /// <summary>The subject in the path, qualified with the context from the path or from its name. Aliases are resolved.</summary>
     /// <param name="operation">What the client wants to do with it.</param>
     /// <exception cref="RefusedException">The client may not do that.</exception>
     public static string Subject(this HttpContext context, RegistryState state, Operation operation)
@@ -24,7 +24,7 @@ internal static class RegistryRequest
         return subject;
     }
 
-    /// <summary>The request's body, which may be a file as an editor saved it: also in UTF-16.</summary>
+    /// <summary>Reads the request's body. UTF-16 is accepted too, because the body may be a file that an editor saved.</summary>
     /// <exception cref="RefusedException">The body is missing, no JSON, or of another shape.</exception>
     public static async ValueTask<T> ReadRequestAsync<T>(this HttpContext context, JsonTypeInfo<T> type)
     {
@@ -61,25 +61,30 @@ internal static class RegistryRequest
             : SubjectName.ContextOf(state.Resolve(SubjectName.Qualify(context.PathValue("context"), context.Query("subject") ?? "")));
 
     public static int Id(this HttpContext context) =>
-        int.TryParse(context.PathValue("id"), NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? id : throw new RefusedException(StatusCodes.Status404NotFound, "HTTP 404 Not Found");
+        int.TryParse(context.PathValue("id"), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+            ? id
+            : throw new RefusedException(StatusCodes.Status404NotFound, "HTTP 404 Not Found");
 
     public static string? Query(this HttpContext context, string name) =>
-        // Most requests have no query, and ASP.NET Core makes an empty one for each that is asked for it.
+        // Check for a query first: most requests have none, and ASP.NET Core would allocate an empty collection for each.
         context.Request.QueryString.HasValue && context.Request.Query.TryGetValue(name, out var values) ? (string?)values : null;
 
     /// <summary>All values of a parameter that may come several times.</summary>
     public static IReadOnlyList<string> Queries(this HttpContext context, string name) => [.. context.Request.Query[name].OfType<string>()];
 
-    /// <summary>Whether the client stands members of answers that it does not know.</summary>
-    public static bool TakesFullAnswers(this HttpContext context) => "true".Equals(context.Request.Headers["Confluent-Accept-Unknown-Properties"], StringComparison.OrdinalIgnoreCase);
+    /// <summary>Whether the client accepts unknown members in responses.</summary>
+    public static bool TakesFullAnswers(this HttpContext context) =>
+        "true".Equals(context.Request.Headers["Confluent-Accept-Unknown-Properties"], StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The records and fields of a schema that have the tags that <c>findTags</c> asks for; null where it asks for none.</summary>
     public static IReadOnlyList<EntityTags>? FindTags(this HttpContext context, SchemaVersion version) =>
-        context.Queries("findTags") is { Count: > 0 } tags ? InlineTags.Find(SchemaTypes.Find(version.SchemaType)!.Value, version.Schema, tags) : null;
+        context.Queries("findTags") is { Count: > 0 } tags
+            ? InlineTags.Find(SchemaTypes.Find(version.SchemaType)!.Value, version.Schema, tags)
+            : null;
 
     public static bool Flag(this HttpContext context, string name) => "true".Equals(context.Query(name), StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The part of a list that <c>offset</c> and <c>limit</c> ask for; a limit below 1 is none.</summary>
+    /// <summary>The part of a list that <c>offset</c> and <c>limit</c> select. A limit below 1 means no limit.</summary>
     public static IReadOnlyList<T> Page<T>(this HttpContext context, IEnumerable<T> all) =>
         [.. all.Skip(context.Number("offset") ?? 0).Take(context.Number("limit") is { } limit and > 0 ? limit : int.MaxValue)];
 

@@ -10,7 +10,7 @@ namespace Milena.SchemaRegistry.Api;
 /// <summary>Paths below <c>/schemas</c>.</summary>
 internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader)
 {
-    /// <summary>Answers to the question that consumers ask most, as they are sent.</summary>
+    /// <summary>Serialized responses to the lookup by id, which is the most frequent request of consumers.</summary>
     private readonly ConditionalWeakTable<SchemaVersion, byte[]> _plain = [];
 
     public void Map(RegistryRoutes routes)
@@ -27,7 +27,9 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader)
 
     private Task GetAsync(HttpContext context)
     {
-        if (context.Request.QueryString.HasValue || context.TakesFullAnswers() || !log.State.ById.TryGetValue(new ContextId(context.IdContext(log.State), context.Id()), out var versions))
+        if (context.Request.QueryString.HasValue
+            || context.TakesFullAnswers()
+            || !log.State.ById.TryGetValue(new ContextId(context.IdContext(log.State), context.Id()), out var versions))
         {
             return GetWithOptionsAsync(context);
         }
@@ -35,7 +37,8 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader)
         var first = context.Seen(versions)[0];
         if (!_plain.TryGetValue(first, out var answer))
         {
-            answer = _plain.GetValue(first, version => JsonSerializer.SerializeToUtf8Bytes(SchemaAnswer.OfId(version, isFull: false), RegistryJson.Relaxed.SchemaAnswer));
+            answer = _plain.GetValue(
+                first, version => JsonSerializer.SerializeToUtf8Bytes(SchemaAnswer.OfId(version, isFull: false), RegistryJson.Relaxed.SchemaAnswer));
         }
 
         return context.WriteAsync(answer);
@@ -61,21 +64,27 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader)
         var guid = GuidOf(context);
         var state = log.State.IdOf(guid) is null ? await log.ReadAsync(context.RequestAborted, neverFromMemory: true) : log.State;
         var version = state.IdOf(guid) is { } id ? context.Seen(state.ById[id])[0] : throw Refusals.SchemaNotFound(guid);
-        await context.WriteJsonAsync(SchemaAnswer.OfId(reader.ReadAs(state, version, context.Query("format")), context.TakesFullAnswers()) with { Guid = guid }, RegistryJson.Relaxed.SchemaAnswer);
+        await context.WriteJsonAsync(
+            SchemaAnswer.OfId(reader.ReadAs(state, version, context.Query("format")), context.TakesFullAnswers()) with { Guid = guid },
+            RegistryJson.Relaxed.SchemaAnswer);
     }
 
     private async Task ListIdsAsync(HttpContext context)
     {
         var guid = GuidOf(context);
         var state = await log.ReadAsync(context.RequestAborted);
-        await context.WriteJsonAsync([.. state.IdsOf(guid).Where(id => context.Caller() is null || state.ById[id].Exists(version => context.MaySee(version.Subject)))], RegistryJson.Relaxed.IReadOnlyListContextId);
+        await context.WriteJsonAsync(
+            [.. state.IdsOf(guid).Where(id => context.Caller() is null || state.ById[id].Exists(version => context.MaySee(version.Subject)))],
+            RegistryJson.Relaxed.IReadOnlyListContextId);
     }
 
     private async Task ListSubjectsAsync(HttpContext context) =>
-        await context.WriteJsonAsync(context.Page((await UsesAsync(context)).Select(version => version.Subject).Distinct()), RegistryJson.Relaxed.IReadOnlyListString);
+        await context.WriteJsonAsync(
+            context.Page((await UsesAsync(context)).Select(version => version.Subject).Distinct()), RegistryJson.Relaxed.IReadOnlyListString);
 
     private async Task ListVersionsAsync(HttpContext context) =>
-        await context.WriteJsonAsync(context.Page((await UsesAsync(context)).Select(version => version.Key)), RegistryJson.Relaxed.IReadOnlyListSubjectVersion);
+        await context.WriteJsonAsync(
+            context.Page((await UsesAsync(context)).Select(version => version.Key)), RegistryJson.Relaxed.IReadOnlyListSubjectVersion);
 
     private async Task ListAsync(HttpContext context)
     {
@@ -87,19 +96,25 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader)
             var listed = subject.Value.Values.Where(version => withDeleted || !version.Deleted);
             return latestOnly ? listed.TakeLast(1) : listed;
         });
-        await context.WriteJsonAsync([.. context.Page(versions).Select(version => SchemaAnswer.OfVersion(version, isFull))], RegistryJson.Relaxed.IReadOnlyListSchemaAnswer);
+        await context.WriteJsonAsync(
+            [.. context.Page(versions).Select(version => SchemaAnswer.OfVersion(version, isFull))], RegistryJson.Relaxed.IReadOnlyListSchemaAnswer);
     }
 
     private async Task<IEnumerable<SchemaVersion>> UsesAsync(HttpContext context)
     {
-        // Unlike the schema itself, the subjects that have it change.
+        // Catch up with the topic: unlike the schema of an id, the subjects that use it can change.
         var state = await log.ReadAsync(context.RequestAborted);
         var versions = state.ById.GetValueOrDefault(new ContextId(context.IdContext(state), context.Id())) ?? throw Refusals.SchemaNotFound();
         versions = context.Seen(versions);
-        return versions.Where(version => !version.Deleted || context.Flag("deleted")).OrderBy(version => version.Subject, StringComparer.Ordinal).ThenBy(version => version.Version);
+        return versions.Where(version => !version.Deleted || context.Flag("deleted"))
+            .OrderBy(version => version.Subject, StringComparer.Ordinal)
+            .ThenBy(version => version.Version);
     }
 
-    /// <summary>From memory: what an id means never changes. Only an unknown one may have been given by another registry, and clients take it for final that there is none.</summary>
+    /// <summary>
+    /// Answers known ids from memory, because the schema of an id never changes. For an unknown id it catches up with the topic: another registry may
+    /// have assigned it, and clients treat "not found" as final.
+    /// </summary>
     private async ValueTask<SchemaVersion> ReadAsync(HttpContext context)
     {
         var id = new ContextId(context.IdContext(log.State), context.Id());
@@ -109,5 +124,6 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader)
         return reader.ReadAs(state, versions.Find(version => version.Subject == subject) ?? versions[0], context.Query("format"));
     }
 
-    private static Guid GuidOf(HttpContext context) => Guid.TryParse(context.PathValue("guid"), out var guid) ? guid : throw Refusals.SchemaNotFound(context.PathValue("guid")!);
+    private static Guid GuidOf(HttpContext context) =>
+        Guid.TryParse(context.PathValue("guid"), out var guid) ? guid : throw Refusals.SchemaNotFound(context.PathValue("guid")!);
 }

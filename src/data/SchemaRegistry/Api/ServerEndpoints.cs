@@ -6,7 +6,7 @@ using Milena.Security;
 
 namespace Milena.SchemaRegistry.Api;
 
-/// <summary>Paths that tell about the registry itself.</summary>
+/// <summary>Paths that describe the registry itself.</summary>
 internal sealed class ServerEndpoints(RegistryLog log)
 {
     public void Map(RegistryRoutes routes)
@@ -16,25 +16,32 @@ internal sealed class ServerEndpoints(RegistryLog log)
         routes.Post("/", context => context.WriteTextAsync("{}"));
         routes.Get("/contexts", ListContextsAsync);
         routes.Delete("/contexts/{name}", DeleteContextAsync);
-        // Which subject a topic is associated with. Serializers ask this first, and without an association they use the topic's name.
+        // Associations of topics with subjects: always none. Serializers ask for them first, and then use the topic's name.
         routes.Get("/associations/subjects/{subject}", WriteNoAssociationsAsync);
         routes.Get("/associations/resources/{resource}", WriteNoAssociationsAsync);
         routes.Get("/associations/resources/{namespace}/{resource}", WriteNoAssociationsAsync);
         routes.Get("/v1/metadata/id", GetIdAsync);
         routes.Get("/v1/metadata/deployment", context => context.WriteJsonAsync(new DeploymentAnswer([]), RegistryJson.Relaxed.DeploymentAnswer));
         routes.Get("/v1/metadata/version", context =>
-            context.WriteJsonAsync(new MetadataVersionAnswer(typeof(ServerEndpoints).Assembly.GetName().Version!.ToString(3), ""), RegistryJson.Relaxed.MetadataVersionAnswer));
+            context.WriteJsonAsync(
+                new MetadataVersionAnswer(typeof(ServerEndpoints).Assembly.GetName().Version!.ToString(3), ""),
+                RegistryJson.Relaxed.MetadataVersionAnswer));
     }
 
     private async Task ListContextsAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
         var prefix = context.Query("contextPrefix") ?? "";
-        var contexts = state.Subjects.Keys.Where(context.MaySee).Select(SubjectName.ContextOf).Append(SubjectName.DefaultContext).Distinct().Where(name => name.StartsWith(prefix, StringComparison.Ordinal)).Order(StringComparer.Ordinal);
+        var contexts = state.Subjects.Keys.Where(context.MaySee)
+            .Select(SubjectName.ContextOf)
+            .Append(SubjectName.DefaultContext)
+            .Distinct()
+            .Where(name => name.StartsWith(prefix, StringComparison.Ordinal))
+            .Order(StringComparer.Ordinal);
         await context.WriteJsonAsync(context.Page(contexts), RegistryJson.Relaxed.IReadOnlyListString);
     }
 
-    /// <summary>A context is there as long as it has subjects, so that an empty one is gone already. Its ids stay used.</summary>
+    /// <summary>Only checks that the context is empty, because a context exists only through its subjects. Its ids are not reused.</summary>
     private async Task DeleteContextAsync(HttpContext context)
     {
         context.Require(Operation.Alter, Resource.Cluster);
@@ -52,13 +59,17 @@ internal sealed class ServerEndpoints(RegistryLog log)
 
     private async Task GetIdAsync(HttpContext context)
     {
-        var clusters = new Dictionary<string, string> { ["kafka-cluster"] = await log.GetClusterIdAsync(context.RequestAborted), ["schema-registry-cluster"] = "schema-registry" };
+        var clusters = new Dictionary<string, string>
+        {
+            ["kafka-cluster"] = await log.GetClusterIdAsync(context.RequestAborted),
+            ["schema-registry-cluster"] = "schema-registry"
+        };
         await context.WriteJsonAsync(new MetadataIdAnswer("", new MetadataScope([], clusters)), RegistryJson.Relaxed.MetadataIdAnswer);
     }
 }
 
 internal static class TextAnswer
 {
-    /// <summary>Answers with a text as it is, such as a schema.</summary>
+    /// <summary>Responds with a string unchanged, such as a schema.</summary>
     public static Task WriteTextAsync(this HttpContext context, string text) => context.WriteAsync(Encoding.UTF8.GetBytes(text));
 }

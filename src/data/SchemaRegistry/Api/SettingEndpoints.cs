@@ -76,10 +76,12 @@ internal sealed class SettingEndpoints(RegistryLog log)
         await context.WriteJsonAsync(new ModeBody(mode), RegistryJson.Relaxed.ModeBody);
     }
 
-    private static string? ValidLevel(HttpContext context) => context.Level(Operation.Alter) is { } level ? SubjectName.IsValidLevel(level) ? level : throw Refusals.InvalidSubject(level) : null;
+    private static string? ValidLevel(HttpContext context) =>
+        context.Level(Operation.Alter) is { } level ? SubjectName.IsValidLevel(level) ? level : throw Refusals.InvalidSubject(level) : null;
 
     private static string NameOf(string? level) => level ?? "the default context";
 
-    /// <summary>The subject stands in the path, and in the topic alone.</summary>
-    private static Task WriteAsync(HttpContext context, SubjectConfig config) => context.WriteJsonAsync(config with { Subject = null }, RegistryJson.Relaxed.SubjectConfig);
+    /// <summary>Writes settings without their subject. The path already names it; only the record in the topic includes it.</summary>
+    private static Task WriteAsync(HttpContext context, SubjectConfig config) =>
+        context.WriteJsonAsync(config with { Subject = null }, RegistryJson.Relaxed.SubjectConfig);
 }

@@ -20,7 +20,8 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         routes.Post("/subjects/{subject}/versions", RegisterAsync);
         routes.Get("/subjects/{subject}/versions/{version}", GetVersionAsync);
         routes.Delete("/subjects/{subject}/versions/{version}", DeleteVersionAsync);
-        routes.Get("/subjects/{subject}/versions/{version}/schema", async context => await context.WriteTextAsync((await ReadVersionAsync(context)).Schema));
+        routes.Get(
+            "/subjects/{subject}/versions/{version}/schema", async context => await context.WriteTextAsync((await ReadVersionAsync(context)).Schema));
         routes.Get("/subjects/{subject}/versions/{version}/referencedby", ListReferrersAsync);
         routes.Post("/subjects/{subject}/versions/{version}/tags", ChangeTagsAsync);
     }
@@ -30,7 +31,10 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var state = await log.ReadAsync(context.RequestAborted);
         var (withDeleted, onlyDeleted) = (context.Flag("deleted"), context.Flag("deletedOnly"));
         var matches = SubjectFilter.Of(context);
-        var subjects = state.Subjects.Where(subject => matches(subject.Key) && context.MaySee(subject.Key) && (subject.Value.Values.All(version => version.Deleted) ? withDeleted || onlyDeleted : !onlyDeleted));
+        var subjects = state.Subjects.Where(subject =>
+            matches(subject.Key)
+                && context.MaySee(subject.Key)
+                && (subject.Value.Values.All(version => version.Deleted) ? withDeleted || onlyDeleted : !onlyDeleted));
         await context.WriteJsonAsync(context.Page(subjects.Select(subject => subject.Key)), RegistryJson.Relaxed.IReadOnlyListString);
     }
 
@@ -49,7 +53,8 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var (subject, withDeleted) = (context.Subject(state, Operation.Describe), context.Flag("deleted"));
         List<(string Key, string Value)> wanted = [.. context.Queries("key").Zip(context.Queries("value"))];
         var versions = state.VersionsOf(subject).Values.Where(version => withDeleted || !version.Deleted).Reverse().ToList();
-        var found = versions.Find(version => version.Metadata is not null && wanted.TrueForAll(one => DataContract.PropertyOf(version.Metadata, one.Key) == one.Value))
+        var found = versions.Find(
+            version => version.Metadata is not null && wanted.TrueForAll(one => DataContract.PropertyOf(version.Metadata, one.Key) == one.Value))
             ?? throw (versions.Count == 0 ? Refusals.SubjectNotFound(subject) : Refusals.SchemaNotFound());
         await WriteAsync(context, found, reader.ReadAs(state, found, context.Query("format")).Schema);
     }
@@ -58,15 +63,19 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
     {
         var request = context.WithSeenReferences(await context.ReadRequestAsync(RegistryJson.Relaxed.SchemaRequest));
         var (normalize, force) = (context.Flag("normalize"), context.Flag("force"));
-        var version = await log.WriteAsync(state => registration.Register(state, context.Subject(state, Operation.Write), request, normalize, force), context.RequestAborted);
-        await context.WriteJsonAsync(SchemaAnswer.Registered(reader.ReadAs(log.State, version, context.Query("format")), context.TakesFullAnswers()), RegistryJson.Relaxed.SchemaAnswer);
+        var version = await log.WriteAsync(
+            state => registration.Register(state, context.Subject(state, Operation.Write), request, normalize, force), context.RequestAborted);
+        await context.WriteJsonAsync(
+            SchemaAnswer.Registered(reader.ReadAs(log.State, version, context.Query("format")), context.TakesFullAnswers()),
+            RegistryJson.Relaxed.SchemaAnswer);
     }
 
     private async Task ChangeTagsAsync(HttpContext context)
     {
         var request = await context.ReadRequestAsync(RegistryJson.Relaxed.TagRequest);
         var number = VersionNumber.Parse(context.PathValue("version")!);
-        var version = await log.WriteAsync(state => registration.ChangeTags(state, context.Subject(state, Operation.Write), number, request), context.RequestAborted);
+        var version = await log.WriteAsync(
+            state => registration.ChangeTags(state, context.Subject(state, Operation.Write), number, request), context.RequestAborted);
         await context.WriteJsonAsync(SchemaAnswer.Registered(version, context.TakesFullAnswers()), RegistryJson.Relaxed.SchemaAnswer);
     }
 
@@ -99,7 +108,9 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         }
 
         var versions = all.Where(version => asNegative || (version.Deleted ? withDeleted : !onlyDeleted));
-        await context.WriteJsonAsync(context.Page(versions.Select(version => asNegative && version.Deleted ? -version.Version : version.Version)), RegistryJson.Relaxed.IReadOnlyListInt32);
+        await context.WriteJsonAsync(
+            context.Page(versions.Select(version => asNegative && version.Deleted ? -version.Version : version.Version)),
+            RegistryJson.Relaxed.IReadOnlyListInt32);
     }
 
     private async Task GetVersionAsync(HttpContext context)
@@ -111,7 +122,8 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
     private async Task DeleteVersionAsync(HttpContext context)
     {
         var (version, permanent) = (VersionNumber.Parse(context.PathValue("version")!), context.Flag("permanent"));
-        var deleted = await log.WriteAsync(state => Deletion.DeleteVersion(state, context.Subject(state, Operation.Delete), version, permanent), context.RequestAborted);
+        var deleted = await log.WriteAsync(
+            state => Deletion.DeleteVersion(state, context.Subject(state, Operation.Delete), version, permanent), context.RequestAborted);
         ChangeLog.Deleted(log.Logger, context.Subject(log.State, Operation.Delete), deleted.ToString(CultureInfo.InvariantCulture), permanent);
         await context.WriteJsonAsync(deleted, RegistryJson.Relaxed.Int32);
     }
@@ -119,7 +131,8 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
     private async Task ListReferrersAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
-        var version = VersionNumber.Find(state, context.Subject(state, Operation.Describe), VersionNumber.Parse(context.PathValue("version")!), withDeleted: true);
+        var version = VersionNumber.Find(
+            state, context.Subject(state, Operation.Describe), VersionNumber.Parse(context.PathValue("version")!), withDeleted: true);
         var ids = state.ReferrersOf(version).Where(other => !other.Deleted || context.Flag("deleted")).Select(other => other.Id).Distinct().Order();
         await context.WriteJsonAsync(context.Page(ids), RegistryJson.Relaxed.IReadOnlyListInt32);
     }
@@ -128,7 +141,8 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
     {
         var number = VersionNumber.Parse(context.PathValue("version")!);
         var state = await log.ReadAsync(context.RequestAborted);
-        return reader.ReadAs(state, VersionNumber.Find(state, context.Subject(state, Operation.Describe), number, context.Flag("deleted")), context.Query("format"));
+        return reader.ReadAs(
+            state, VersionNumber.Find(state, context.Subject(state, Operation.Describe), number, context.Flag("deleted")), context.Query("format"));
     }
 
     /// <param name="text">The schema in the form that the client asks for.</param>

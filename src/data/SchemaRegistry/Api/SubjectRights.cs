@@ -7,17 +7,20 @@ using Milena.Security;
 
 namespace Milena.SchemaRegistry.Api;
 
-/// <summary>What clients that have logged in may do with subjects. Whoever may read or write a topic may see the schemas of its records.</summary>
-/// <remarks>Kafka's rules know no subjects: those of the topic that a subject is for count, and those of the cluster for settings that are of no single subject.</remarks>
+/// <summary>What authenticated clients may do with subjects. A client that may read or write a topic may see the schemas of its records.</summary>
+/// <remarks>
+/// Kafka's ACLs have no subjects. So the ACLs of the subject's topic apply, and those of the cluster for settings that belong to no single subject.
+/// </remarks>
 internal static class SubjectRights
 {
     /// <summary>What Confluent's serializers append to the name of a topic.</summary>
     private static readonly string[] Endings = ["-key", "-value"];
 
-    /// <param name="subject">Or a level of settings; null for the whole registry.</param>
+    /// <param name="subject">A subject or a level of settings; null for the whole registry.</param>
     public static Resource ResourceOf(string? subject) =>
         subject is null || SubjectName.WithoutContext(subject) is not { Length: > 0 } name ? Resource.Cluster
-        : Array.Find(Endings, ending => name.Length > ending.Length && name.EndsWith(ending, StringComparison.Ordinal)) is { } known ? Resource.Topic(name[..^known.Length])
+        : Array.Find(Endings, ending => name.Length > ending.Length && name.EndsWith(ending, StringComparison.Ordinal)) is { } known
+            ? Resource.Topic(name[..^known.Length])
         : Resource.Topic(name);
 
     /// <inheritdoc cref="ResourceOf" path="/param"/>
@@ -34,8 +37,8 @@ internal static class SubjectRights
 
     public static bool MaySee(this HttpCaller caller, string subject) => caller.WouldAllow(Operation.Describe, ResourceOf(subject));
 
-    /// <summary>The uses of a schema that the client may know of.</summary>
-    /// <exception cref="RefusedException">There are none of them.</exception>
+    /// <summary>The versions with a schema that the client may see.</summary>
+    /// <exception cref="RefusedException">The client may see none of them.</exception>
     public static ImmutableList<SchemaVersion> Seen(this HttpContext context, ImmutableList<SchemaVersion> versions)
     {
         if (context.Caller() is not { } caller)
@@ -44,14 +47,18 @@ internal static class SubjectRights
         }
 
         var seen = versions.RemoveAll(version => !caller.MaySee(version.Subject));
-        return seen.Count > 0 ? seen : throw new RefusedException(HttpAccess.Forbidden, $"{caller.Principal} is denied the operation {Operation.Describe} on every subject that has the schema {versions[0].Id}.");
+        return seen.Count > 0
+            ? seen
+            : throw new RefusedException(
+                HttpAccess.Forbidden,
+                $"{caller.Principal} is denied the operation {Operation.Describe} on every subject that has the schema {versions[0].Id}.");
     }
 
-    /// <summary>A schema shows what it refers to: a client may refer only to what it may see.</summary>
-    /// <exception cref="RefusedException">It refers to another subject.</exception>
+    /// <summary>Checks that the client may see every referenced subject, because a schema reveals the schemas that it references.</summary>
+    /// <exception cref="RefusedException">The request references a subject that the client may not see.</exception>
     public static SchemaRequest WithSeenReferences(this HttpContext context, SchemaRequest request)
     {
-        // One that is missing is refused with the request.
+        // Skip null references here. They are refused later, when the schema is parsed.
         foreach (var reference in (request.References ?? []).OfType<SchemaReference>())
         {
             context.Require(Operation.Describe, reference.Subject);

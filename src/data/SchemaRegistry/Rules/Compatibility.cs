@@ -15,8 +15,9 @@ internal sealed class Compatibility(SchemaReader reader)
     private const string Transitive = "_TRANSITIVE";
 
     /// <param name="previous">The oldest first. Levels that are not transitive compare with the last one alone.</param>
-    /// <returns>What stands against the schema; empty where nothing does.</returns>
-    public IReadOnlyList<string> FindProblems(RegistryState state, string subject, ParsedSchema schema, JsonElement? metadata, IEnumerable<SchemaVersion> previous)
+    /// <returns>The incompatibilities; empty if there are none.</returns>
+    public IReadOnlyList<string> FindProblems(
+        RegistryState state, string subject, ParsedSchema schema, JsonElement? metadata, IEnumerable<SchemaVersion> previous)
     {
         var config = Levels.ConfigOf(state, subject);
         var level = config.CompatibilityLevel!;
@@ -29,7 +30,9 @@ internal sealed class Compatibility(SchemaReader reader)
                 compared.RemoveAll(version => DataContract.PropertyOf(version.Metadata, group) != DataContract.PropertyOf(metadata, group));
             }
 
-            problems.AddRange(compared.Take(level.EndsWith(Transitive, StringComparison.Ordinal) ? int.MaxValue : 1).SelectMany(version => FindProblems(state, config, schema, version)));
+            problems.AddRange(
+                compared.Take(level.EndsWith(Transitive, StringComparison.Ordinal) ? int.MaxValue : 1)
+                    .SelectMany(version => FindProblems(state, config, schema, version)));
         }
 
         return problems.Count == 0 ? [] : [.. problems, $"{{compatibility: '{level}'}}"];
@@ -46,8 +49,12 @@ internal sealed class Compatibility(SchemaReader reader)
         var level = config.CompatibilityLevel!;
         var isLenient = config.CompatibilityPolicy == Levels.Lenient;
         var isFull = level.StartsWith(Full, StringComparison.Ordinal);
-        var asReader = isFull || level.StartsWith(Backward, StringComparison.Ordinal) ? schema.FindProblemsReading(old, new ReadingCheck(Lenient: isLenient)) : [];
-        var asWriter = isFull || level.StartsWith(Forward, StringComparison.Ordinal) ? old.FindProblemsReading(schema, new ReadingCheck(ReaderIsOlder: true, isLenient)) : [];
+        var asReader = isFull || level.StartsWith(Backward, StringComparison.Ordinal)
+            ? schema.FindProblemsReading(old, new ReadingCheck(Lenient: isLenient))
+            : [];
+        var asWriter = isFull || level.StartsWith(Forward, StringComparison.Ordinal)
+            ? old.FindProblemsReading(schema, new ReadingCheck(ReaderIsOlder: true, isLenient))
+            : [];
         return asReader.Count + asWriter.Count == 0 ? [] : [.. asReader, .. asWriter, VersionOf(version)];
     }
 

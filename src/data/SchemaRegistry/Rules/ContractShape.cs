@@ -30,11 +30,12 @@ internal static class ContractShape
                     "sensitive" => IsTexts(part.Value),
                     _ => true,
                 },
-                $"metadata.{part.Name} has another shape: properties are texts by name, tags are lists of texts by path, and sensitive is a list of texts");
+                $"metadata.{part.Name} has another shape: properties are texts by name, tags are lists of texts by path, "
+                    + "and sensitive is a list of texts");
         }
     }
 
-    /// <exception cref="Http.RefusedException">A rule is incomplete, or stands in the wrong list.</exception>
+    /// <exception cref="Http.RefusedException">A rule is incomplete, or is in the wrong list.</exception>
     public static void RequireRules(JsonElement? rules)
     {
         if (rules is not { ValueKind: not JsonValueKind.Null } value)
@@ -51,14 +52,20 @@ internal static class ContractShape
                 continue;
             }
 
-            Require(all.ValueKind == JsonValueKind.Array && all.EnumerateArray().All(rule => rule.ValueKind == JsonValueKind.Object), $"ruleSet.{list} is no list of rules");
+            Require(
+                all.ValueKind == JsonValueKind.Array && all.EnumerateArray().All(rule => rule.ValueKind == JsonValueKind.Object),
+                $"ruleSet.{list} is no list of rules");
             var names = new HashSet<string>();
             foreach (var rule in all.EnumerateArray())
             {
                 var name = TextOf(rule, "name") ?? throw Refusals.InvalidRules($"A rule in {list} has no name.");
-                if (name.Length is 0 or > MaxNameLength || !(char.IsLetter(name[0]) || name[0] == '_') || !name.All(c => char.IsLetterOrDigit(c) || c is '_' or '-'))
+                if (name.Length is 0 or > MaxNameLength
+                    || !(char.IsLetter(name[0]) || name[0] == '_')
+                    || !name.All(c => char.IsLetterOrDigit(c) || c is '_' or '-'))
                 {
-                    throw Refusals.InvalidRules($"'{name}' is no name of a rule: it begins with a letter, and has up to {MaxNameLength} letters, digits, hyphens and underscores.");
+                    throw Refusals.InvalidRules(
+                        $"'{name}' is no name of a rule: it begins with a letter, and has up to {MaxNameLength} letters, digits, "
+                            + "hyphens and underscores.");
                 }
 
                 if (!names.Add(name))
@@ -90,7 +97,7 @@ internal static class ContractShape
         }
     }
 
-    /// <summary>Which of two equal names counts would depend on the reader.</summary>
+    /// <summary>Refuses duplicate member names, because readers would disagree on which one applies.</summary>
     private static void RequireUniqueNames(JsonElement value, string path)
     {
         if (value.ValueKind == JsonValueKind.Array)
@@ -111,11 +118,13 @@ internal static class ContractShape
         }
     }
 
-    private static string? TextOf(JsonElement rule, string name) => rule.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+    private static string? TextOf(JsonElement rule, string name) =>
+        rule.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
     private static bool IsTexts(JsonElement value) => value.ValueKind == JsonValueKind.Array && value.EnumerateArray().All(IsText);
 
-    private static bool IsText(JsonElement value) => value.ValueKind is JsonValueKind.String or JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False;
+    private static bool IsText(JsonElement value) =>
+        value.ValueKind is JsonValueKind.String or JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False;
 
     private static void Require(bool isRight, string problem)
     {

@@ -6,7 +6,7 @@ using Milena.SchemaRegistry.Storage;
 
 namespace Milena.SchemaRegistry.Rules;
 
-/// <summary>Metadata and rules of schemas: what a request leaves out comes from the version before it and from the settings.</summary>
+/// <summary>Metadata and rules of schemas. What a request omits is taken from the previous version and from the settings.</summary>
 internal static class DataContract
 {
     /// <summary>A property of the metadata that holds the number of the version. Registered schemas may lack it.</summary>
@@ -15,7 +15,7 @@ internal static class DataContract
 
     private static readonly JsonElement Empty = JsonDocument.Parse("{}").RootElement;
 
-    /// <summary>The request as it is to be registered, if nothing stands against it.</summary>
+    /// <summary>Completes a request with the inherited, default and override metadata and rules.</summary>
     /// <param name="latest">The newest version of the subject.</param>
     /// <param name="newVersion">Null for a schema that is only looked up.</param>
     public static SchemaRequest Complete(SchemaRequest request, SubjectConfig config, SchemaVersion? latest, int? newVersion)
@@ -30,7 +30,9 @@ internal static class DataContract
         return request with { Metadata = metadata, RuleSet = rules };
     }
 
-    /// <summary>Whether a schema that is looked up has the metadata and the rules of a version. Only one of them may note the version's number.</summary>
+    /// <summary>
+    /// Whether a schema that is looked up has the same metadata and rules as a version. The version property may be missing on one side.
+    /// </summary>
     public static bool IsSame(SchemaVersion schema, SchemaVersion version)
     {
         var (wanted, noted) = (VersionIn(schema.Metadata), VersionIn(version.Metadata));
@@ -44,9 +46,12 @@ internal static class DataContract
     }
 
     public static JsonElement WithVersion(JsonElement? metadata, int version) =>
-        MergeMetadata(metadata, ToElement(new JsonObject { [Properties] = new JsonObject { [VersionProperty] = version.ToString(CultureInfo.InvariantCulture) } }))!.Value;
+        MergeMetadata(
+            metadata,
+            ToElement(
+                new JsonObject { [Properties] = new JsonObject { [VersionProperty] = version.ToString(CultureInfo.InvariantCulture) } }))!.Value;
 
-    /// <summary>Joins rules; a newer one takes the place of an older one with its name.</summary>
+    /// <summary>Merges rules. A newer rule replaces an older one of the same name.</summary>
     public static JsonElement? MergeRules(JsonElement? older, JsonElement? newer) => Merge(older, newer, (old, added) =>
     {
         var names = added.OfType<JsonObject>().Select(NameOf).ToHashSet();
@@ -66,7 +71,8 @@ internal static class DataContract
         {
             if (list is JsonArray array)
             {
-                left[kind] = new JsonArray([.. array.Where(rule => rule is not JsonObject one || !names.Contains(NameOf(one))).Select(rule => rule?.DeepClone())]);
+                left[kind] = new JsonArray(
+                    [.. array.Where(rule => rule is not JsonObject one || !names.Contains(NameOf(one))).Select(rule => rule?.DeepClone())]);
             }
         }
 
@@ -75,14 +81,17 @@ internal static class DataContract
 
     /// <summary>A property of the metadata; null where there is none.</summary>
     public static string? PropertyOf(JsonElement? metadata, string name) =>
-        Present(metadata) is { } value && value.TryGetProperty(Properties, out var properties) && properties.ValueKind == JsonValueKind.Object && properties.TryGetProperty(name, out var property)
+        Present(metadata) is { } value
+            && value.TryGetProperty(Properties, out var properties)
+            && properties.ValueKind == JsonValueKind.Object
+            && properties.TryGetProperty(name, out var property)
             ? property.ToString()
             : null;
 
     private static JsonElement? MergeMetadata(JsonElement? older, JsonElement? newer) =>
         Merge(older, newer, (old, added) => [.. old.Concat(added).DistinctBy(one => one?.ToString())]);
 
-    /// <summary>Joins the parts of two objects: members one by one, lists as <paramref name="join"/> does.</summary>
+    /// <summary>Merges two objects: nested objects member by member, and lists with <paramref name="join"/>.</summary>
     private static JsonElement? Merge(JsonElement? older, JsonElement? newer, Func<JsonArray, JsonArray, IEnumerable<JsonNode?>> join)
     {
         if (Present(older) is not { } old || Present(newer) is not { } added)
@@ -95,7 +104,11 @@ internal static class DataContract
         {
             merged[name] = (merged[name], value) switch
             {
-                (JsonObject left, JsonObject right) => new JsonObject(left.Where(one => !right.ContainsKey(one.Key)).Concat(right).Select(one => KeyValuePair.Create(one.Key, one.Value?.DeepClone()))),
+                (JsonObject left, JsonObject right) =>
+                    new JsonObject(
+                        left.Where(one => !right.ContainsKey(one.Key))
+                            .Concat(right)
+                            .Select(one => KeyValuePair.Create(one.Key, one.Value?.DeepClone()))),
                 (JsonArray left, JsonArray right) => new JsonArray([.. join(left, right).Select(one => one?.DeepClone())]),
                 _ => value?.DeepClone(),
             };
@@ -106,7 +119,7 @@ internal static class DataContract
 
     private static string? VersionIn(JsonElement? metadata) => PropertyOf(metadata, VersionProperty);
 
-    /// <returns>Never null: metadata that held nothing else counts as none.</returns>
+    /// <returns>Never null, so that metadata with only the version property equals no metadata.</returns>
     private static JsonElement WithoutVersion(JsonElement? metadata)
     {
         if (VersionIn(metadata) is null)
@@ -120,7 +133,8 @@ internal static class DataContract
     }
 
     private static bool Equal(JsonElement? metadata, JsonElement? rules, JsonElement? otherMetadata, JsonElement? otherRules) =>
-        (Present(metadata), Present(rules), Present(otherMetadata), Present(otherRules)) is (null, null, null, null) || SchemaGuid.Of(metadata, rules) == SchemaGuid.Of(otherMetadata, otherRules);
+        (Present(metadata), Present(rules), Present(otherMetadata), Present(otherRules)) is (null, null, null, null)
+            || SchemaGuid.Of(metadata, rules) == SchemaGuid.Of(otherMetadata, otherRules);
 
     private static string? NameOf(JsonObject rule) => rule["name"]?.ToString();
 

@@ -2,11 +2,13 @@ using Milena.SchemaRegistry.Storage;
 
 namespace Milena.SchemaRegistry.Rules;
 
-/// <summary>Deletes versions and subjects: first softly, so that data stays readable, and then for good.</summary>
+/// <summary>Deletes versions and subjects: first softly, so that data stays readable, and then permanently.</summary>
 internal static class Deletion
 {
     /// <returns>The version's number.</returns>
-    /// <exception cref="Http.RefusedException">It is not there, not deleted softly before, or referred to; or the subject's mode forbids it.</exception>
+    /// <exception cref="Http.RefusedException">
+    /// The version is missing, was not soft-deleted first, or is referenced; or the subject's mode forbids the deletion.
+    /// </exception>
     public static Change<int> DeleteVersion(RegistryState state, string subject, int number, bool permanent)
     {
         var version = VersionNumber.Find(state, subject, number, withDeleted: true);
@@ -19,7 +21,8 @@ internal static class Deletion
         RequireNoReferrers(state, version, permanent);
         if (!permanent)
         {
-            return new Change<int>(version.Version, [.. state.LiveVersionsOf(subject).Count() == 1 ? SettingsOf(state, subject) : [], Softly(version)]);
+            return new Change<int>(
+                version.Version, [.. state.LiveVersionsOf(subject).Count() == 1 ? SettingsOf(state, subject) : [], Softly(version)]);
         }
 
         return version.Deleted
@@ -27,7 +30,10 @@ internal static class Deletion
             : throw Refusals.VersionNotSoftDeleted(subject, version.Version);
     }
 
-    /// <param name="begun">What an earlier decision of the same request has answered. Another registry cut it short, and some of these versions are deleted already.</param>
+    /// <param name="begun">
+    /// The versions from an earlier attempt of the same request. Another registry's write interrupted that attempt, and some of
+    /// them are already deleted.
+    /// </param>
     /// <returns>The numbers of the versions that were deleted.</returns>
     /// <inheritdoc cref="DeleteVersion" path="/exception"/>
     public static Change<IReadOnlyList<int>> DeleteSubject(RegistryState state, string subject, bool permanent, IReadOnlyList<int>? begun = null)
@@ -45,7 +51,7 @@ internal static class Deletion
         }
 
         Levels.RequireWritable(state, subject);
-        // Versions of the subject that refer to each other go together.
+        // References within the subject do not count, because all its versions are deleted together.
         versions.ForEach(version => RequireNoReferrers(state, version, permanent, except: subject));
         if (permanent && versions.Exists(version => !version.Deleted))
         {
@@ -58,7 +64,7 @@ internal static class Deletion
     }
 
     /// <exception cref="Http.RefusedException">Other schemas refer to the version.</exception>
-    /// <remarks>Data may still need a schema that is deleted softly, and with it those that it refers to.</remarks>
+    /// <remarks>A soft-deleted referrer blocks a permanent deletion: records may still need it, and so the schemas that it references.</remarks>
     public static void RequireNoReferrers(RegistryState state, SchemaVersion version, bool permanent, string? except = null)
     {
         if (state.ReferrersOf(version).Any(other => (permanent || !other.Deleted) && other.Subject != except))
@@ -67,13 +73,23 @@ internal static class Deletion
         }
     }
 
-    private static KeyValuePair<RecordKey, byte[]?> Softly(SchemaVersion version) => new(RecordKey.Of(version.Key), RegistryState.ToBytes(version with { Deleted = true }));
+    private static KeyValuePair<RecordKey, byte[]?> Softly(SchemaVersion version) =>
+        new(RecordKey.Of(version.Key), RegistryState.ToBytes(version with { Deleted = true }));
 
-    /// <summary>The highest ids go first: without them, compaction would free the ids of deleted schemas, which records may still carry.</summary>
+    /// <summary>
+    /// The records that delete versions permanently. The highest ids are written first, or compaction would free the ids of deleted schemas,
+    /// which records may still carry.
+    /// </summary>
     public static List<KeyValuePair<RecordKey, byte[]?>> ForGood(RegistryState state, IEnumerable<SchemaVersion> versions) =>
-        [new(RecordKey.UsedIds, state.ValueOf(RecordKey.UsedIds)), .. versions.Select(version => new KeyValuePair<RecordKey, byte[]?>(RecordKey.Of(version.Key), null))];
+        [
+            new(RecordKey.UsedIds, state.ValueOf(RecordKey.UsedIds)),
+            .. versions.Select(version => new KeyValuePair<RecordKey, byte[]?>(RecordKey.Of(version.Key), null))
+        ];
 
-    /// <summary>A subject that is deleted takes its settings with it. They go first: when another registry writes in between, the deletion is decided anew, and must still find the versions.</summary>
+    /// <summary>
+    /// The tombstones for the settings of a deleted subject. They are written before the versions: if another registry writes in between, the
+    /// deletion is retried, and must still find the versions.
+    /// </summary>
     private static IEnumerable<KeyValuePair<RecordKey, byte[]?>> SettingsOf(RegistryState state, string subject)
     {
         if (state.Configs.ContainsKey(subject))

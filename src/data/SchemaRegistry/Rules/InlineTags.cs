@@ -5,10 +5,10 @@ using Milena.Schemas;
 
 namespace Milena.SchemaRegistry.Rules;
 
-/// <summary>Tags that stand in the text of a schema, under <c>confluent:tags</c> of a record or a field.</summary>
+/// <summary>Tags in the text of a schema, under <c>confluent:tags</c> of a record or a field.</summary>
 /// <remarks>
-/// Paths are those of Confluent's registry: <c>com.example.User.name</c> for a field in Avro, <c>object.address.object.street</c> in JSON Schema, where
-/// <c>object.definitions.Address.object</c> leads to a definition. In Protobuf, tags are options of its own, which are not read.
+/// Paths are those of Confluent's registry: <c>com.example.User.name</c> for a field in Avro, <c>object.address.object.street</c> in JSON Schema,
+/// where <c>object.definitions.Address.object</c> leads to a definition. In Protobuf, tags are options of its own, which are not read.
 /// </remarks>
 internal static class InlineTags
 {
@@ -26,8 +26,9 @@ internal static class InlineTags
             return text.Contains("(confluent.", StringComparison.Ordinal) ? throw Refusals.Unsupported("tags of Protobuf schemas") : null;
         }
 
-        List<EntityTags> found = [.. EntitiesOf(format, Parse(text)).Select(entity => new EntityTags(new SchemaEntity(entity.Path, entity.Type), TagsOf(entity.Node)))
-            .Where(entity => entity.Tags.Any(tag => wanted.Contains(AllTags) || wanted.Contains(tag)))];
+        List<EntityTags> found =
+            [.. EntitiesOf(format, Parse(text)).Select(entity => new EntityTags(new SchemaEntity(entity.Path, entity.Type), TagsOf(entity.Node)))
+                .Where(entity => entity.Tags.Any(tag => wanted.Contains(AllTags) || wanted.Contains(tag)))];
         return found.Count > 0 ? found : null;
     }
 
@@ -78,9 +79,11 @@ internal static class InlineTags
         }
     }
 
-    private static JsonNode? Parse(string text) => JsonNode.Parse(text, documentOptions: new JsonDocumentOptions { MaxDepth = SchemaText.MaxDepth * 2 });
+    private static JsonNode? Parse(string text) =>
+        JsonNode.Parse(text, documentOptions: new JsonDocumentOptions { MaxDepth = SchemaText.MaxDepth * 2 });
 
-    private static IEnumerable<Entity> EntitiesOf(SchemaFormat format, JsonNode? root) => format == SchemaFormat.Avro ? InAvro(root, null) : InJson(root, "", isField: false);
+    private static IEnumerable<Entity> EntitiesOf(SchemaFormat format, JsonNode? root) =>
+        format == SchemaFormat.Avro ? InAvro(root, null) : InJson(root, "", isField: false);
 
     private static List<string> TagsOf(JsonObject node) => node[TagsMember] is JsonArray tags ? [.. tags.Select(tag => tag?.ToString() ?? "")] : [];
 
@@ -107,11 +110,12 @@ internal static class InlineTags
         return
         [
             new Entity(fullName, RecordType, node),
-            .. fields.OfType<JsonObject>().SelectMany(field => InAvro(field["type"], space).Prepend(new Entity($"{fullName}.{field["name"]}", FieldType, field))),
+            .. fields.OfType<JsonObject>()
+                .SelectMany(field => InAvro(field["type"], space).Prepend(new Entity($"{fullName}.{field["name"]}", FieldType, field))),
         ];
     }
 
-    /// <param name="isField">The tags of a property's schema are those of the property.</param>
+    /// <param name="isField">Whether this is a property's schema. Its tags then belong to the property.</param>
     private static IEnumerable<Entity> InJson(JsonNode? schema, string scope, bool isField)
     {
         if (schema is not JsonObject node)
@@ -120,12 +124,15 @@ internal static class InlineTags
         }
 
         var path = $"{scope}object";
-        var definitions = new[] { "definitions", "$defs" }.SelectMany(kind => (node[kind] as JsonObject ?? []).SelectMany(one => InJson(one.Value, $"{path}.{kind}.{one.Key}.", isField: false)));
+        var definitions = new[] { "definitions", "$defs" }.SelectMany(
+            kind => (node[kind] as JsonObject ?? []).SelectMany(one => InJson(one.Value, $"{path}.{kind}.{one.Key}.", isField: false)));
         return
         [
             .. node["properties"] is JsonObject properties
-                ? (isField ? [] : new[] { new Entity(path, RecordType, node) }).Concat(properties.Where(one => one.Value is JsonObject).SelectMany(one =>
-                    InJson(one.Value, $"{path}.{one.Key}.", isField: true).Prepend(new Entity($"{path}.{one.Key}", FieldType, one.Value!.AsObject()))))
+                ? (isField ? [] : new[] { new Entity(path, RecordType, node) })
+                    .Concat(properties.Where(one => one.Value is JsonObject).SelectMany(one =>
+                        InJson(one.Value, $"{path}.{one.Key}.", isField: true)
+                            .Prepend(new Entity($"{path}.{one.Key}", FieldType, one.Value!.AsObject()))))
                 : [],
             .. InJson(node["items"], $"{scope}array.", isField: false),
             .. definitions,

@@ -2,7 +2,7 @@ using Milena.SchemaRegistry.Storage;
 
 namespace Milena.SchemaRegistry.Rules;
 
-/// <summary>The modes and compatibility levels that hold for a subject.</summary>
+/// <summary>The modes and compatibility levels that apply to a subject.</summary>
 internal static class Levels
 {
     public const string ReadWrite = "READWRITE";
@@ -19,19 +19,30 @@ internal static class Levels
     public static IReadOnlyList<string> Modes { get; } = [ReadWrite, ReadOnly, ReadOnlyOverride, Import, Forward];
 
     public static IReadOnlyList<string> Compatibilities { get; } =
-        [Compatibility.None, Compatibility.Backward, "BACKWARD_TRANSITIVE", Compatibility.Forward, "FORWARD_TRANSITIVE", Compatibility.Full, "FULL_TRANSITIVE"];
+        [
+            Compatibility.None,
+            Compatibility.Backward,
+            "BACKWARD_TRANSITIVE",
+            Compatibility.Forward,
+            "FORWARD_TRANSITIVE",
+            Compatibility.Full,
+            "FULL_TRANSITIVE"
+        ];
 
-    /// <summary>Whether schemas come with the ids and versions of another registry.</summary>
+    /// <summary>Whether registrations in this mode keep the ids and versions from another registry.</summary>
     public static bool TakesIds(string mode) => mode is Import or Forward;
 
     public static string ModeOf(RegistryState state, string? subject) =>
-        // This mode stops the whole registry, whatever subjects say.
-        state.Modes.GetValueOrDefault("") is { Mode: ReadOnlyOverride } ? ReadOnlyOverride : state.InScope(subject, level => state.Modes.GetValueOrDefault(level)?.Mode) ?? ReadWrite;
+        // This global mode makes the whole registry read-only, regardless of the modes of subjects.
+        state.Modes.GetValueOrDefault("") is { Mode: ReadOnlyOverride }
+            ? ReadOnlyOverride
+            : state.InScope(subject, level => state.Modes.GetValueOrDefault(level)?.Mode) ?? ReadWrite;
 
-    /// <summary>Each setting from the nearest level that has it. An alias is a subject's own.</summary>
+    /// <summary>Takes each setting from the nearest level that has it. An alias is never inherited.</summary>
     public static SubjectConfig ConfigOf(RegistryState state, string? subject)
     {
-        List<SubjectConfig> levels = [.. SubjectName.LevelsOf(subject ?? "").Select(level => state.Configs.GetValueOrDefault(level)).OfType<SubjectConfig>()];
+        List<SubjectConfig> levels =
+            [.. SubjectName.LevelsOf(subject ?? "").Select(level => state.Configs.GetValueOrDefault(level)).OfType<SubjectConfig>()];
         return new SubjectConfig(Subject: null)
         {
             Alias = state.Configs.GetValueOrDefault(subject ?? "")?.Alias,

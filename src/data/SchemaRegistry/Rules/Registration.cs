@@ -27,7 +27,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         request = WithTags(request);
         var (config, mode) = (Levels.ConfigOf(state, subject), Levels.ModeOf(state, subject));
 
-        // Under any mode: producers register at each start what is there already.
+        // An existing registration succeeds in any mode, because producers register their schemas again at each start.
         if (!config.CompletesSchemas && FindRegistered(state, subject, request, normalize) is { } registered)
         {
             return new Change<SchemaVersion>(registered, []);
@@ -43,7 +43,9 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
 
         var parsed = SchemaReader.Parse(state, subject, request.SchemaType, RequireText(request), request.References);
         var schema = Describe(state, subject, parsed, request, normalize);
-        if (request.Version is null or 0 && Find(state, schema, parsed, withDeleted: false) is { } same && (request.Id is null or < 0 || request.Id == same.Id))
+        if (request.Version is null or 0
+            && Find(state, schema, parsed, withDeleted: false) is { } same
+            && (request.Id is null or < 0 || request.Id == same.Id))
         {
             return new Change<SchemaVersion>(same, []);
         }
@@ -56,7 +58,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
                 throw Refusals.InvalidSchema($"Version is not one more than previous version: {request.Version} instead of {newVersion}");
             }
 
-            if (!force && compatibility.FindProblems(state, subject, parsed, schema.Metadata, state.LiveVersionsOf(subject)) is { Count: > 0 } problems)
+            if (!force
+                && compatibility.FindProblems(state, subject, parsed, schema.Metadata, state.LiveVersionsOf(subject)) is { Count: > 0 } problems)
             {
                 throw Refusals.Incompatible(subject, problems);
             }
@@ -71,10 +74,11 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         var versions = state.VersionsOf(subject).Values;
         return new Change<SchemaVersion>(schema,
         [
-            // An import may take the place of a version with another id, which compaction would free.
-            .. versions.Where(old => old.Version == schema.Version && old.Id != schema.Id).Select(_ => new KeyValuePair<RecordKey, byte[]?>(RecordKey.UsedIds, state.ValueOf(RecordKey.UsedIds))),
+            // An import may replace a version that has another id. Save the highest ids, or compaction would free that id.
+            .. versions.Where(old => old.Version == schema.Version && old.Id != schema.Id)
+                .Select(_ => new KeyValuePair<RecordKey, byte[]?>(RecordKey.UsedIds, state.ValueOf(RecordKey.UsedIds))),
             new(RecordKey.Of(schema.Key), RegistryState.ToBytes(schema)),
-            // The new version takes the place of deleted ones with the same schema, unless others refer to them by their number.
+            // Remove soft-deleted versions with the same schema, which the new one replaces, unless other schemas reference them.
             .. versions.Where(old => old.Deleted && old.Id == schema.Id && old.Version < schema.Version && !state.ReferrersOf(old).Any())
                 .Select(old => new KeyValuePair<RecordKey, byte[]?>(RecordKey.Of(old.Key), null)),
         ]);
@@ -106,7 +110,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
                 version.Schema,
                 version.SchemaType,
                 version.References,
-                // The number that is noted is that of the new version.
+                // The version property must hold the number of the new version.
                 DataContract.WithVersion(request.Metadata ?? version.Metadata, request.NewVersion ?? 0),
                 rules ?? version.RuleSet,
                 Version: request.NewVersion,
@@ -128,10 +132,12 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         return Lookup(state, subject, request, normalize, withDeleted) ?? throw Refusals.SchemaNotFound();
     }
 
-    /// <summary>The version that a registration would only repeat. One that names an id or a version must mean the same.</summary>
+    /// <summary>The existing version that a registration would only repeat. If the request gives an id or a version, it must match.</summary>
     private SchemaVersion? FindRegistered(RegistryState state, string subject, SchemaRequest request, bool normalize)
     {
-        if (string.IsNullOrWhiteSpace(request.Schema) || !state.LiveVersionsOf(subject).Any() || Lookup(state, subject, request, normalize, withDeleted: false) is not { } found)
+        if (string.IsNullOrWhiteSpace(request.Schema)
+            || !state.LiveVersionsOf(subject).Any()
+            || Lookup(state, subject, request, normalize, withDeleted: false) is not { } found)
         {
             return null;
         }
@@ -142,10 +148,15 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         }
 
         // A schema may have been imported with several versions.
-        return request.Id == found.Id && state.VersionsOf(subject).TryGetValue(request.Version.Value, out var version) && !version.Deleted && version.Id == found.Id ? version : null;
+        return request.Id == found.Id
+            && state.VersionsOf(subject).TryGetValue(request.Version.Value, out var version)
+            && !version.Deleted
+            && version.Id == found.Id
+            ? version
+            : null;
     }
 
-    /// <summary>As it is sent, and then with the metadata and rules that a registration would add.</summary>
+    /// <summary>Looks a schema up as it was sent, and then with the metadata and rules that a registration would add.</summary>
     private SchemaVersion? Lookup(RegistryState state, string subject, SchemaRequest request, bool normalize, bool withDeleted)
     {
         var parsed = SchemaReader.Parse(state, subject, request.SchemaType, request.Schema!, request.References);
@@ -155,7 +166,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
             return found;
         }
 
-        var completed = DataContract.Complete(request, Levels.ConfigOf(state, subject), state.LiveVersionsOf(subject).LastOrDefault(), newVersion: null);
+        var completed = DataContract.Complete(
+            request, Levels.ConfigOf(state, subject), state.LiveVersionsOf(subject).LastOrDefault(), newVersion: null);
         return Find(state, schema with { Metadata = completed.Metadata, RuleSet = completed.RuleSet }, parsed, withDeleted);
     }
 
@@ -170,26 +182,33 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         normalize || Levels.ConfigOf(state, subject).Normalize == true ? parsed.NormalizedText : parsed.CanonicalText,
         Deleted: false);
 
-    /// <summary>Without a schema, a request gives the newest one other metadata or rules.</summary>
-    private static SchemaRequest WithText(SchemaRequest request, SchemaVersion? latest) => string.IsNullOrWhiteSpace(request.Schema) && latest is not null
+    /// <summary>A request without a schema reuses the latest one, and so changes only its metadata or rules.</summary>
+    private static SchemaRequest WithText(SchemaRequest request, SchemaVersion? latest) =>
+        string.IsNullOrWhiteSpace(request.Schema) && latest is not null
         ? request with { Schema = latest.Schema, SchemaType = latest.SchemaType, References = latest.References }
         : request;
 
-    private static SchemaRequest WithTags(SchemaRequest request) => (request.SchemaTagsToAdd, request.SchemaTagsToRemove) is (null or [], null or []) || SchemaTypes.Find(request.SchemaType) is not { } format
+    private static SchemaRequest WithTags(SchemaRequest request) =>
+        (request.SchemaTagsToAdd, request.SchemaTagsToRemove) is (null or [], null or []) || SchemaTypes.Find(request.SchemaType) is not { } format
         ? request
         : request with { Schema = InlineTags.Change(format, RequireText(request), request.SchemaTagsToAdd, request.SchemaTagsToRemove) };
 
-    private static string RequireText(SchemaRequest request) => string.IsNullOrWhiteSpace(request.Schema) ? throw Refusals.InvalidSchema("Empty schema") : request.Schema;
+    private static string RequireText(SchemaRequest request) =>
+        string.IsNullOrWhiteSpace(request.Schema) ? throw Refusals.InvalidSchema("Empty schema") : request.Schema;
 
     private SchemaVersion? Find(RegistryState state, SchemaVersion schema, ParsedSchema parsed, bool withDeleted)
     {
         var versions = state.VersionsOf(schema.Subject).Values.Where(version => withDeleted || !version.Deleted).Reverse().ToList();
         return state.Ids.TryGetValue(SchemaFingerprint.Of(schema), out var id) && versions.Find(version => version.Id == id) is { } same
             ? same
-            : versions.Find(version => version.Type == schema.Type && DataContract.IsSame(schema, version) && HasText(state, schema, parsed, version));
+            : versions.Find(
+                version => version.Type == schema.Type && DataContract.IsSame(schema, version) && HasText(state, schema, parsed, version));
     }
 
-    /// <summary>Registries may write the same schema in another way, such as with its properties in another order. Serializers know it with all that it refers to written out.</summary>
+    /// <summary>
+    /// Whether a version has the same schema in another spelling. Other registries may order properties differently, and serializers send a schema
+    /// with its references inlined.
+    /// </summary>
     private bool HasText(RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaVersion version)
     {
         if (state.ReferencesOf(schema).SequenceEqual(state.ReferencesOf(version)))
@@ -226,7 +245,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
             return state.Ids.TryGetValue(SchemaFingerprint.Of(schema), out var id) ? id : state.NextId(context);
         }
 
-        return state.ById.GetValueOrDefault(new ContextId(context, wanted.Value)) is [var other, ..] && SchemaFingerprint.Of(other) != SchemaFingerprint.Of(schema)
+        return state.ById.GetValueOrDefault(new ContextId(context, wanted.Value)) is [var other, ..]
+            && SchemaFingerprint.Of(other) != SchemaFingerprint.Of(schema)
             ? throw Refusals.NotPermitted($"Overwrite new schema with id {wanted} is not permitted.")
             : wanted.Value;
     }

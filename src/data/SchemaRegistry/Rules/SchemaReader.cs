@@ -13,10 +13,12 @@ internal sealed class SchemaReader
 
     private readonly ConditionalWeakTable<SchemaVersion, ParsedSchema> _parsed = [];
 
-    /// <exception cref="Http.RefusedException">The text is no schema of its type, or a reference leads nowhere.</exception>
-    public static ParsedSchema Parse(RegistryState state, string subject, string? type, string text, IReadOnlyList<SchemaReference>? references, bool isRegistered = false)
+    /// <exception cref="Http.RefusedException">The text is not a valid schema of its type, or a reference cannot be resolved.</exception>
+    public static ParsedSchema Parse(
+        RegistryState state, string subject, string? type, string text, IReadOnlyList<SchemaReference>? references, bool isRegistered = false)
     {
-        var format = SchemaTypes.Find(type) ?? throw Refusals.InvalidSchema($"Invalid schema type {type}. Valid types are {string.Join(", ", SchemaTypes.All)}");
+        var format = SchemaTypes.Find(type)
+            ?? throw Refusals.InvalidSchema($"Invalid schema type {type}. Valid types are {string.Join(", ", SchemaTypes.All)}");
         try
         {
             return ParsedSchema.Parse(format, text, Resolve(state, subject, references, [], depth: 0), isRegistered);
@@ -31,7 +33,9 @@ internal sealed class SchemaReader
         }
     }
 
-    /// <exception cref="Http.RefusedException">A reference leads to a deleted version, to which only schemas that are registered already may refer.</exception>
+    /// <exception cref="Http.RefusedException">
+    /// A reference points to a deleted version. Only schemas that are already registered may do that.
+    /// </exception>
     public static void RequireLive(RegistryState state, string subject, IReadOnlyList<SchemaReference>? references)
     {
         if (references?.FirstOrDefault(reference => Find(state, subject, reference).Deleted) is { } deleted)
@@ -56,12 +60,20 @@ internal sealed class SchemaReader
         }
     }
 
-    /// <summary>The version with its text in another form: <c>resolved</c> writes out what an Avro schema refers to, <c>serialized</c> is a Protobuf descriptor.</summary>
+    /// <summary>
+    /// The version with its text in another form: <c>resolved</c> inlines the references of an Avro schema, <c>serialized</c>
+    /// gives a Protobuf descriptor.
+    /// </summary>
     /// <param name="format">Null or any other value for the text as it is.</param>
     public SchemaVersion ReadAs(RegistryState state, SchemaVersion version, string? format) =>
         format is Resolved or "serialized" ? version with { Schema = Read(state, version).TextAs(format) } : version;
 
-    private static List<ReferencedSchema> Resolve(RegistryState state, string subject, IReadOnlyList<SchemaReference>? references, Dictionary<SubjectVersion, List<ReferencedSchema>> known, int depth)
+    private static List<ReferencedSchema> Resolve(
+        RegistryState state,
+        string subject,
+        IReadOnlyList<SchemaReference>? references,
+        Dictionary<SubjectVersion, List<ReferencedSchema>> known,
+        int depth)
     {
         if (depth > MaxReferenceDepth)
         {
@@ -73,7 +85,7 @@ internal sealed class SchemaReader
             var found = Find(state, subject, reference ?? throw Refusals.Malformed("a reference is null"));
             if (!known.TryGetValue(found.Key, out var own))
             {
-                // The ways to one schema may double with each level.
+                // Resolve each schema once, because the number of paths to it may double with each level.
                 known[found.Key] = own = Resolve(state, found.Subject, found.References, known, depth + 1);
             }
 
@@ -81,7 +93,7 @@ internal sealed class SchemaReader
         })];
     }
 
-    /// <summary>A version may be deleted softly: schemas that refer to it must stay readable.</summary>
+    /// <summary>Also finds soft-deleted versions, because schemas that reference them must stay readable.</summary>
     private static SchemaVersion Find(RegistryState state, string subject, SchemaReference reference)
     {
         var name = SubjectName.FromWithin(subject, reference.Subject);

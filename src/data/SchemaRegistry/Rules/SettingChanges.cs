@@ -8,20 +8,23 @@ namespace Milena.SchemaRegistry.Rules;
 /// <summary>Changes modes and other settings. A subject of null is the default context.</summary>
 internal static class SettingChanges
 {
-    /// <summary>The names that requests use, with those of answers and records.</summary>
+    /// <summary>The name of each setting in requests, and its name in responses and records.</summary>
     private static readonly (string Asked, string Kept)[] Names =
     [
         ("alias", "alias"), ("normalize", "normalize"), ("validateFields", "validateFields"), ("validateRules", "validateRules"),
         ("compatibility", "compatibilityLevel"), ("compatibilityGroup", "compatibilityGroup"), ("compatibilityPolicy", "compatibilityPolicy"),
-        ("defaultMetadata", "defaultMetadata"), ("overrideMetadata", "overrideMetadata"), ("defaultRuleSet", "defaultRuleSet"), ("overrideRuleSet", "overrideRuleSet"),
+        ("defaultMetadata", "defaultMetadata"),
+        ("overrideMetadata", "overrideMetadata"),
+        ("defaultRuleSet", "defaultRuleSet"),
+        ("overrideRuleSet", "overrideRuleSet"),
     ];
 
     /// <summary>Settings of Confluent's registry that would change nothing here.</summary>
     private static readonly string[] Unsupported = ["aliasForDeks", "validateNewSchemas"];
 
-    /// <param name="request">Settings that it leaves out stay, and those that are null go.</param>
-    /// <returns>What is set now.</returns>
-    /// <exception cref="Http.RefusedException">A value is none, or the mode forbids it.</exception>
+    /// <param name="request">Settings that it omits stay unchanged, and those that it sets to null are removed.</param>
+    /// <returns>The resulting settings.</returns>
+    /// <exception cref="Http.RefusedException">A value is invalid, or the mode forbids the change.</exception>
     public static Change<SubjectConfig> SetConfig(RegistryState state, string? subject, JsonElement request)
     {
         var config = Read(state.Configs.GetValueOrDefault(subject ?? "") ?? new SubjectConfig(subject), request);
@@ -47,7 +50,8 @@ internal static class SettingChanges
     public static JsonObject AsRequest(SubjectConfig config)
     {
         var kept = JsonSerializer.SerializeToNode(config, RegistryJson.Relaxed.SubjectConfig)!.AsObject();
-        return new JsonObject(Names.Where(name => kept.ContainsKey(name.Kept)).Select(name => KeyValuePair.Create(name.Asked, kept[name.Kept]?.DeepClone())));
+        return new JsonObject(
+            Names.Where(name => kept.ContainsKey(name.Kept)).Select(name => KeyValuePair.Create(name.Asked, kept[name.Kept]?.DeepClone())));
     }
 
     /// <returns>What was set.</returns>
@@ -61,11 +65,12 @@ internal static class SettingChanges
         }
 
         Levels.RequireWritable(state, subject);
-        return new Change<SubjectConfig>(old ?? Levels.ConfigOf(state, null), old is null ? [] : [new(new RecordKey(RecordKey.Config, subject), null)]);
+        return new Change<SubjectConfig>(
+            old ?? Levels.ConfigOf(state, null), old is null ? [] : [new(new RecordKey(RecordKey.Config, subject), null)]);
     }
 
-    /// <param name="force">Allows imports although there are schemas, whose ids may be in the way.</param>
-    /// <exception cref="Http.RefusedException">There is no such mode, or schemas are in the way.</exception>
+    /// <param name="force">Allows the import mode although schemas exist, whose ids may conflict.</param>
+    /// <exception cref="Http.RefusedException">The mode is unknown, or existing schemas prevent it.</exception>
     public static Change<bool> SetMode(RegistryState state, string? subject, string? mode, bool force)
     {
         mode = mode?.ToUpperInvariant();
@@ -80,10 +85,11 @@ internal static class SettingChanges
         }
 
         var set = new KeyValuePair<RecordKey, byte[]?>(new RecordKey(RecordKey.Mode, subject), RegistryState.ToBytes(new SubjectMode(subject, mode)));
-        return new Change<bool>(true, mode == Levels.Import && !force && Levels.ModeOf(state, subject) != Levels.Import ? [.. MakeRoom(state, subject), set] : [set]);
+        return new Change<bool>(
+            true, mode == Levels.Import && !force && Levels.ModeOf(state, subject) != Levels.Import ? [.. MakeRoom(state, subject), set] : [set]);
     }
 
-    /// <param name="recursive">Also of all subjects in the context.</param>
+    /// <param name="recursive">Whether to also delete the modes of all subjects in the context.</param>
     /// <returns>The mode that was set; null where there was none.</returns>
     /// <exception cref="Http.RefusedException">None was set for the subject.</exception>
     public static Change<string?> DeleteMode(RegistryState state, string? subject, bool recursive)
@@ -95,11 +101,16 @@ internal static class SettingChanges
             throw Refusals.SubjectNotFound(subject);
         }
 
-        var deleted = state.Modes.Keys.Where(one => one == level || (recursive && SubjectName.WithoutContext(level).Length == 0 && SubjectName.IsWithin(one, level)));
+        var deleted = state.Modes.Keys.Where(
+            one => one == level || (recursive && SubjectName.WithoutContext(level).Length == 0 && SubjectName.IsWithin(one, level)));
         return new Change<string?>(
             old ?? (subject is null ? Levels.ReadWrite : null),
-            // Its own goes last: another registry may cut the deletion short, and the next decision must still find it.
-            [.. deleted.OrderBy(one => one == level).ThenBy(one => one, StringComparer.Ordinal).Select(one => new KeyValuePair<RecordKey, byte[]?>(new RecordKey(RecordKey.Mode, one.Length == 0 ? null : one), null))]);
+            // Delete the level's own mode last: another registry's write may interrupt the deletion, and the retry must still find it.
+            [
+                .. deleted.OrderBy(one => one == level)
+                    .ThenBy(one => one, StringComparer.Ordinal)
+                    .Select(one => new KeyValuePair<RecordKey, byte[]?>(new RecordKey(RecordKey.Mode, one.Length == 0 ? null : one), null))
+            ]);
     }
 
     private static SubjectConfig Read(SubjectConfig old, JsonElement request)
@@ -119,7 +130,7 @@ internal static class SettingChanges
         {
             foreach (var (asked, kept) in Names)
             {
-                // Answers and records use the other name, and may be sent back as they are.
+                // Also accept the name that responses and records use, because clients may send those back unchanged.
                 if (request.TryGetProperty(asked, out var value) || request.TryGetProperty(kept, out value))
                 {
                     settings[kept] = value.Deserialize(RegistryJson.Relaxed.JsonNode);
@@ -127,7 +138,11 @@ internal static class SettingChanges
             }
 
             var config = settings.Deserialize(RegistryJson.Relaxed.SubjectConfig)!;
-            return config with { CompatibilityLevel = config.CompatibilityLevel?.ToUpperInvariant(), CompatibilityPolicy = config.CompatibilityPolicy?.ToUpperInvariant() };
+            return config with
+            {
+                CompatibilityLevel = config.CompatibilityLevel?.ToUpperInvariant(),
+                CompatibilityPolicy = config.CompatibilityPolicy?.ToUpperInvariant()
+            };
         }
         catch (JsonException e)
         {
@@ -135,10 +150,11 @@ internal static class SettingChanges
         }
     }
 
-    /// <summary>Imported schemas bring their ids. Only schemas that are deleted softly give way to them.</summary>
+    /// <summary>Permanently deletes soft-deleted schemas, so that imported ones can take their ids. Refuses if there are live schemas.</summary>
     private static List<KeyValuePair<RecordKey, byte[]?>> MakeRoom(RegistryState state, string? subject)
     {
-        List<SchemaVersion> versions = [.. state.Subjects.Where(one => subject is null || SubjectName.IsWithin(one.Key, subject)).SelectMany(one => one.Value.Values)];
+        List<SchemaVersion> versions =
+            [.. state.Subjects.Where(one => subject is null || SubjectName.IsWithin(one.Key, subject)).SelectMany(one => one.Value.Values)];
         if (versions.Exists(version => !version.Deleted))
         {
             throw Refusals.NotPermitted("Cannot import since found existing subjects");

@@ -11,36 +11,52 @@ internal static class TopLevelFields
     /// <summary>A property of the metadata: names, separated by commas, that no field may have.</summary>
     private const string Reserved = "confluent:reserved";
 
-    /// <summary>Such names are kept for the registry's clients.</summary>
+    /// <summary>Names with this prefix are reserved for the registry's clients.</summary>
     private const string OwnPrefix = "$$";
 
     /// <param name="previous">The newest version before the schema; null for none.</param>
-    /// <returns>What stands against the schema; empty where nothing does.</returns>
+    /// <returns>The problems; empty if there are none.</returns>
     public static IEnumerable<string> FindProblems(ParsedSchema schema, JsonElement? metadata, SchemaVersion? previous)
     {
         var reserved = ReservedIn(metadata);
         var fields = Of(schema).ToHashSet();
         return
         [
-            .. ReservedIn(previous?.Metadata).Except(reserved).Select(name => $"The field name {name} is reserved in the previous version, and must stay so"),
+            .. ReservedIn(previous?.Metadata)
+                .Except(reserved)
+                .Select(name => $"The field name {name} is reserved in the previous version, and must stay so"),
             .. reserved.Where(fields.Contains).Select(name => $"The field {name} has a reserved name"),
             .. fields.Where(name => name.StartsWith(OwnPrefix, StringComparison.Ordinal)).Select(name => $"The field {name} begins with {OwnPrefix}"),
         ];
     }
 
     private static List<string> ReservedIn(JsonElement? metadata) =>
-        [.. (DataContract.PropertyOf(metadata, Reserved) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Distinct()];
+        [
+            .. (DataContract.PropertyOf(metadata, Reserved) ?? "")
+                .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+                .Distinct()
+        ];
 
     private static IEnumerable<string> Of(ParsedSchema schema)
     {
         if (schema.Format == SchemaFormat.Protobuf)
         {
-            return FileDescriptorProto.Parser.ParseFrom(Convert.FromBase64String(schema.TextAs("serialized"))).MessageType.Take(1).SelectMany(message => message.Field).Select(field => field.Name);
+            return FileDescriptorProto.Parser.ParseFrom(Convert.FromBase64String(schema.TextAs("serialized"))).MessageType.Take(1)
+                .SelectMany(message => message.Field)
+                .Select(field => field.Name);
         }
 
         using var text = JsonDocument.Parse(schema.CanonicalText, new JsonDocumentOptions { MaxDepth = SchemaText.MaxDepth * 2 });
         return text.RootElement.ValueKind != JsonValueKind.Object ? [] : schema.Format == SchemaFormat.Avro
-            ? [.. text.RootElement.TryGetProperty("fields", out var fields) ? fields.EnumerateArray().Select(field => field.GetProperty("name").GetString()!) : []]
-            : [.. text.RootElement.TryGetProperty("properties", out var properties) && properties.ValueKind == JsonValueKind.Object ? properties.EnumerateObject().Select(field => field.Name) : []];
+            ? [
+                .. text.RootElement.TryGetProperty("fields", out var fields)
+                    ? fields.EnumerateArray().Select(field => field.GetProperty("name").GetString()!)
+                    : []
+            ]
+            : [
+                .. text.RootElement.TryGetProperty("properties", out var properties) && properties.ValueKind == JsonValueKind.Object
+                    ? properties.EnumerateObject().Select(field => field.Name)
+                    : []
+            ];
     }
 }

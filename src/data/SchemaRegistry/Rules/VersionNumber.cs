@@ -11,7 +11,8 @@ internal static class VersionNumber
     /// <exception cref="Http.RefusedException">It is neither.</exception>
     public static int Parse(string text) => text.Equals("latest", StringComparison.OrdinalIgnoreCase)
         ? Latest
-        : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number is Latest or > 0 ? number : throw Refusals.InvalidVersion(text);
+        : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number is Latest or > 0 ? number
+        : throw Refusals.InvalidVersion(text);
 
     /// <exception cref="Http.RefusedException">There is no such subject or version.</exception>
     public static SchemaVersion Find(RegistryState state, string subject, int number, bool withDeleted)
@@ -24,6 +25,8 @@ internal static class VersionNumber
             return found;
         }
 
-        throw (withDeleted ? state.VersionsOf(subject).Values : state.LiveVersionsOf(subject)).Any() ? Refusals.VersionNotFound(number) : Refusals.SubjectNotFound(subject);
+        throw (withDeleted ? state.VersionsOf(subject).Values : state.LiveVersionsOf(subject)).Any()
+            ? Refusals.VersionNotFound(number)
+            : Refusals.SubjectNotFound(subject);
     }
 }

@@ -5,18 +5,19 @@ namespace Milena.SchemaRegistry.Storage;
 /// <summary>Finds out why a cluster leaves requests unanswered. Without it, clients would wait for a time-out that explains nothing.</summary>
 internal static class ClusterTrouble
 {
-    /// <summary>How long work may take before the cluster is looked at.</summary>
+    /// <summary>How long work may take before the cluster is checked.</summary>
     private static readonly TimeSpan LookAfter = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a cluster may leave a simple question unanswered.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    /// <summary>One look is not enough: while leaders change, a cluster is silent for a second or two.</summary>
+    /// <summary>One failed check is not enough: a cluster is silent for a second or two while leaders change.</summary>
     private const int Looks = 2;
 
-    /// <summary>Ends work before its time when the state of the cluster explains why it takes so long.</summary>
+    /// <summary>Cancels slow work early if the state of the cluster explains the delay.</summary>
     /// <exception cref="TimeoutException">The message is that explanation.</exception>
-    public static async Task<T> EndEarlyAsync<T>(MilenaClient client, string topic, Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
+    public static async Task<T> EndEarlyAsync<T>(
+        MilenaClient client, string topic, Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var working = work(ending.Token);
@@ -49,7 +50,10 @@ internal static class ClusterTrouble
         var answers = await Task.WhenAll(
             AnswersAsync(ending => client.Admin.DescribeClusterAsync(cancellation: ending), cancellation),
             AnswersAsync(ending => client.Admin.DescribeQuorumAsync(ending), cancellation),
-            AnswersAsync(async ending => hasLeader = (await client.Admin.DescribeTopicAsync(topic, cancellation: ending)).Partitions.All(one => one.Leader is not null), cancellation));
+            AnswersAsync(
+                async ending =>
+                    hasLeader = (await client.Admin.DescribeTopicAsync(topic, cancellation: ending)).Partitions.All(one => one.Leader is not null),
+                cancellation));
         return answers switch
         {
             [false, ..] => "No broker of the cluster answers.",
@@ -58,7 +62,7 @@ internal static class ClusterTrouble
         };
     }
 
-    /// <summary>A refusal is an answer too.</summary>
+    /// <summary>Whether the cluster responds in time. An error counts as a response.</summary>
     private static async Task<bool> AnswersAsync(Func<CancellationToken, Task> ask, CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);

@@ -1,13 +1,13 @@
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>Lets requests wait until the registry has read its topic, and tells them why it cannot.</summary>
+/// <summary>Makes requests wait until the registry has read its topic, and reports why it cannot.</summary>
 internal sealed class Opening
 {
     private volatile TaskCompletionSource _result = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public bool IsDone => _result.Task.IsCompletedSuccessfully;
 
-    /// <summary>Waits for the first attempt. Later calls hear at once how the last one has ended.</summary>
+    /// <summary>Waits for the first attempt to read the topic. Later calls get the result of the latest attempt at once.</summary>
     /// <exception cref="TimeoutException">No attempt has ended in time.</exception>
     public async ValueTask WaitAsync(TimeSpan patience, CancellationToken cancellation)
     {
@@ -23,7 +23,7 @@ internal sealed class Opening
 
     public void Succeed() => Set(result => result.TrySetResult());
 
-    /// <summary>The next attempt may succeed.</summary>
+    /// <summary>Records a failed attempt. A later one may still succeed.</summary>
     public void Fail(Exception reason) => Set(result => result.TrySetException(reason));
 
     public void Cancel() => _result.TrySetCanceled();
@@ -37,7 +37,7 @@ internal sealed class Opening
             _result = next;
         }
 
-        // There may be no request that looks at the reason.
+        // Mark the exception as observed, because no request may be waiting for it.
         _ = _result.Task.Exception;
     }
 }

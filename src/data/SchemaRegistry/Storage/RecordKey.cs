@@ -23,7 +23,7 @@ internal sealed record RecordKey(string KeyType, string? Subject = null, int? Ve
     public const string DeleteSubject = "DELETE_SUBJECT";
     public const string Noop = "NOOP";
 
-    /// <summary>Confluent's registry reads no value under this key, which leaves it free for <see cref="UsedIds"/>.</summary>
+    /// <summary>Confluent's registry ignores the value under this key, so it can hold <see cref="UsedIds"/>.</summary>
     public static RecordKey UsedIds { get; } = new(Noop);
 
     public static RecordKey Of(SubjectVersion version) => new(Schema, version.Subject, version.Version);
@@ -35,12 +35,14 @@ internal sealed record RecordKey(string KeyType, string? Subject = null, int? Ve
         _ => JsonSerializer.SerializeToUtf8Bytes(new SubjectKeyJson(KeyType, Subject, 0), RegistryJson.Relaxed.SubjectKeyJson),
     };
 
-    /// <returns>Null where the bytes are no key of a registry.</returns>
+    /// <returns>Null if the bytes are not a registry key.</returns>
     public static RecordKey? Read(ReadOnlySpan<byte> bytes)
     {
         try
         {
-            return JsonSerializer.Deserialize(bytes, RegistryJson.Relaxed.AnyKeyJson) is { KeyType: { } type } key ? new RecordKey(type, key.Subject, key.Version) : null;
+            return JsonSerializer.Deserialize(bytes, RegistryJson.Relaxed.AnyKeyJson) is { KeyType: { } type } key
+                ? new RecordKey(type, key.Subject, key.Version)
+                : null;
         }
         catch (JsonException)
         {
@@ -51,7 +53,8 @@ internal sealed record RecordKey(string KeyType, string? Subject = null, int? Ve
 
 internal sealed record SchemaKeyJson([property: JsonPropertyName("keytype")] string KeyType, string Subject, int Version, int Magic);
 
-internal sealed record SubjectKeyJson([property: JsonPropertyName("keytype")] string KeyType, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Subject, int Magic);
+internal sealed record SubjectKeyJson(
+    [property: JsonPropertyName("keytype")] string KeyType, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Subject, int Magic);
 
 internal sealed record NoopKeyJson([property: JsonPropertyName("keytype")] string KeyType, int Magic);
 

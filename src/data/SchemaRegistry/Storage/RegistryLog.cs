@@ -4,26 +4,27 @@ using Milena.Model;
 
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>What a request decides: its answer, and the records that make it true.</summary>
+/// <summary>The decision on a request: its answer, and the records that must be written for it.</summary>
 internal readonly record struct Change<T>(T Answer, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> Records);
 
 /// <summary>The registry's contents on its topic: reads them, and changes them. Safe for several threads.</summary>
 /// <remarks>
 /// A write is answered when this registry has read it back. Other registries may run on the same topic: see <see cref="TopicReplay"/>.
-/// While the cluster does not answer, reads are served from memory, and writes fail. When the topic is deleted, its contents are written to the one that takes its place.
+/// While the cluster does not answer, reads are served from memory, and writes fail. When the topic is deleted, its contents are written to
+/// the one that takes its place.
 /// </remarks>
 internal sealed partial class RegistryLog : IAsyncDisposable
 {
-    /// <summary>How long a read waits to hear whether other registries have written.</summary>
+    /// <summary>How long a read waits to learn whether other registries have written.</summary>
     private static readonly TimeSpan ReadPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often the registry looks after its topic while no request does.</summary>
+    /// <summary>How often the registry checks its topic when there are no requests.</summary>
     private static readonly TimeSpan WatchEvery = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan FirstRetryPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxRetryPause = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a lost race may be followed by a wait, times the races lost in a row.</summary>
+    /// <summary>The longest wait after losing a write race, multiplied by the number of races lost in a row.</summary>
     private const int MaxWaitAfterRaceMs = 5;
 
     private readonly RegistryOptions _options;
@@ -43,11 +44,13 @@ internal sealed partial class RegistryLog : IAsyncDisposable
 
     public ILogger Logger { get; }
 
-    /// <summary>As far as this registry has read. The best that there is for what never changes, such as the schema of an id.</summary>
+    /// <summary>The state as far as this registry has read. Sufficient for facts that never change, such as the schema of an id.</summary>
     public RegistryState State => _source.State;
 
-    /// <summary>Begins to read. Calls before it wait.</summary>
-    /// <param name="createTopic">Whether a missing topic is created now. Otherwise the first write creates it, in this registry or in another one.</param>
+    /// <summary>Starts reading the topic. Earlier calls wait until then.</summary>
+    /// <param name="createTopic">
+    /// Whether a missing topic is created now. Otherwise the first write creates it, in this registry or in another one.
+    /// </param>
     public void Open(MilenaClient client, bool createTopic)
     {
         _client = client;
@@ -62,8 +65,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         return (await _client!.Admin.DescribeClusterAsync(cancellation: cancellation)).Id ?? "";
     }
 
-    /// <summary>A state with everything that any registry has answered before this call.</summary>
-    /// <param name="neverFromMemory">Fails while the cluster does not answer, instead of giving what this registry has read before.</param>
+    /// <summary>A state with all changes that any registry has acknowledged before this call.</summary>
+    /// <param name="neverFromMemory">Whether to fail if the cluster does not answer, instead of returning the last known state.</param>
     /// <exception cref="ClientException">The topic was never read, because no registry can use it.</exception>
     /// <exception cref="TimeoutException">The cluster does not answer, and has not done so since the start.</exception>
     public async ValueTask<RegistryState> ReadAsync(CancellationToken cancellation, bool neverFromMemory = false)
@@ -80,7 +83,10 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         {
             return await CatchUpAsync(patience.Token);
         }
-        catch (Exception e) when (e is ClientException or TimeoutException or OperationCanceledException && !cancellation.IsCancellationRequested && !_stopping.IsCancellationRequested)
+        catch (Exception e)
+            when (e is ClientException or TimeoutException or OperationCanceledException
+                && !cancellation.IsCancellationRequested
+                && !_stopping.IsCancellationRequested)
         {
             var reason = e is OperationCanceledException ? "The cluster does not answer." : e.Message;
             if (!_isSilent)
@@ -94,7 +100,9 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         }
     }
 
-    /// <summary>Decides on the newest state, and writes what follows from it. Decides again where another registry has written meanwhile.</summary>
+    /// <summary>
+    /// Decides on the newest state and writes the resulting records. Decides again if another registry has written in the meantime.
+    /// </summary>
     /// <param name="decide">May be called several times. What it throws ends the call, and nothing is written.</param>
     /// <exception cref="ClientException">The cluster refused the records.</exception>
     /// <exception cref="TimeoutException">The cluster did not answer in time. The message says whether the change may still take place.</exception>
@@ -123,10 +131,15 @@ internal sealed partial class RegistryLog : IAsyncDisposable
                 },
                 patience.Token);
         }
-        catch (Exception e) when (e is OperationCanceledException or TimeoutException or ClientException { Code: ErrorCode.RequestTimedOut } && !cancellation.IsCancellationRequested)
+        catch (Exception e)
+            when (e is OperationCanceledException or TimeoutException or ClientException { Code: ErrorCode.RequestTimedOut }
+                && !cancellation.IsCancellationRequested)
         {
-            var reason = e is OperationCanceledException ? $"The cluster did not take the change within {_options.WriteTimeout.TotalSeconds} s." : e.Message;
-            throw new TimeoutException($"{reason} {(isSent ? "The change may still take place: look before you repeat it." : "Nothing was changed.")}", e);
+            var reason = e is OperationCanceledException
+                ? $"The cluster did not take the change within {_options.WriteTimeout.TotalSeconds} s."
+                : e.Message;
+            throw new TimeoutException(
+                $"{reason} {(isSent ? "The change may still take place: look before you repeat it." : "Nothing was changed.")}", e);
         }
     }
 
@@ -162,12 +175,13 @@ internal sealed partial class RegistryLog : IAsyncDisposable
                 return change.Answer;
             }
 
-            // Two registries that try again at once would meet again.
+            // Wait a random time, or two registries that retry at once would collide again.
             await Task.Delay(Random.Shared.Next(MaxWaitAfterRaceMs * races), cancellation);
         }
     }
 
-    private async Task<bool> AppendAsync(TopicReader reader, RegistryState state, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> records, CancellationToken cancellation)
+    private async Task<bool> AppendAsync(
+        TopicReader reader, RegistryState state, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> records, CancellationToken cancellation)
     {
         try
         {
@@ -203,7 +217,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         }
     }
 
-    /// <summary>Reads up to the end, and writes back what an earlier topic held. Needs <see cref="_writing"/>.</summary>
+    /// <summary>Reads to the end, and writes back the contents of a deleted topic. The caller must hold <see cref="_writing"/>.</summary>
     private async Task<RegistryState> LoadAsync(TopicReader reader, CancellationToken cancellation)
     {
         while (true)
@@ -215,14 +229,15 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             }
 
             var missing = WriteBack.Of(lost, state);
-            if (await reader.AppendAsync(state, missing.Records, cancellation) && Interlocked.CompareExchange(ref _source, new Source(reader, null), source) == source)
+            if (await reader.AppendAsync(state, missing.Records, cancellation)
+                && Interlocked.CompareExchange(ref _source, new Source(reader, null), source) == source)
             {
                 WrittenBack(Logger, _options.Topic, missing.Records.Count, missing.Conflicts);
             }
         }
     }
 
-    /// <returns>The reader of the topic that there is now. Null where there is none, and nothing to be written to it.</returns>
+    /// <returns>The reader of the current topic. Null if there is no topic, and nothing to write back to one.</returns>
     private async Task<TopicReader?> FindReaderAsync(CancellationToken cancellation)
     {
         var topic = await SchemasTopic.FindAsync(_client!, _options.Topic, cancellation);
@@ -253,7 +268,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
                 await SchemasTopic.RequireUsableAsync(_client!, _options.Topic, isReplaced: reader is not null, cancellation);
             }
 
-            _source = new Source(topic is { } id ? new TopicReader(_client!, id, _options, Logger, () => _ = SettleAsync()) : null, known.IsEmpty ? null : known);
+            _source = new Source(
+                topic is { } id ? new TopicReader(_client!, id, _options, Logger, () => _ = SettleAsync()) : null, known.IsEmpty ? null : known);
             if (reader is not null)
             {
                 if (topic != reader.TopicId)
@@ -274,7 +290,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
 
     private static bool Reads(TopicReader? reader, Guid? topic) => topic == reader?.TopicId && reader?.Ended.IsCompleted != true;
 
-    /// <summary>Opens the registry, and then looks after its topic: also when no request comes, and at once when a read was not answered.</summary>
+    /// <summary>Opens the registry and then keeps checking its topic: periodically, and at once after a read got no answer.</summary>
     private async Task WatchAsync()
     {
         var retry = FirstRetryPause;
@@ -293,7 +309,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     private async Task<bool> TryCatchUpAsync(bool createTopic, TimeSpan pause)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        // A request may hang on a connection that is gone, when others would be answered again.
+        // Use a short timeout while the cluster is silent: this request may hang on a dead connection when new ones would succeed.
         patience.CancelAfter(_isSilent ? ReadPatience : _options.WriteTimeout);
         try
         {
@@ -328,8 +344,10 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         {
             if (!_opening.IsDone)
             {
-                // Requests hear the reason, also those that wait already.
-                var reason = e is OperationCanceledException ? new TimeoutException($"The topic {_options.Topic} could not be read within {_options.WriteTimeout.TotalSeconds} s.", e) : e;
+                // Report the reason to all requests, including those that are already waiting.
+                var reason = e is OperationCanceledException
+                    ? new TimeoutException($"The topic {_options.Topic} could not be read within {_options.WriteTimeout.TotalSeconds} s.", e)
+                    : e;
                 NotOpen(Logger, _options.Topic, reason.Message, pause);
                 _opening.Fail(reason);
             }
@@ -342,17 +360,17 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     {
         try
         {
-            // The writer that lost does this too, unless it has ended.
+            // An empty write corrects the unsettled keys. The registry that lost the race does this too, unless it has stopped.
             await WriteAsync(_ => new Change<bool>(true, []), _stopping.Token);
         }
         catch (Exception e) when (e is ClientException or TimeoutException or OperationCanceledException)
         {
-            // The next write does it.
+            // The next write corrects them.
         }
     }
 
     /// <param name="Reader">Null while there is no topic.</param>
-    /// <param name="Lost">What an earlier topic held, until the present one has it too.</param>
+    /// <param name="Lost">The contents of a deleted topic, until they are written back to the current one.</param>
     private sealed record Source(TopicReader? Reader, RegistryState? Lost)
     {
         private static readonly RegistryState Nothing = new();
@@ -363,21 +381,28 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     [LoggerMessage(Level = LogLevel.Error, Message = "The schema registry has failed to look at the topic {Topic}, and goes on in {Pause}")]
     private static partial void WatchFailed(ILogger log, Exception error, string topic, TimeSpan pause);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "The schema registry has read the topic {Topic}: {Subjects} subjects, up to offset {Offset}")]
+    [LoggerMessage(
+        Level = LogLevel.Information, Message = "The schema registry has read the topic {Topic}: {Subjects} subjects, up to offset {Offset}")]
     private static partial void Loaded(ILogger log, string topic, int subjects, long offset);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The schema registry cannot use the topic {Topic} yet: {Reason} It tries again in {Pause}")]
     private static partial void NotOpen(ILogger log, string topic, string reason, TimeSpan pause);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The topic {Topic} was deleted. The schema registry writes back what it knows, {Subjects} subjects")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The topic {Topic} was deleted. The schema registry writes back what it knows, {Subjects} subjects")]
     private static partial void Replaced(ILogger log, string topic, int subjects);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The schema registry has written {Records} records back to the topic {Topic}. It left out {Conflicts} versions whose number or id means another schema there")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message =
+            "The schema registry has written {Records} records back to the topic {Topic}. "
+                + "It left out {Conflicts} versions whose number or id means another schema there")]
     private static partial void WrittenBack(ILogger log, string topic, int records, int conflicts);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "The schema registry reads the topic {Topic} again")]
     private static partial void ReadsAgain(ILogger log, string topic);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The schema registry serves reads from memory until the topic {Topic} can be read again: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The schema registry serves reads from memory until the topic {Topic} can be read again: {Reason}")]
     private static partial void ReadsFromMemory(ILogger log, string topic, string reason);
 }

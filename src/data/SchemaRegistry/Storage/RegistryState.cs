@@ -5,7 +5,9 @@ using Milena.Schemas;
 
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>Everything that the registry knows at one offset of its topic. Immutable, so that a request sees one state from beginning to end.</summary>
+/// <summary>
+/// Everything that the registry knows at one offset of its topic. Immutable, so that a request sees one state from beginning to end.
+/// </summary>
 internal sealed record RegistryState
 {
     private static readonly ImmutableSortedDictionary<int, SchemaVersion> NoVersions = ImmutableSortedDictionary<int, SchemaVersion>.Empty;
@@ -20,14 +22,15 @@ internal sealed record RegistryState
         ImmutableSortedDictionary.Create<string, ImmutableSortedDictionary<int, SchemaVersion>>(StringComparer.Ordinal);
 
     /// <summary>The versions that have each id, deleted ones too. All have the same schema.</summary>
-    public ImmutableDictionary<ContextId, ImmutableList<SchemaVersion>> ById { get; init; } = ImmutableDictionary<ContextId, ImmutableList<SchemaVersion>>.Empty;
+    public ImmutableDictionary<ContextId, ImmutableList<SchemaVersion>> ById { get; init; } =
+        ImmutableDictionary<ContextId, ImmutableList<SchemaVersion>>.Empty;
 
     /// <summary>The id of each schema.</summary>
     public ImmutableDictionary<SchemaFingerprint, int> Ids { get; init; } = ImmutableDictionary<SchemaFingerprint, int>.Empty;
 
     public ImmutableDictionary<string, int> HighestIds { get; init; } = ImmutableDictionary<string, int>.Empty;
 
-    /// <summary>By subject, context (<c>:.context:</c>), or the empty text for the default context.</summary>
+    /// <summary>Keyed by subject, by context (<c>:.context:</c>), or by the empty string for the default context.</summary>
     public ImmutableDictionary<string, SubjectConfig> Configs { get; init; } = ImmutableDictionary<string, SubjectConfig>.Empty;
 
     /// <summary>As <see cref="Configs"/>.</summary>
@@ -40,29 +43,35 @@ internal sealed record RegistryState
 
     public IEnumerable<SchemaVersion> LiveVersionsOf(string subject) => VersionsOf(subject).Values.Where(version => !version.Deleted);
 
-    /// <summary>The versions that refer to one, deleted ones too.</summary>
+    /// <summary>The versions that reference the given one, including deleted ones.</summary>
     public IEnumerable<SchemaVersion> ReferrersOf(SchemaVersion version) =>
-        Subjects.Values.SelectMany(versions => versions.Values).Where(other => ReferencesOf(other).Any(one => one.Subject == version.Subject && one.Version == version.Version));
+        Subjects.Values.SelectMany(versions => versions.Values)
+            .Where(other => ReferencesOf(other).Any(one => one.Subject == version.Subject && one.Version == version.Version));
 
-    /// <summary>What a version refers to, with whole names of subjects, and numbers in place of "latest".</summary>
+    /// <summary>A version's references, with fully qualified subjects, and numbers in place of "latest".</summary>
     public IEnumerable<SchemaReference> ReferencesOf(SchemaVersion version) =>
-        (version.References ?? []).Select(one => WithNumber(version.Subject, one) with { Subject = SubjectName.FromWithin(version.Subject, one.Subject) });
+        (version.References ?? [])
+            .Select(one => WithNumber(version.Subject, one) with { Subject = SubjectName.FromWithin(version.Subject, one.Subject) });
 
-    /// <summary>A reference to the newest version becomes one to its number. Otherwise the meaning of a schema would change later, and schemas could come to refer to each other.</summary>
-    /// <param name="subject">That of the schema that refers.</param>
+    /// <summary>
+    /// Replaces "latest" in a reference by the current version number. Otherwise the meaning of a schema would change later, and
+    /// references could form a cycle.
+    /// </summary>
+    /// <param name="subject">The subject of the referencing schema.</param>
     public SchemaReference WithNumber(string subject, SchemaReference reference) => reference.Version == LatestVersion
         ? reference with { Version = LiveVersionsOf(SubjectName.FromWithin(subject, reference.Subject)).LastOrDefault()?.Version ?? LatestVersion }
         : reference;
 
-    /// <summary>Where a schema lies; the default context counts first.</summary>
+    /// <summary>The context and id of a schema. The default context is preferred.</summary>
     public ContextId? IdOf(Guid guid) => IdOf(guid, SubjectName.DefaultContext) ?? IdsOf(guid).Cast<ContextId?>().FirstOrDefault();
 
-    /// <summary>All places where a schema lies.</summary>
-    public IEnumerable<ContextId> IdsOf(Guid guid) => HighestIds.Keys.Order(StringComparer.Ordinal).Select(context => IdOf(guid, context)).OfType<ContextId>();
+    /// <summary>The id of a schema in each context that has it.</summary>
+    public IEnumerable<ContextId> IdsOf(Guid guid) =>
+        HighestIds.Keys.Order(StringComparer.Ordinal).Select(context => IdOf(guid, context)).OfType<ContextId>();
 
     public int NextId(string context) => HighestIds.GetValueOrDefault(context) + 1;
 
-    /// <summary>What holds for a subject: the nearest level that says something.</summary>
+    /// <summary>A setting for a subject, from the nearest level that has a value.</summary>
     public T? InScope<T>(string? subject, Func<string, T?> at)
     {
         foreach (var level in SubjectName.LevelsOf(subject ?? ""))
@@ -103,7 +112,8 @@ internal sealed record RegistryState
     public RegistryState After(RecordKey key, byte[]? value) => key.KeyType switch
     {
         RecordKey.Schema when key is { Subject: { } subject, Version: { } version } =>
-            Without(new SubjectVersion(subject, version)).With(value is null ? null : Read(value, RegistryJson.Relaxed.SchemaVersion) with { Subject = subject, Version = version }),
+            Without(new SubjectVersion(subject, version))
+                .With(value is null ? null : Read(value, RegistryJson.Relaxed.SchemaVersion) with { Subject = subject, Version = version }),
         RecordKey.Config => this with { Configs = Set(Configs, key.Subject, value is null ? null : Read(value, RegistryJson.Relaxed.SubjectConfig)) },
         RecordKey.Mode => this with { Modes = Set(Modes, key.Subject, value is null ? null : Read(value, RegistryJson.Relaxed.SubjectMode)) },
         RecordKey.DeleteSubject when value is not null => WithDeleted(Read(value, RegistryJson.Relaxed.DeletedSubject)),
@@ -141,7 +151,7 @@ internal sealed record RegistryState
         var id = new ContextId(context, version.Id);
         if (ById.GetValueOrDefault(id) is [var first, ..] && first.Schema != version.Schema)
         {
-            // Two nodes of Confluent's registry may have written at once. It keeps the first as well.
+            // Two nodes of Confluent's registry may have written at once. Keep the first schema, as that registry does.
             throw new JsonException($"The id {version.Id} belongs to another schema.");
         }
 
@@ -178,7 +188,8 @@ internal sealed record RegistryState
 
     private RegistryState WithUsed(UsedIds used) => this with
     {
-        HighestIds = HighestIds.SetItems(used.HighestIds.Select(one => KeyValuePair.Create(one.Key, Math.Max(one.Value, HighestIds.GetValueOrDefault(one.Key))))),
+        HighestIds = HighestIds.SetItems(
+            used.HighestIds.Select(one => KeyValuePair.Create(one.Key, Math.Max(one.Value, HighestIds.GetValueOrDefault(one.Key))))),
     };
 }
 

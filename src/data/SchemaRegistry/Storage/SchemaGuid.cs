@@ -8,12 +8,14 @@ namespace Milena.SchemaRegistry.Storage;
 
 /// <summary>The GUID of a schema, which is the same in every registry: the MD5 hash of all that gives a schema an id of its own.</summary>
 /// <remarks>
-/// Hashed are, as UTF-8 and without separators: the text; of each reference its name, its subject, and its version as a big-endian i32; a byte 1 and the metadata; a byte 1 and the
-/// rules. The parts of metadata and rules follow in a fixed order, and names within them in that of their UTF-16 units. Source: <c>Schema.updateHash</c> in Confluent's client.
+/// Hashed are, as UTF-8 and without separators: the text; of each reference its name, its subject, and its version as a big-endian i32; a byte 1 and
+/// the metadata; a byte 1 and the rules. The parts of metadata and rules follow in a fixed order, and names within them in that of their UTF-16
+/// units. Source: <c>Schema.updateHash</c> in Confluent's client.
 /// </remarks>
 internal sealed class SchemaGuid : IDisposable
 {
-    [SuppressMessage("Security", "CA5351:Do Not Use Broken Cryptographic Algorithms", Justification = "Records carry the hashes of Confluent's registry.")]
+    [SuppressMessage(
+        "Security", "CA5351:Do Not Use Broken Cryptographic Algorithms", Justification = "Records carry the hashes of Confluent's registry.")]
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.MD5);
 
     public static Guid Of(SchemaVersion version)
@@ -32,7 +34,7 @@ internal sealed class SchemaGuid : IDisposable
         return guid.Of(version.Metadata, version.RuleSet, rulesFollow: false);
     }
 
-    /// <summary>Tells metadata and rules apart, of whatever schema.</summary>
+    /// <summary>A hash of only the metadata and rules, to compare them regardless of the schema.</summary>
     public static Guid Of(JsonElement? metadata, JsonElement? rules)
     {
         using var guid = new SchemaGuid();

@@ -8,7 +8,9 @@ namespace Milena.SchemaRegistry.Storage;
 /// <param name="SchemaType">Null for Avro, which Confluent leaves out.</param>
 /// <param name="References">Null for none.</param>
 /// <param name="Schema">The schema's canonical text.</param>
-/// <param name="Deleted">Whether it is deleted softly: found by its id still, and by its subject only where a client asks for deleted ones.</param>
+/// <param name="Deleted">
+/// Whether the version is soft-deleted. It is still found by its id, but by its subject only if a client asks for deleted versions.
+/// </param>
 internal sealed record SchemaVersion(
     string Subject,
     int Version,
@@ -20,7 +22,7 @@ internal sealed record SchemaVersion(
     [property: JsonRequired] string Schema,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] bool Deleted)
 {
-    /// <summary>What other registries have noted here and this one does not know. It is kept.</summary>
+    /// <summary>Unknown members that other registries have written. They are preserved.</summary>
     [JsonExtensionData]
     public Dictionary<string, JsonElement>? Other { get; set; }
 
@@ -57,14 +59,14 @@ internal sealed record SubjectConfig(
     [JsonExtensionData]
     public Dictionary<string, JsonElement>? Other { get; set; }
 
-    /// <summary>Whether schemas are registered otherwise than they are sent.</summary>
+    /// <summary>Whether registration adds default or override metadata or rules to a schema.</summary>
     [JsonIgnore]
     public bool CompletesSchemas => (DefaultMetadata ?? OverrideMetadata ?? DefaultRuleSet ?? OverrideRuleSet) is not null;
 }
 
 internal sealed record SubjectMode(string? Subject, [property: JsonRequired] string Mode);
 
-/// <summary>All versions of a subject up to one were deleted softly. Confluent's registry writes this; Milena's marks each version.</summary>
+/// <summary>Soft-deletes all versions of a subject up to the given one. Confluent's registry writes this; Milena's marks each version.</summary>
 internal sealed record DeletedSubject([property: JsonRequired] string Subject, int Version);
 
 /// <summary>The highest id that each context has ever used, so that a deletion frees none.</summary>

@@ -22,7 +22,8 @@ internal static class SchemasTopic
     }
 
     /// <param name="isReplaced">
-    /// Whether it has taken the place of another one. Then any client may have brought it back by asking for it, with the policy that other topics have, and it gets the right one.
+    /// Whether the topic replaces a deleted one. A client may then have auto-created it with the default cleanup policy, so the policy is
+    /// corrected instead of refused.
     /// </param>
     /// <exception cref="ClientException">No registry can use the topic as it is.</exception>
     public static async Task RequireUsableAsync(MilenaClient client, string topic, bool isReplaced, CancellationToken cancellation)
@@ -30,7 +31,9 @@ internal static class SchemasTopic
         var found = await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation);
         if (found.Partitions.Count != 1)
         {
-            throw new ClientException(ErrorCode.InvalidPartitions, $"The topic {topic} has {found.Partitions.Count} partitions, and a registry needs the order of a single one.");
+            throw new ClientException(
+                ErrorCode.InvalidPartitions,
+                $"The topic {topic} has {found.Partitions.Count} partitions, and a registry needs the order of a single one.");
         }
 
         var configs = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation);
@@ -45,8 +48,9 @@ internal static class SchemasTopic
         }
         else
         {
-            // Schemas would go with time, and their ids would be used anew.
-            throw new ClientException(ErrorCode.InvalidConfig, $"The topic {topic} has the cleanup.policy '{policy}', which loses schemas. Set it to 'compact'.");
+            // Retention would delete schemas, and their ids would be reused.
+            throw new ClientException(
+                ErrorCode.InvalidConfig, $"The topic {topic} has the cleanup.policy '{policy}', which loses schemas. Set it to 'compact'.");
         }
     }
 
@@ -62,11 +66,15 @@ internal static class SchemasTopic
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAlreadyExists)
         {
-            // It is there, which is all that matters.
+            // Another registry has created it.
         }
     }
 
     /// <summary>The largest record that the topic takes; null where the cluster does not say.</summary>
     public static async Task<int?> FindMaxBytesAsync(MilenaClient client, string topic, CancellationToken cancellation) =>
-        (await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation)).GetValueOrDefault("max.message.bytes")?.Value is { } value && int.TryParse(value, out var bytes) ? bytes : null;
+        (await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation))
+            .GetValueOrDefault("max.message.bytes")?.Value is { } value
+            && int.TryParse(value, out var bytes)
+            ? bytes
+            : null;
 }

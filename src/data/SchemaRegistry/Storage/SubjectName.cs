@@ -1,11 +1,11 @@
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>Subjects' names: plain ones lie in the context ".", others are written <c>:.context:subject</c>. Ids count in each context for itself.</summary>
+/// <summary>Subject names. Plain names are in the context ".", others are written <c>:.context:subject</c>. Each context has its own ids.</summary>
 internal static class SubjectName
 {
     public const string DefaultContext = ".";
 
-    /// <summary>Settings under this name hold for every context that has none of its own.</summary>
+    /// <summary>Settings under this name apply to every context that has none of its own.</summary>
     public const string AllContexts = ":.__GLOBAL:";
 
     /// <summary>Stands for every context where a prefix is asked for.</summary>
@@ -25,12 +25,13 @@ internal static class SubjectName
         return new[] { subject, context == DefaultContext ? "" : $":{context}:", AllContexts }.Distinct();
     }
 
-    /// <summary>Whether a subject lies in a context, or is the one that is asked for.</summary>
+    /// <summary>Whether a subject is the given level, or lies within it.</summary>
     /// <param name="level">A subject, a context, or <see cref="AllContexts"/>.</param>
     public static bool IsWithin(string subject, string level) => LevelsOf(subject).Contains(level);
 
-    /// <summary>Another subject as one calls it: in the same context, unless its name says otherwise.</summary>
-    public static string FromWithin(string subject, string other) => ContextOf(subject) is var context && context == DefaultContext ? other : Qualify(context, other);
+    /// <summary>Resolves a name that a subject uses for another subject: in the same context, unless the name has its own.</summary>
+    public static string FromWithin(string subject, string other) =>
+        ContextOf(subject) is var context && context == DefaultContext ? other : Qualify(context, other);
 
     /// <summary>Puts a name into the context that a path names, and takes off the prefix of the default one.</summary>
     /// <param name="context">As in <c>/contexts/{context}/...</c>; null where the path has none.</param>
@@ -52,7 +53,8 @@ internal static class SubjectName
         return own == DefaultContext ? name : subject;
     }
 
-    public static bool IsValid(string subject) => Split(subject) is { Name: not ("" or "*") } one && $":{one.Context}:" != AllContexts && IsValidLevel(subject);
+    public static bool IsValid(string subject) =>
+        Split(subject) is { Name: not ("" or "*") } one && $":{one.Context}:" != AllContexts && IsValidLevel(subject);
 
     /// <summary>Whether a subject or a context of this name may have settings.</summary>
     public static bool IsValidLevel(string level) => Split(level).Name is not ("__GLOBAL" or "__EMPTY") && !level.Any(char.IsControl);

@@ -5,10 +5,10 @@ using Milena.Model;
 namespace Milena.SchemaRegistry.Storage;
 
 /// <summary>Follows one topic from its first record on, and writes to it. Another topic of the same name needs another reader.</summary>
-/// <remarks>Safe for several threads, but for <see cref="AppendAsync"/>.</remarks>
+/// <remarks>Thread-safe, except for <see cref="AppendAsync"/>.</remarks>
 internal sealed partial class TopicReader : IAsyncDisposable
 {
-    /// <summary>How often a reader looks for an end that compaction has left without records.</summary>
+    /// <summary>How often a waiting reader checks whether compaction has removed the records just before the end offset.</summary>
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(50);
 
     private readonly RegistryOptions _options;
@@ -25,13 +25,17 @@ internal sealed partial class TopicReader : IAsyncDisposable
     private volatile bool _isApplying;
     private volatile TaskCompletionSource _moved = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <param name="topicId">Empty in clusters whose topics have none.</param>
-    /// <param name="unsettled">Called when compaction would keep a record that does not count. The next <see cref="AppendAsync"/> mends it.</param>
+    /// <param name="topicId">Empty in clusters without topic ids.</param>
+    /// <param name="unsettled">
+    /// Called when compaction would keep a record that does not count. The next <see cref="AppendAsync"/> corrects that.
+    /// </param>
     public TopicReader(MilenaClient client, Guid topicId, RegistryOptions options, ILogger logger, Action unsettled)
     {
-        (_client, TopicId, _options, _logger, _unsettled, _partition) = (client, topicId, options, logger, unsettled, new TopicPartition(options.Topic, 0));
+        (_client, TopicId, _options, _logger, _unsettled, _partition) =
+            (client, topicId, options, logger, unsettled, new TopicPartition(options.Topic, 0));
         _replay = new TopicReplay(topicId);
-        _producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero, MaxRequestBytes = options.MaxRecordBytes, DeliveryTimeout = options.WriteTimeout });
+        _producer = client.CreateProducer(
+            new ProducerOptions { Linger = TimeSpan.Zero, MaxRequestBytes = options.MaxRecordBytes, DeliveryTimeout = options.WriteTimeout });
         _consumer = client.CreateConsumer<byte[], byte[]>();
         _consumer.Assign(new Dictionary<TopicPartition, long> { [_partition] = 0 });
         Ended = SupervisedLoop.Ends(error => Failed(_logger, error, _partition)).Start(FollowAsync, _stopping.Token);
@@ -39,10 +43,12 @@ internal sealed partial class TopicReader : IAsyncDisposable
 
     public Guid TopicId { get; }
 
-    /// <summary>Ends when records come from another topic of the same name, or reading fails: a new reader then begins anew.</summary>
+    /// <summary>
+    /// Completes when the topic was replaced by another of the same name, or reading fails. A new reader then starts from the beginning.
+    /// </summary>
     public Task Ended { get; }
 
-    /// <summary>As far as the topic is read.</summary>
+    /// <summary>The state as far as the topic is read.</summary>
     public RegistryState State => _state;
 
     /// <summary>Reads up to the end that the topic has now.</summary>
@@ -56,23 +62,27 @@ internal sealed partial class TopicReader : IAsyncDisposable
         cancellation);
 
     /// <summary>Writes records that were decided on a state, and reads them back. One call at a time.</summary>
-    /// <returns>False where another registry was faster. None of the records after its own count then.</returns>
+    /// <returns>False if another registry wrote first. None of the records that follow that registry's write count then.</returns>
     /// <exception cref="ClientException">The cluster refuses the records, or there is another topic of this name.</exception>
-    public Task<bool> AppendAsync(RegistryState state, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> records, CancellationToken cancellation) => WhileReadingAsync(
-        async ending =>
-        {
-            // First what was true before a record that does not count, for keys that no new record settles.
-            var corrections = _replay.Unsettled.Except(records.Select(record => record.Key)).Select(key => KeyValuePair.Create(key, state.ValueOf(key)));
-            var sent = corrections.Concat(records).Select((record, index) => SendAsync(record.Key, record.Value, state.NextOffset + index, ending)).ToList();
-            if (sent.Count == 0)
+    public Task<bool> AppendAsync(RegistryState state, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> records, CancellationToken cancellation) =>
+        WhileReadingAsync(
+            async ending =>
             {
-                return true;
-            }
+                // First rewrite the true values of unsettled keys, unless one of the new records has the same key.
+                var corrections = _replay.Unsettled.Except(records.Select(record => record.Key))
+                    .Select(key => KeyValuePair.Create(key, state.ValueOf(key)));
+                var sent = corrections.Concat(records)
+                    .Select((record, index) => SendAsync(record.Key, record.Value, state.NextOffset + index, ending))
+                    .ToList();
+                if (sent.Count == 0)
+                {
+                    return true;
+                }
 
-            var positions = await Task.WhenAll(sent);
-            await WaitForAsync(positions[^1].Offset + 1, ending);
-            return positions.Select((position, index) => position.Offset == state.NextOffset + index).All(isExpected => isExpected);
-        },
+                var positions = await Task.WhenAll(sent);
+                await WaitForAsync(positions[^1].Offset + 1, ending);
+                return positions.Select((position, index) => position.Offset == state.NextOffset + index).All(isExpected => isExpected);
+            },
         cancellation);
 
     public async ValueTask DisposeAsync()
@@ -83,7 +93,7 @@ internal sealed partial class TopicReader : IAsyncDisposable
         await _producer.DisposeAsync();
     }
 
-    /// <summary>Ends what waits for records when no more of them will come.</summary>
+    /// <summary>Runs work that waits for records, and fails it when this reader ends.</summary>
     private async Task<T> WhileReadingAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ended.Token);
@@ -98,7 +108,8 @@ internal sealed partial class TopicReader : IAsyncDisposable
     }
 
     private Task<RecordPosition> SendAsync(RecordKey key, byte[]? value, long expectedOffset, CancellationToken cancellation) =>
-        _producer.SendAsync(_options.Topic, _replay.BytesOf(key), value, [_replay.HeaderFor(expectedOffset)], _partition.Partition, null, cancellation).AsTask();
+        _producer.SendAsync(
+            _options.Topic, _replay.BytesOf(key), value, [_replay.HeaderFor(expectedOffset)], _partition.Partition, null, cancellation).AsTask();
 
     private async Task<RegistryState> WaitForAsync(long offset, CancellationToken cancellation)
     {
@@ -114,7 +125,8 @@ internal sealed partial class TopicReader : IAsyncDisposable
             cancellation.ThrowIfCancellationRequested();
             if (!moved.IsCompleted && !_isApplying && _consumer.Position(_partition) >= offset)
             {
-                // Compaction may have left no record right before the end. One that never counts shows when all before it are applied.
+                // Compaction may have removed the records just before the end. Write a marker that never counts: when it is read back, all
+                // earlier records are applied.
                 offset = (await SendAsync(RecordKey.UsedIds, _state.ValueOf(RecordKey.UsedIds), expectedOffset: -1, cancellation)).Offset + 1;
             }
         }
@@ -131,7 +143,8 @@ internal sealed partial class TopicReader : IAsyncDisposable
                 {
                     records ??= await _consumer.NextBatchAsync(_stopping.Token);
                     _isApplying = true;
-                    // Consumers go by the name. An id never comes back, so what was read before this answer is of the topic that it names.
+                    // Check the topic id after each fetch, because consumers fetch by name. Ids are never reused, so if the id still matches, the
+                    // records came from this topic.
                     if (await SchemasTopic.FindAsync(_client, _options.Topic, _stopping.Token) is { } topic)
                     {
                         if (topic != TopicId)

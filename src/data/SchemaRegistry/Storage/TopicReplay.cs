@@ -8,24 +8,25 @@ namespace Milena.SchemaRegistry.Storage;
 
 /// <summary>Turns the records of the topic into states. Every registry that reads the topic comes to the same ones. No I/O.</summary>
 /// <remarks>
-/// Several registries may write at once, and brokers do not refuse a record because others came before it. So a record carries the offset that its writer expects for it. Where
-/// it has got another one, its writer did not know the record before it, and every reader leaves it out: the first of two writers wins, and the other decides anew.
+/// Several registries may write at once, and brokers have no conditional append. So each record carries the offset that its writer expects
+/// for it. If it got another offset, its writer did not know the record before it, and every reader ignores it: the first of two writers
+/// wins, and the other decides again.
 /// <code>
 /// offset   7           8           9
 /// writer   A           B           B
 /// expects  7           7           9
 ///          counts      left out    counts
 /// </code>
-/// The offset tells this by itself, so compaction changes nothing about it. Compaction keeps the last record of a key, though, which may be one that is left out. Such a key
-/// is <see cref="Unsettled"/> until a registry has written its true value again.
-/// The header names the topic too: in a copy, whose offsets differ, all records count, as do those that Confluent's registry writes.
+/// The record's own offset shows this, so compaction does not change the outcome. But compaction keeps the last record of a key, which may be an
+/// ignored one. Such a key is <see cref="Unsettled"/> until a registry has written its true value again. The header also names the topic: in a copy,
+/// whose offsets differ, all records count, as do those that Confluent's registry writes.
 /// </remarks>
 /// <param name="topicId">The topic that is read.</param>
 internal sealed class TopicReplay(Guid topicId)
 {
     private const string ExpectedOffset = "milena.offset";
 
-    /// <summary>Keys whose bytes are not those of <see cref="RecordKey.ToBytes"/>, as early versions wrote them.</summary>
+    /// <summary>The bytes of keys that differ from <see cref="RecordKey.ToBytes"/>, as early versions wrote them.</summary>
     private ImmutableDictionary<RecordKey, byte[]> _foreignKeys = ImmutableDictionary<RecordKey, byte[]>.Empty;
 
     public RegistryState State { get; private set; } = new();
@@ -46,7 +47,7 @@ internal sealed class TopicReplay(Guid topicId)
         return problem;
     }
 
-    /// <summary>Compaction has left nothing before this offset.</summary>
+    /// <summary>Advances the state to an offset, past any gap that compaction has left.</summary>
     public void MoveTo(long offset) => State = State with { NextOffset = Math.Max(offset, State.NextOffset) };
 
     private string? Apply(byte[] keyBytes, byte[]? value, ConsumedRecord<byte[], byte[]> record)
@@ -83,7 +84,10 @@ internal sealed class TopicReplay(Guid topicId)
     {
         foreach (var (name, value) in record.Headers)
         {
-            if (name == ExpectedOffset && value is not null && Encoding.ASCII.GetString(value).Split(':') is [var topic, var offset] && topic == topicId.ToString("N"))
+            if (name == ExpectedOffset
+                && value is not null
+                && Encoding.ASCII.GetString(value).Split(':') is [var topic, var offset]
+                && topic == topicId.ToString("N"))
             {
                 return offset == record.Offset.ToString(CultureInfo.InvariantCulture);
             }

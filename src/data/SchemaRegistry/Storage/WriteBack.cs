@@ -1,20 +1,24 @@
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>What a topic lacks of what was in an earlier one. Other topics hold records that carry the ids of its schemas.</summary>
-/// <param name="Records">To be written.</param>
+/// <summary>
+/// The records of a deleted topic that its replacement lacks. They must be restored, because records in other topics carry the ids of their schemas.
+/// </summary>
+/// <param name="Records">The records to write.</param>
 /// <param name="Conflicts">How many versions must be left out, because their number or their id means another schema now.</param>
 internal sealed record WriteBack(IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> Records, int Conflicts)
 {
     /// <param name="earlier">What the registry knew when the earlier topic was deleted.</param>
-    /// <param name="present">What the topic holds now. It counts where both say something.</param>
+    /// <param name="present">What the topic holds now. It wins if both have an entry.</param>
     public static WriteBack Of(RegistryState earlier, RegistryState present)
     {
         var versions = earlier.Subjects.Values.SelectMany(subject => subject.Values).ToLookup(version => StateOf(version, present));
         var keys = versions[Presence.Missing].Select(version => RecordKey.Of(version.Key))
-            .Concat(earlier.Configs.Keys.Except(present.Configs.Keys).Select(level => new RecordKey(RecordKey.Config, level.Length == 0 ? null : level)))
+            .Concat(
+                earlier.Configs.Keys.Except(present.Configs.Keys).Select(level => new RecordKey(RecordKey.Config, level.Length == 0 ? null : level)))
             .Concat(earlier.Modes.Keys.Except(present.Modes.Keys).Select(level => new RecordKey(RecordKey.Mode, level.Length == 0 ? null : level)));
         var ids = earlier.HighestIds.Any(one => one.Value > present.HighestIds.GetValueOrDefault(one.Key)) ? new[] { RecordKey.UsedIds } : [];
-        return new WriteBack([.. ids.Concat(keys).Select(key => KeyValuePair.Create(key, earlier.ValueOf(key)))], versions[Presence.Conflicting].Count());
+        return new WriteBack(
+            [.. ids.Concat(keys).Select(key => KeyValuePair.Create(key, earlier.ValueOf(key)))], versions[Presence.Conflicting].Count());
     }
 
     private static Presence StateOf(SchemaVersion version, RegistryState present)
