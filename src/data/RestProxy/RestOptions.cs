@@ -6,25 +6,32 @@ public sealed record RestOptions
     /// <summary>How long a request waits while the proxy or its cluster starts.</summary>
     public TimeSpan StartTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long a record waits for a topic that the brokers create by themselves. Those that do not would let it wait for a minute.</summary>
+    /// <summary>How long a record waits for the brokers to auto-create its topic. Without this limit it would wait a minute if they do not.</summary>
     public TimeSpan CreationTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>After so long without a request a consumer instance ends (<c>consumer.instance.timeout.ms</c>).</summary>
     public TimeSpan InstanceTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>The most consumer instances at a time. Each has connections of its own, and keeps some MiB of records at hand.</summary>
+    /// <summary>The most consumer instances at a time. Each has its own connections, and buffers a few MiB of records.</summary>
     public int MaxInstances { get; init; } = 200;
 
-    /// <summary>How long an instance waits for records, where it was not created with a time of its own (<c>consumer.request.timeout.ms</c>).</summary>
+    /// <summary>
+    /// How long an instance waits for records, where it was not created with a time of its own (<c>consumer.request.timeout.ms</c>).
+    /// </summary>
     public TimeSpan ReadTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Bytes of keys and values that one answer holds at most, but for a first record that is larger (<c>consumer.request.max.bytes</c>).</summary>
+    /// <summary>
+    /// The most bytes of keys and values in one response. A larger first record is still returned (<c>consumer.request.max.bytes</c>).
+    /// </summary>
     public long MaxReadBytes { get; init; } = 64 << 20;
 
     /// <summary>Further requests within a second are answered with status 429 (<c>rate.limit.permits.per.sec</c>). Null for no limit.</summary>
     public int? RequestsPerSecond { get; init; }
 
-    /// <summary>Where clients reach this very proxy, for those that it sends back to their consumer instance (<c>advertised.listeners</c>). Null for the address that a client has called.</summary>
+    /// <summary>
+    /// The address of this particular proxy, to which clients must return for their consumer instance (<c>advertised.listeners</c>). Null for the
+    /// address that the client called.
+    /// </summary>
     public Uri? AdvertisedUrl { get; init; }
 
     public TimeProvider Time { get; init; } = TimeProvider.System;

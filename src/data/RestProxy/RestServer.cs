@@ -25,30 +25,40 @@ public sealed class RestServer : IAsyncDisposable
     /// <inheritdoc cref="HttpHost.Routes"/>
     public IEnumerable<string> Routes => _host.Routes;
 
-    /// <summary>Takes the address. Requests wait until <see cref="Open"/>, for no longer than <see cref="RestOptions.StartTimeout"/>.</summary>
+    /// <summary>Binds the address. Requests wait until <see cref="Open"/>, for no longer than <see cref="RestOptions.StartTimeout"/>.</summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
-    public static async Task<RestServer> BindAsync(IPEndPoint listen, RestOptions? options = null, ILoggerFactory? logs = null, HttpSecurity? security = null)
+    public static async Task<RestServer> BindAsync(
+        IPEndPoint listen, RestOptions? options = null, ILoggerFactory? logs = null, HttpSecurity? security = null)
     {
         logs ??= NullLoggerFactory.Instance;
         options ??= new RestOptions();
         var upstream = new Upstream(options);
         var instances = new ConsumerInstances(upstream, logs.CreateLogger("Milena.RestProxy"));
         var api = new HttpApi("REST proxy", ["application/json"], routes => Map(routes, upstream, instances));
-        return new RestServer(upstream, instances, await HttpHost.StartAsync(listen, api, logs, new HttpLimits { RequestsPerSecond = options.RequestsPerSecond }, security));
+        return new RestServer(
+            upstream,
+            instances,
+            await HttpHost.StartAsync(listen, api, logs, new HttpLimits { RequestsPerSecond = options.RequestsPerSecond }, security));
     }
 
     /// <summary>Serves this cluster from now on. Called once.</summary>
-    /// <param name="client">The way to the cluster. The caller disposes it after the proxy.</param>
+    /// <param name="client">The cluster's client. The caller disposes it after the proxy.</param>
     /// <param name="schemas">For records with a schema.</param>
-    /// <param name="connect">Makes a client with the rights of a user that has logged in, and shows it the schemas that it may see. The proxy disposes the client. Null where no user logs in.</param>
-    public void Open(MilenaClient client, ISchemaRegistry schemas, Func<Requester, (MilenaClient Client, ISchemaRegistry Schemas)>? connect = null) => _upstream.Open(client, schemas, connect);
+    /// <param name="connect">
+    /// Creates a client and a registry view with the rights of an authenticated user. The proxy disposes the client. Null if users do not log in.
+    /// </param>
+    public void Open(MilenaClient client, ISchemaRegistry schemas, Func<Requester, (MilenaClient Client, ISchemaRegistry Schemas)>? connect = null) =>
+        _upstream.Open(client, schemas, connect);
 
-    /// <summary>Ends all consumer instances: what their clients are done with is committed, and their groups go on without them. Other requests are answered until <see cref="DisposeAsync"/>.</summary>
+    /// <summary>
+    /// Ends all consumer instances: processed records are committed, and their groups continue without them. Other requests are answered until
+    /// <see cref="DisposeAsync"/>.
+    /// </summary>
     public async Task EndInstancesAsync() => await _instances.DisposeAsync();
 
     public async ValueTask DisposeAsync()
     {
-        // First, because requests that wait for records end with them.
+        // End the instances first, because that ends the requests that wait for records.
         await _instances.DisposeAsync();
         await _host.DisposeAsync();
         await _upstream.DisposeAsync();

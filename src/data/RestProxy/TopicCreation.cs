@@ -2,10 +2,13 @@ using Milena.Client;
 
 namespace Milena.RestProxy;
 
-/// <summary>Has the brokers create a topic that is missing, where they do that, before a record is sent to it.</summary>
+/// <summary>Waits for the brokers to auto-create a missing topic before a record is sent to it.</summary>
 internal static class TopicCreation
 {
-    /// <returns>False when it is not there within <see cref="RestOptions.CreationTimeout"/>. A record that was on its way by then would be written as soon as it is, whatever its sender was told.</returns>
+    /// <returns>
+    /// False if the topic does not appear within <see cref="RestOptions.CreationTimeout"/>. A record that had already been sent would be written once
+    /// the topic appears, although its client got an error.
+    /// </returns>
     public static async Task<bool> TryAsync(Producer producer, string topic, RestOptions options, CancellationToken cancellation)
     {
         using var patience = new CancellationTokenSource(options.CreationTimeout, options.Time);
@@ -16,7 +19,7 @@ internal static class TopicCreation
         }
         catch (ClientException)
         {
-            // Each record hears of it.
+            // Sending then reports the error for each record.
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {

@@ -7,7 +7,9 @@ using Milena.Security;
 
 namespace Milena.RestProxy;
 
-/// <summary>The cluster and the schema registry behind a proxy. Requests that come before them wait. Those of a client that has logged in have its rights.</summary>
+/// <summary>
+/// The cluster and the schema registry behind a proxy. Requests wait until both are open, and use them with the rights of the authenticated client.
+/// </summary>
 internal sealed class Upstream(RestOptions options) : IAsyncDisposable
 {
     private const int ServiceUnavailable = 503;
@@ -16,16 +18,17 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
 
     public RestOptions Options { get; } = options;
 
-    /// <param name="connect">Makes the way of a client that has logged in; null where none does.</param>
-    public void Open(MilenaClient client, ISchemaRegistry schemas, Func<Requester, (MilenaClient Client, ISchemaRegistry Schemas)>? connect) => _opened.SetResult((
-        new Way(client, schemas, ownsClient: false),
-        connect is null ? null : new PerRequester<Way>(
-            user =>
-            {
-                var way = connect(user);
-                return new Way(way.Client, way.Schemas, ownsClient: true);
-            },
-            Options.Time)));
+    /// <param name="connect">Creates the client and registry view for an authenticated user; null if users do not log in.</param>
+    public void Open(MilenaClient client, ISchemaRegistry schemas, Func<Requester, (MilenaClient Client, ISchemaRegistry Schemas)>? connect) =>
+        _opened.SetResult((
+            new Way(client, schemas, ownsClient: false),
+            connect is null ? null : new PerRequester<Way>(
+                user =>
+                {
+                    var way = connect(user);
+                    return new Way(way.Client, way.Schemas, ownsClient: true);
+                },
+                Options.Time)));
 
     public async ValueTask<MilenaClient> ClientAsync(HttpContext context) => (await WayAsync(context)).Client;
 
@@ -34,18 +37,20 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
     /// <summary>What turns JSON into keys and values, and back.</summary>
     public async ValueTask<RecordCodecs> CodecsAsync(HttpContext context) => (await WayAsync(context)).Codecs;
 
-    /// <summary>Sends at once: whole requests travel together anyway, and their clients wait.</summary>
+    /// <summary>A producer without linger: the records of a request are batched anyway, and its client is waiting.</summary>
     public async ValueTask<Producer> ProducerAsync(HttpContext context) => (await WayAsync(context)).Producer;
 
-    /// <summary>For what goes on after the request.</summary>
-    /// <returns>The client, and what is to be disposed when it is needed no longer; null for nothing.</returns>
+    /// <summary>Gets a client for work that outlives the request.</summary>
+    /// <returns>The client, and a handle to dispose when it is no longer needed, or null if there is none.</returns>
     public async ValueTask<(MilenaClient Client, IDisposable? Share)> HoldAsync(HttpContext context)
     {
         var (own, users) = await OpenedAsync(context.RequestAborted);
-        return users is not null && context.Caller() is { } caller && users.Rent(caller.Requester) is var share ? (share.Value.Client, share) : (own.Client, null);
+        return users is not null && context.Caller() is { } caller && users.Rent(caller.Requester) is var share
+            ? (share.Value.Client, share)
+            : (own.Client, null);
     }
 
-    /// <summary>Ends what this proxy has opened. The client of <see cref="Open"/> is its caller's.</summary>
+    /// <summary>Disposes what this proxy has created. The client passed to <see cref="Open"/> belongs to the caller.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_opened.Task is { IsCompletedSuccessfully: true, Result: var (own, users) })

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 
 namespace Milena.RestProxy.Records;
 
-/// <summary>Keeps what is costly to find, and forgets everything when that is too much: what is in use then comes back at once. Safe for several threads.</summary>
-/// <param name="capacity">In the unit of the costs.</param>
+/// <summary>A cache that clears itself completely when it is full. Entries in use are then soon added again. Thread-safe.</summary>
+/// <param name="capacity">The limit for the sum of the entries' costs.</param>
 internal sealed class BoundedCache<TKey, TValue>(long capacity)
     where TKey : notnull
 {

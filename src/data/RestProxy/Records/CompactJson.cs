@@ -4,8 +4,10 @@ using System.Text;
 
 namespace Milena.RestProxy.Records;
 
-/// <summary>Writes JSON in one form: without white space, and with letters instead of their escapes.</summary>
-/// <remarks>Equal keys must be equal bytes, whatever library a client writes its requests with: the partition and the compaction of a topic go by them. Numbers stay as they are.</remarks>
+/// <summary>Writes JSON in a canonical form: without white space, and with characters instead of unnecessary escapes.</summary>
+/// <remarks>
+/// Equal keys must have equal bytes whatever JSON library the client uses, because partitioning and compaction compare bytes. Numbers stay unchanged.
+/// </remarks>
 internal static class CompactJson
 {
     private static readonly SearchValues<byte> White = SearchValues.Create(" \t\r\n\\"u8);
@@ -14,14 +16,14 @@ internal static class CompactJson
     /// <param name="json">Valid JSON.</param>
     public static void Write(ReadOnlySpan<byte> json, IBufferWriter<byte> destination)
     {
-        // Most programs send it that way.
+        // Fast path: most clients already send compact JSON.
         if (!json.ContainsAny(White))
         {
             destination.Write(json);
             return;
         }
 
-        // No escape is shorter than what it stands for.
+        // The output cannot be longer than the input, because no escape is shorter than its character.
         var to = destination.GetSpan(json.Length);
         var length = 0;
         for (var at = 0; at < json.Length;)
@@ -77,7 +79,7 @@ internal static class CompactJson
         }
         else
         {
-            // Also half of a surrogate pair, which UTF-8 cannot say.
+            // Keep all other escapes. That includes an unpaired surrogate, which UTF-8 cannot encode.
             json.Slice(at, 2).CopyTo(to[length..]);
             at += 2;
             length += 2;
@@ -120,8 +122,12 @@ internal static class CompactJson
         }
 
         read = 2 * escape;
-        return json.Length > 2 * escape && json[escape] == '\\' && json[escape + 1] == 'u' && Rune.TryCreate(first, Unit(json[escape..]), out character);
+        return json.Length > 2 * escape
+            && json[escape] == '\\'
+            && json[escape + 1] == 'u'
+            && Rune.TryCreate(first, Unit(json[escape..]), out character);
     }
 
-    private static char Unit(ReadOnlySpan<byte> escape) => Utf8Parser.TryParse(escape.Slice(2, 4), out ushort unit, out _, 'x') ? (char)unit : '\uFFFD';
+    private static char Unit(ReadOnlySpan<byte> escape) =>
+        Utf8Parser.TryParse(escape.Slice(2, 4), out ushort unit, out _, 'x') ? (char)unit : '\uFFFD';
 }

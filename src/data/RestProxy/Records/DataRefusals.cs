@@ -15,28 +15,31 @@ internal static class DataRefusals
         ? new(42201, "Request includes keys but does not include key schema")
         : new(42202, "Request includes values but does not include value schema");
 
-    public static RefusedException InvalidSchema(RecordPart part, string reason, Exception? cause = null) => new(42205, $"Invalid schema: the one of the {Name(part)}: {reason}", cause);
+    public static RefusedException InvalidSchema(RecordPart part, string reason, Exception? cause = null) =>
+        new(42205, $"Invalid schema: the one of the {Name(part)}: {reason}", cause);
 
     /// <summary>The JSON is not what the format or the schema wants.</summary>
-    public static RefusedException Malformed(RecordPart part, string reason, Exception? cause = null) => new(StatusCodes.Status400BadRequest, $"Bad Request: the record's {Name(part)}: {reason}", cause);
+    public static RefusedException Malformed(RecordPart part, string reason, Exception? cause = null) =>
+        new(StatusCodes.Status400BadRequest, $"Bad Request: the record's {Name(part)}: {reason}", cause);
 
     /// <summary>The bytes of a record are not what its format or schema says.</summary>
-    public static RefusedException Unreadable(RecordPart part, string reason, Exception? cause = null) => new(40801, $"The record's {Name(part)} cannot be read: {reason}", cause);
+    public static RefusedException Unreadable(RecordPart part, string reason, Exception? cause = null) =>
+        new(40801, $"The record's {Name(part)} cannot be read: {reason}", cause);
 
-    /// <summary>The registry did not give or take a schema.</summary>
+    /// <summary>The registry failed to look up or register a schema.</summary>
     public static RefusedException OfRegistry(RecordPart part, RegistryException cause) => cause.ErrorCode switch
     {
-        // Nothing is wrong with the request.
+        // The registry did not answer. The request itself is not at fault.
         0 => new(40801, $"Schema registration or lookup failed for the {Name(part)}: {cause.Message}", cause),
         StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden or Forbidden => new(Forbidden, cause.Message, cause),
         42201 => InvalidSchema(part, cause.Message, cause),
         _ => new(42207, $"Error serializing message. The schema registry refuses the schema of the {Name(part)}: {cause.Message}", cause),
     };
 
-    /// <summary>Whether the same data may be readable later: the registry, and not the data, is to blame.</summary>
+    /// <summary>Whether the error is temporary: the registry failed, and the same data may be readable later.</summary>
     public static bool IsPassing(RefusedException error) => error.InnerException is RegistryException cause && IsPassing(cause);
 
-    /// <summary>Whether the registry may answer the same question later.</summary>
+    /// <summary>Whether the error is temporary, so that the same request may succeed later.</summary>
     public static bool IsPassing(RegistryException error) => error.ErrorCode is 0 or >= FirstOfServer;
 
     private static string Name(RecordPart part) => part == RecordPart.Key ? "key" : "value";

@@ -24,18 +24,20 @@ internal sealed class DataWriter
         _rules = DataRules.Of(schema, RuleMode.Write);
         Format = schema.Schema.Format.Embedded;
         var frame = new ArrayBufferWriter<byte>();
-        // The JSON is that of the first message in a file of Protobuf.
+        // For Protobuf, the data is always the first message of the file.
         (Format == EmbeddedFormat.Protobuf ? SchemaFrame.OfId(schema.Id, 0) : SchemaFrame.OfId(schema.Id)).Write(frame);
         _frame = frame.WrittenSpan.ToArray();
     }
 
     public EmbeddedFormat Format { get; }
 
-    /// <summary>Null for a format without schemas. The version is null where the request names a schema by its id, and the registry does not tell.</summary>
+    /// <summary>
+    /// Null for a format without schemas. Its version is null if the request gives a schema id and the registry reports no version.
+    /// </summary>
     public RegisteredSchema? Schema { get; }
 
     /// <summary>Appends the bytes of a key or value.</summary>
-    /// <returns>False for null, which is no key, or a value that deletes its key: a record then has no bytes there.</returns>
+    /// <returns>False for a JSON null, which means no key, or a tombstone value. Nothing is appended then.</returns>
     /// <exception cref="RefusedException">The JSON does not fit. What was appended until then is incomplete.</exception>
     public bool Write(JsonElement json, IBufferWriter<byte> destination)
     {

@@ -11,7 +11,7 @@ internal enum EmbeddedFormat
     /// <summary>JSON texts, as they are.</summary>
     Json,
 
-    /// <summary>Texts in UTF-8.</summary>
+    /// <summary>Strings in UTF-8.</summary>
     String,
 
     // The others have schemas in a registry.
@@ -27,7 +27,7 @@ internal enum RecordPart
     Value,
 }
 
-/// <summary>How the subject of a schema is named that a request does not name itself.</summary>
+/// <summary>How the subject is named if a request does not name one.</summary>
 internal enum SubjectNameStrategy
 {
     TopicName,

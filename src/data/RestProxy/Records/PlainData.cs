@@ -38,7 +38,7 @@ internal static class PlainData
     /// <exception cref="FormatException">The JSON is no string.</exception>
     public static void WriteString(JsonElement json, IBufferWriter<byte> destination) => destination.Write(Utf8Of(json, "a string"));
 
-    /// <summary>A text that is no UTF-8 is shown with replacement characters, as Kafka's own consumers do.</summary>
+    /// <summary>Invalid UTF-8 is shown with replacement characters, as in Kafka's own consumers.</summary>
     public static void ReadString(ReadOnlySpan<byte> data, Utf8JsonWriter json)
     {
         if (Utf8.IsValid(data))
@@ -66,7 +66,7 @@ internal static class PlainData
             throw new FormatException($"It is no JSON: {e.Message}", e);
         }
 
-        // The reader does not look into strings.
+        // Utf8JsonReader does not validate the bytes inside strings.
         if (!Utf8.IsValid(data))
         {
             throw new FormatException("It is no JSON: a string holds bytes that are no UTF-8.");
@@ -79,7 +79,11 @@ internal static class PlainData
     {
         if (json.ValueKind != JsonValueKind.String)
         {
-            throw new FormatException($"The format wants {wanted}, and not {(json.ValueKind is JsonValueKind.True or JsonValueKind.False ? "a boolean" : $"a JSON {json.ValueKind.ToString().ToLowerInvariant()}")}.");
+            throw new FormatException(
+                $"The format wants {wanted}, and not "
+                    + $"{(json.ValueKind is JsonValueKind.True or JsonValueKind.False
+                        ? "a boolean"
+                        : $"a JSON {json.ValueKind.ToString().ToLowerInvariant()}")}.");
         }
 
         var raw = JsonMarshal.GetRawUtf8Value(json)[1..^1];

@@ -5,23 +5,24 @@ using Milena.Schemas;
 namespace Milena.RestProxy.Records;
 
 /// <summary>Turns the JSON of requests into the keys and values of records, and back. Safe for several threads.</summary>
-/// <remarks>What a schema needs is found and made once. For each further record it is looked up, without a wait.</remarks>
+/// <remarks>A schema's writer is created once and cached, so later records need no wait.</remarks>
 internal sealed class RecordCodecs(ISchemaRegistry registry)
 {
-    /// <summary>Characters of schemas, and a thousand for each entry.</summary>
+    /// <summary>The cache's capacity. An entry costs the length of its schema text plus a thousand.</summary>
     private const long CacheSize = 16 << 20;
 
     private const long EntrySize = 1000;
 
     private static readonly DataWriter[] Plain =
     [
-        .. new[] { RecordPart.Key, RecordPart.Value }.SelectMany(part => new[] { EmbeddedFormat.Binary, EmbeddedFormat.Json, EmbeddedFormat.String }.Select(format => new DataWriter(format, part))),
+        .. new[] { RecordPart.Key, RecordPart.Value }.SelectMany(
+            part => new[] { EmbeddedFormat.Binary, EmbeddedFormat.Json, EmbeddedFormat.String }.Select(format => new DataWriter(format, part))),
     ];
 
     private readonly BoundedCache<(string Topic, RecordPart Part, SchemaChoice Choice), DataWriter> _writers = new(CacheSize);
 
-    /// <summary>Finds what writes the data that a request describes, and registers its schema where it has none yet.</summary>
-    /// <param name="topic">Names the subject, where the request does not.</param>
+    /// <summary>Finds the writer for the format and schema of a request, and registers the schema if necessary.</summary>
+    /// <param name="topic">Names the subject if the request does not.</param>
     /// <exception cref="RefusedException">The schema is invalid, or the registry does not know or take it.</exception>
     public ValueTask<DataWriter> FindWriterAsync(string topic, RecordPart part, SchemaChoice choice, CancellationToken cancellation = default)
     {
@@ -34,11 +35,18 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     }
 
     /// <summary>Writes a key or value as one JSON value.</summary>
-    /// <param name="format">Of formats with schemas any: which schema wrote the data, the data itself tells.</param>
-    /// <param name="headers">Those of the record. They may name the schema.</param>
-    /// <exception cref="RefusedException">The data is not of that format, or the registry does not know its schema. What was written until then is incomplete.</exception>
+    /// <param name="format">Any of the formats with schemas has the same effect, because the data itself names its schema.</param>
+    /// <param name="headers">The record's headers, which may name the schema.</param>
+    /// <exception cref="RefusedException">
+    /// The data is not of that format, or the registry does not know its schema. What was written until then is incomplete.
+    /// </exception>
     public ValueTask WriteJsonAsync(
-        Utf8JsonWriter json, EmbeddedFormat format, RecordPart part, byte[]? data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation = default)
+        Utf8JsonWriter json,
+        EmbeddedFormat format,
+        RecordPart part,
+        byte[]? data,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
+        CancellationToken cancellation = default)
     {
         if (data is not null && format.HasSchema)
         {
@@ -85,10 +93,11 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
 
         if (choice.Format is { } format && format.SchemaFormat != schema.Schema.Format)
         {
-            throw DataRefusals.InvalidSchema(part, $"Schema {schema.Id} is one for {schema.Schema.Format.Embedded.Name}, and the data is {format.Name}.");
+            throw DataRefusals.InvalidSchema(
+                part, $"Schema {schema.Id} is one for {schema.Schema.Format.Embedded.Name}, and the data is {format.Name}.");
         }
 
-        // Which schema is the newest may change, and what writes each one does not.
+        // Cache "latest" under the resolved id and version: the latest schema may change, but the writer of a given schema does not.
         var known = (topic, part, choice.IsNewest ? choice with { Id = schema.Id, Version = schema.Version } : choice);
         if (!_writers.TryGet(known, out var writer))
         {
@@ -103,7 +112,8 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     {
         if (choice.Id is { } id)
         {
-            var found = await registry.GetAsync(id, choice.Strategy == SubjectNameStrategy.TopicName ? choice.SubjectFor(topic, part, null) : choice.Subject, cancellation);
+            var found = await registry.GetAsync(
+                id, choice.Strategy == SubjectNameStrategy.TopicName ? choice.SubjectFor(topic, part, null) : choice.Subject, cancellation);
             return found with { Subject = found.Subject ?? choice.SubjectFor(topic, part, found.Schema) };
         }
 
@@ -129,7 +139,8 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         }
     }
 
-    private async ValueTask WriteWithSchemaAsync(Utf8JsonWriter json, RecordPart part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
+    private async ValueTask WriteWithSchemaAsync(
+        Utf8JsonWriter json, RecordPart part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
     {
         var header = FrameIn(headers, part == RecordPart.Key ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader);
         if (!SchemaFrame.TryRead(header ?? data, SchemaFormat.Avro, out var frame, out var length))
@@ -139,7 +150,9 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
 
         try
         {
-            var schema = (frame!.Guid is { } guid ? await registry.GetAsync(guid, cancellation) : await registry.GetAsync(frame.Id!.Value, cancellation: cancellation)).Schema;
+            var schema = (frame!.Guid is { } guid
+                ? await registry.GetAsync(guid, cancellation)
+                : await registry.GetAsync(frame.Id!.Value, cancellation: cancellation)).Schema;
             if (schema.Format == SchemaFormat.Protobuf && !SchemaFrame.TryRead(header ?? data, SchemaFormat.Protobuf, out frame, out length))
             {
                 throw new FormatException("It does not name its message in the schema.");

@@ -4,10 +4,13 @@ using Milena.Schemas;
 namespace Milena.RestProxy.Records;
 
 /// <summary>What a request says about the format and the schema of keys or values. Equal choices have the same writer.</summary>
-/// <remarks>At most one of <see cref="Id"/>, <see cref="Version"/> and <see cref="Text"/> is given. Without any, a format with schemas takes the newest of the subject.</remarks>
+/// <remarks>
+/// At most one of <see cref="Id"/>, <see cref="Version"/> and <see cref="Text"/> is given. Without any, a format with schemas takes
+/// the newest of the subject.
+/// </remarks>
 internal readonly record struct SchemaChoice
 {
-    /// <summary>Null leaves it to the schema. A text needs it.</summary>
+    /// <summary>Null to take the format from the schema. Required if the schema's text is given.</summary>
     public EmbeddedFormat? Format { get; init; }
 
     /// <summary>Null for the one that <see cref="Strategy"/> names.</summary>
@@ -17,13 +20,13 @@ internal readonly record struct SchemaChoice
 
     public int? Id { get; init; }
 
-    /// <summary>Of the subject.</summary>
+    /// <summary>The version of the subject.</summary>
     public int? Version { get; init; }
 
-    /// <summary>Registered under the subject on the way.</summary>
+    /// <summary>The text of a schema, which is registered under the subject.</summary>
     public string? Text { get; init; }
 
-    /// <summary>Whether the answer may be another one later: only the newest version changes.</summary>
+    /// <summary>Whether the choice means the latest version, and so may resolve to another schema later.</summary>
     internal bool IsNewest => Id is null && Version is null && Text is null;
 
     /// <exception cref="RefusedException">The strategy needs the name of a schema that is not known yet, or has none.</exception>

@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.RestProxy.Records;
 
-/// <summary>Gives the producer bytes that lie in a larger buffer, without an array for each. Null is a record without a key, or without a value.</summary>
+/// <summary>Passes slices of a larger buffer to the producer, without an array for each. Null means no key or no value.</summary>
 internal sealed class SentBytes : ISerde<ReadOnlyMemory<byte>?>
 {
     public static SentBytes Serde { get; } = new();

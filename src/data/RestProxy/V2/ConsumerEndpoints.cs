@@ -12,7 +12,7 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
 {
     private const string Instance = "/consumers/{group}/instances/{instance}";
 
-    /// <summary>For one topic's name. Only patterns that are made for it take longer.</summary>
+    /// <summary>The limit for matching one topic name. Only a malicious pattern takes longer.</summary>
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromMilliseconds(100);
 
     public void Map(V2Routes routes)
@@ -27,7 +27,8 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         routes.Get($"{Instance}/subscription", async context =>
         {
             IReadOnlyList<string> topics = [];
-            await UseAsync(context, async reader => topics = await reader.TopicsAsync((await upstream.ClientAsync(context)).Admin, context.RequestAborted));
+            await UseAsync(
+                context, async reader => topics = await reader.TopicsAsync((await upstream.ClientAsync(context)).Admin, context.RequestAborted));
             await context.WriteJsonAsync(new TopicsAnswer(topics), V2Json.Relaxed.TopicsAnswer);
         });
         routes.Delete($"{Instance}/subscription", context => UseAndAnswerAsync(context, reader => reader.UnsubscribeAsync()));
@@ -40,7 +41,9 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         {
             IReadOnlyCollection<TopicPartition> partitions = [];
             await UseAsync(context, reader => Done(() => partitions = reader.Assignment));
-            await context.WriteJsonAsync(new PartitionsBody([.. Sorted(partitions).Select(one => new PartitionBody(one.Topic, one.Partition))]), V2Json.Relaxed.PartitionsBody);
+            await context.WriteJsonAsync(
+                new PartitionsBody([.. Sorted(partitions).Select(one => new PartitionBody(one.Topic, one.Partition))]),
+                V2Json.Relaxed.PartitionsBody);
         });
         routes.Get($"{Instance}/records", ReadAsync);
         routes.Post($"{Instance}/offsets", CommitAsync);
@@ -57,7 +60,9 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         var name = await instances.CreateAsync(context, group, body is null ? new InstanceSettings() : InstanceSettings.Read(body.RootElement));
         // An instance lives in this process, so its requests must come back here.
         var url = upstream.Options.AdvertisedUrl?.ToString().TrimEnd('/') ?? $"{context.Request.Scheme}://{context.Request.Host}";
-        await context.WriteJsonAsync(new InstanceAnswer(name, $"{url}/consumers/{Uri.EscapeDataString(group)}/instances/{Uri.EscapeDataString(name)}"), V2Json.Relaxed.InstanceAnswer);
+        await context.WriteJsonAsync(
+            new InstanceAnswer(name, $"{url}/consumers/{Uri.EscapeDataString(group)}/instances/{Uri.EscapeDataString(name)}"),
+            V2Json.Relaxed.InstanceAnswer);
     }
 
     private async Task SubscribeAsync(HttpContext context)
@@ -84,7 +89,9 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
 
         var options = upstream.Options;
         var maxBytes = context.Number("max_bytes") is { } wanted and > 0 ? Math.Min(wanted, options.MaxReadBytes) : options.MaxReadBytes;
-        TimeSpan? timeout = context.Number("timeout") is { } milliseconds and > 0 ? TimeSpan.FromMilliseconds(Math.Min(milliseconds, int.MaxValue)) : null;
+        TimeSpan? timeout = context.Number("timeout") is { } milliseconds and > 0
+            ? TimeSpan.FromMilliseconds(Math.Min(milliseconds, int.MaxValue))
+            : null;
         var answer = new RecordsAnswer(context, await upstream.CodecsAsync(context), instance.Format, maxBytes);
         await instance.ReadAsync(answer, timeout, context.RequestAborted);
     }
@@ -94,7 +101,8 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         using var body = await context.ReadDocumentAsync();
         // The client names the last records that it has processed, and a group commits the next ones to read.
         var offsets = body?.RootElement.ReadAs(V2Json.Relaxed.OffsetsBody).Offsets
-            .GroupBy(one => new TopicPartition(one.Topic, one.Partition), one => new CommittedOffset(one.Offset + 1, one.Metadata ?? "")).ToDictionary(one => one.Key, one => one.Last());
+            .GroupBy(one => new TopicPartition(one.Topic, one.Partition), one => new CommittedOffset(one.Offset + 1, one.Metadata ?? ""))
+            .ToDictionary(one => one.Key, one => one.Last());
         await UseAsync(context, reader => reader.CommitAsync(offsets, context.RequestAborted));
         await context.WriteAsync("[]"u8.ToArray());
     }
@@ -104,10 +112,12 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         using var body = await context.ReadDocumentAsync();
         var partitions = body is null ? null : PartitionsOf(body.RootElement.ReadAs(V2Json.Relaxed.PartitionsBody));
         IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets = null!;
-        // Many HTTP clients cannot send a body with GET. They hear of all partitions that the instance reads.
+        // Without a body, report all assigned partitions: many HTTP clients cannot send a body with GET.
         await UseAsync(context, async reader => offsets = await reader.CommittedAsync(partitions ?? reader.Assignment, context.RequestAborted));
         await context.WriteJsonAsync(
-            new OffsetsBody([.. Sorted(offsets.Keys).Select(one => new OffsetBody(one.Topic, one.Partition, offsets[one].Offset, offsets[one].Metadata))]), V2Json.Relaxed.OffsetsBody);
+            new OffsetsBody(
+                [.. Sorted(offsets.Keys).Select(one => new OffsetBody(one.Topic, one.Partition, offsets[one].Offset, offsets[one].Metadata))]),
+            V2Json.Relaxed.OffsetsBody);
     }
 
     private async Task SeekAsync(HttpContext context)
@@ -117,12 +127,18 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         {
             foreach (var one in body.Offsets ?? [])
             {
-                await reader.SeekAsync(new TopicPartition(one.Topic, one.Partition), (consumer, partition) => consumer.Seek(partition, one.Offset), context.RequestAborted);
+                await reader.SeekAsync(
+                    new TopicPartition(one.Topic, one.Partition),
+                    (consumer, partition) => consumer.Seek(partition, one.Offset),
+                    context.RequestAborted);
             }
 
             foreach (var one in body.Timestamps ?? [])
             {
-                await reader.SeekAsync(new TopicPartition(one.Topic, one.Partition), (consumer, partition) => consumer.SeekToTime(one.Timestamp, partition), context.RequestAborted);
+                await reader.SeekAsync(
+                    new TopicPartition(one.Topic, one.Partition),
+                    (consumer, partition) => consumer.SeekToTime(one.Timestamp, partition),
+                    context.RequestAborted);
             }
         });
     }
@@ -154,9 +170,11 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
 
     private static string Name(HttpContext context) => context.PathValue("instance")!;
 
-    private static List<TopicPartition> PartitionsOf(PartitionsBody body) => [.. body.Partitions.Select(one => new TopicPartition(one.Topic, one.Partition)).Distinct()];
+    private static List<TopicPartition> PartitionsOf(PartitionsBody body) =>
+        [.. body.Partitions.Select(one => new TopicPartition(one.Topic, one.Partition)).Distinct()];
 
-    private static IEnumerable<TopicPartition> Sorted(IEnumerable<TopicPartition> partitions) => partitions.OrderBy(one => one.Topic, StringComparer.Ordinal).ThenBy(one => one.Partition);
+    private static IEnumerable<TopicPartition> Sorted(IEnumerable<TopicPartition> partitions) =>
+        partitions.OrderBy(one => one.Topic, StringComparer.Ordinal).ThenBy(one => one.Partition);
 
     private static Task Done(Action work)
     {
@@ -164,7 +182,7 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         return Task.CompletedTask;
     }
 
-    /// <summary>The pattern is for whole names, as in Kafka's consumers.</summary>
+    /// <summary>The pattern must match the whole name, as in Kafka's consumers.</summary>
     private static Regex PatternOf(string pattern)
     {
         try

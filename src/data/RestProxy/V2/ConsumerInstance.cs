@@ -22,7 +22,14 @@ internal sealed class ConsumerInstance
 
     /// <param name="expired">Called after <see cref="RestOptions.InstanceTimeout"/> without a request.</param>
     /// <param name="share">Disposed when the client is needed no longer.</param>
-    public ConsumerInstance(MilenaClient client, string group, InstanceSettings settings, RestOptions options, ILogger logger, Action<ConsumerInstance> expired, IDisposable? share)
+    public ConsumerInstance(
+        MilenaClient client,
+        string group,
+        InstanceSettings settings,
+        RestOptions options,
+        ILogger logger,
+        Action<ConsumerInstance> expired,
+        IDisposable? share)
     {
         (_settings, _options, _share) = (settings, options, share);
         _reader = new InstanceReader(client, group, settings, options.Time, logger);
@@ -50,7 +57,7 @@ internal sealed class ConsumerInstance
         }
         catch (InvalidOperationException e) when (e is not ObjectDisposedException)
         {
-            // The consumer says what stands against it, such as a subscription besides an assignment.
+            // The consumer's message names the conflict, such as a subscription together with an assignment.
             throw V2Refusals.IllegalState(e.Message, e);
         }
         finally
@@ -67,9 +74,9 @@ internal sealed class ConsumerInstance
         }
     }
 
-    /// <summary>Gives records to an answer, until it has enough or the time is over.</summary>
-    /// <param name="timeout">Null for the instance's own, which also limits this one.</param>
-    /// <exception cref="RefusedException">The next record cannot be shown in the instance's format. The next request goes on behind it.</exception>
+    /// <summary>Adds records to a response until it has enough or the time is over.</summary>
+    /// <param name="timeout">Null for the instance's timeout, which is also the upper limit.</param>
+    /// <exception cref="RefusedException">The next record cannot be shown in the instance's format. The next request continues after it.</exception>
     public Task ReadAsync(RecordsAnswer answer, TimeSpan? timeout, CancellationToken cancellation) => UseAsync(
         async reader =>
         {
@@ -85,7 +92,7 @@ internal sealed class ConsumerInstance
         cancellation);
 
     /// <summary>Leaves the group. A request that waits for records is answered with those that it has.</summary>
-    /// <param name="isDone">Whether the client has said so, and has then processed what it has got.</param>
+    /// <param name="isDone">Whether the client deleted the instance, which means that it has processed the records that it received.</param>
     public async Task CloseAsync(bool isDone)
     {
         await _ending.CancelAsync();
@@ -160,7 +167,8 @@ internal sealed class ConsumerInstance
             {
                 if (!reader.TryTake(out var record))
                 {
-                    if (await reader.FetchAsync(answer.WaitFor(timeout - _options.Time.GetElapsedTime(start), _settings.MinBytes), _ending.Token, cancellation))
+                    if (await reader.FetchAsync(
+                        answer.WaitFor(timeout - _options.Time.GetElapsedTime(start), _settings.MinBytes), _ending.Token, cancellation))
                     {
                         continue;
                     }
@@ -176,13 +184,13 @@ internal sealed class ConsumerInstance
                 taken.Add(record);
             }
 
-            // Short answers are only sent here.
+            // A short response is not sent before this point, so sending it can still fail here.
             await answer.EndAsync(cancellation);
             cancellation.ThrowIfCancellationRequested();
         }
         catch
         {
-            // The client hears of none of them.
+            // The client gets no complete response, so the next request returns these records again.
             reader.Progress.PutBack(taken);
             throw;
         }
@@ -190,8 +198,9 @@ internal sealed class ConsumerInstance
         reader.EndRead(taken);
     }
 
-    /// <returns>False where the answer has room for no more, or the record is one to complain of: then the next request hears of it.</returns>
-    private static async ValueTask<bool> TryAddAsync(InstanceReader reader, RecordsAnswer answer, ConsumedRecord<byte[], byte[]> record, CancellationToken cancellation)
+    /// <returns>False if the response is full, or the record is unreadable. In that case the next request reports the error.</returns>
+    private static async ValueTask<bool> TryAddAsync(
+        InstanceReader reader, RecordsAnswer answer, ConsumedRecord<byte[], byte[]> record, CancellationToken cancellation)
     {
         try
         {
@@ -203,12 +212,13 @@ internal sealed class ConsumerInstance
         }
         catch (RefusedException) when (answer.Count > 0)
         {
-            // The records before it are good.
+            // Return the earlier records first. The next request reports this one.
         }
         catch (RefusedException e) when (!DataRefusals.IsPassing(e))
         {
             reader.Progress.Given([record]);
-            throw new RefusedException(e.ErrorCode, $"{record.TopicPartition}, offset {record.Offset}: {e.Message} The next request goes on behind it.", e);
+            throw new RefusedException(
+                e.ErrorCode, $"{record.TopicPartition}, offset {record.Offset}: {e.Message} The next request goes on behind it.", e);
         }
         catch
         {

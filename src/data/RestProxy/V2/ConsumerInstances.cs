@@ -20,7 +20,9 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
         try
         {
             var name = settings.Name ?? $"rest-consumer-{Guid.NewGuid()}";
-            Add((context.Caller()?.Principal, group, name), key => new ConsumerInstance(client, group, settings, upstream.Options, logger, instance => _ = ExpireAsync(key, instance), share));
+            Add(
+                (context.Caller()?.Principal, group, name),
+                key => new ConsumerInstance(client, group, settings, upstream.Options, logger, instance => _ = ExpireAsync(key, instance), share));
             return name;
         }
         catch
@@ -30,7 +32,7 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
         }
     }
 
-    /// <param name="user">Null for a client that need not log in. Each has instances of its own.</param>
+    /// <param name="user">Null if clients do not log in. Each user has separate instances.</param>
     /// <exception cref="RefusedException">There is none, or it has ended.</exception>
     public ConsumerInstance Find(Principal? user, string group, string name)
     {
@@ -99,7 +101,7 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
         }
         catch (Exception e)
         {
-            // Nothing waits for this. The group notices by itself that the member is gone.
+            // Only log it, because nothing awaits this task. The group detects the missing member by itself.
             NotEnded(logger, e, key.Name, key.Group);
         }
 
@@ -112,7 +114,8 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "The consumer instance {Name} of the group {Group} has ended: no request came for {Timeout}")]
+    [LoggerMessage(
+        Level = LogLevel.Information, Message = "The consumer instance {Name} of the group {Group} has ended: no request came for {Timeout}")]
     private static partial void Expired(ILogger logger, string name, string group, TimeSpan timeout);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The consumer instance {Name} of the group {Group} did not end in order")]

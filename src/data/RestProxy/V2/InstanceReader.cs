@@ -9,14 +9,17 @@ namespace Milena.RestProxy.V2;
 
 /// <summary>The consumer behind an instance. It is used by one request at a time, and by <see cref="IdleAsync"/> between them.</summary>
 /// <remarks>
-/// Between two requests it takes part in its group by itself: other members would wait for a client that reads seldom. It then reads ahead by a few records, and keeps its place
-/// in partitions that a rebalance takes and gives back.
+/// Between requests it keeps taking part in its group, or other members would wait for a client that seldom reads. It then prefetches a few records,
+/// and keeps its position in partitions that a rebalance revokes and assigns again.
 /// </remarks>
 internal sealed partial class InstanceReader : IAsyncDisposable
 {
     private const int MaxBytesAtHand = 2 << 20;
 
-    /// <summary>How long a client may take between two requests before others are served without it, and how often offsets are committed (<c>auto.commit.interval.ms</c>).</summary>
+    /// <summary>
+    /// How long after a read the instance starts to follow rebalances without its client, and how often offsets are committed
+    /// (<c>auto.commit.interval.ms</c>).
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     /// <summary>How long the first request waits for the group. Without that, clients would take its empty answer for an empty topic.</summary>
@@ -43,7 +46,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         _consumer = client.CreateConsumer<byte[], byte[]>(group, new ConsumerOptions
         {
             OffsetReset = settings.OffsetReset,
-            // Only this class knows what its client has got.
+            // Commit manually, because only this class knows which records its client has received.
             AutoCommitInterval = TimeSpan.Zero,
             MaxBytes = MaxBytesAtHand,
             MaxWaitingBytes = MaxBytesAtHand,
@@ -55,10 +58,10 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
     public IReadOnlyCollection<TopicPartition> Assignment => _consumer.Assignment;
 
-    /// <summary>Whether the group still has to say what this instance reads after a subscription.</summary>
+    /// <summary>Whether the instance has subscribed and still waits for its first assignment.</summary>
     private bool IsJoining => _isSubscribed && !_joined.IsCancellationRequested;
 
-    /// <summary>A client comes for records, and is done with those that it has got.</summary>
+    /// <summary>Begins a read. A new read means that the client has processed the records of the previous one.</summary>
     public async Task BeginReadAsync(CancellationToken cancellation)
     {
         Progress.Processed();
@@ -75,14 +78,16 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         SetPaused(false);
     }
 
-    /// <summary>The client gets these records.</summary>
+    /// <summary>Notes that the client receives these records.</summary>
     public void EndRead(IReadOnlyCollection<ConsumedRecord<byte[], byte[]>> records)
     {
         Progress.Given(records);
         _readAt = _time.GetTimestamp();
     }
 
-    /// <summary>Waits until the group has given this member its first partitions. Once is enough, because a group may have more members than partitions.</summary>
+    /// <summary>
+    /// Waits for the first assignment after a subscription. It waits only once, because a group may have more members than partitions.
+    /// </summary>
     public async Task WaitForGroupAsync(CancellationToken cancellation)
     {
         if (IsJoining)
@@ -92,14 +97,14 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         }
     }
 
-    /// <summary>Takes the next record at hand. After a subscription, those at hand may be of topics that the client no longer wants.</summary>
+    /// <summary>Takes the next buffered record. Takes none while joining, because the buffer may hold records of the previous subscription.</summary>
     public bool TryTake(out ConsumedRecord<byte[], byte[]> record)
     {
         record = null!;
         return !IsJoining && Progress.TryTake(out record);
     }
 
-    /// <summary>Gets further records to hand.</summary>
+    /// <summary>Fetches more records into the buffer.</summary>
     /// <returns>False where none came in time, or <paramref name="enough"/> ended the wait.</returns>
     public async Task<bool> FetchAsync(TimeSpan wait, CancellationToken enough, CancellationToken cancellation)
     {
@@ -137,7 +142,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         (_isSubscribed, _pattern, _joined) = (true, pattern, new CancellationTokenSource());
     }
 
-    /// <summary>Those that the instance is subscribed to.</summary>
+    /// <summary>The topics that the instance is subscribed to.</summary>
     public async Task<IReadOnlyList<string>> TopicsAsync(AdminClient admin, CancellationToken cancellation) => _pattern is null
         ? [.. _topics.Distinct().Order(StringComparer.Ordinal)]
         : [.. (await admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).Where(name => _pattern.IsMatch(name))];
@@ -163,7 +168,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         Progress.Moved(partition);
     }
 
-    /// <param name="offsets">For each partition the next one to read; null commits all that the client has got.</param>
+    /// <param name="offsets">The offset of the next record to read, for each partition; null to commit all that the client has received.</param>
     public async Task CommitAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset>? offsets, CancellationToken cancellation)
     {
         if (offsets is null)
@@ -176,11 +181,12 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         Progress.Committed(offsets);
     }
 
-    public Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> CommittedAsync(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation) =>
+    public Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> CommittedAsync(
+        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation) =>
         _consumer.CommittedAsync(partitions, cancellation);
 
-    /// <summary>Works for the group while no request does.</summary>
-    /// <remarks>The next request for records tells of a failure.</remarks>
+    /// <summary>Takes part in the group between requests.</summary>
+    /// <remarks>A failure is reported by the next request for records.</remarks>
     public Task IdleAsync(CancellationToken stop) => SupervisedLoop.Ends(error => _problem = error).RunAsync(() => FollowGroupAsync(stop), stop);
 
     private async Task FollowGroupAsync(CancellationToken stop)
@@ -194,16 +200,16 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
         while (_isSubscribed)
         {
-            // A paused consumer still follows its group. What it has at hand is enough.
+            // Pause if records are already buffered. A paused consumer still takes part in rebalances.
             SetPaused(Progress.HasReady);
             Progress.Fetched(await _consumer.NextBatchAsync(stop));
         }
     }
 
-    /// <summary>Ends a wait for the group.</summary>
+    /// <summary>Cancels a wait for the first assignment.</summary>
     public Task HurryAsync() => _joined.CancelAsync();
 
-    /// <summary>Commits what is processed, where the client has left that to the proxy, and leaves the group.</summary>
+    /// <summary>Commits the processed records if auto-commit is on, and leaves the group.</summary>
     public async ValueTask DisposeAsync()
     {
         await CommitProcessedAsync(CancellationToken.None);
@@ -222,15 +228,17 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
     private async Task AssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
-        var left = partitions.Select(partition => (Partition: partition, Offset: Progress.Assigned(partition))).Where(one => one.Offset is not null).ToList();
+        var left = partitions.Select(partition => (Partition: partition, Offset: Progress.Assigned(partition)))
+            .Where(one => one.Offset is not null)
+            .ToList();
         if (left.Count > 0)
         {
             var committed = await _consumer.CommittedAsync([.. left.Select(one => one.Partition)]);
-            // What this instance has not committed before that must not take the group back.
+            // Drop this instance's older uncommitted offsets, so that a later commit cannot move the group back.
             Progress.Committed(committed);
             foreach (var (partition, offset) in left)
             {
-                // Another member may have read on meanwhile.
+                // Continue at the later offset: another member may have read further in the meantime.
                 _consumer.Seek(partition, Math.Max(offset!.Value, committed.GetValueOrDefault(partition).Offset));
             }
         }
@@ -270,7 +278,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
             }
             catch (InvalidOperationException e) when (e is not ObjectDisposedException)
             {
-                // The group takes the partition away at this moment.
+                // The partition is being revoked at this moment.
             }
         }
     }
@@ -284,7 +292,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         }
     }
 
-    /// <summary>Commits without a request for it, which therefore cannot fail. The group reads again what is not committed.</summary>
+    /// <summary>Commits automatically. No request asked for it, so a failure is only logged, and the group reads those records again.</summary>
     private async Task CommitQuietlyAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
     {
         using var time = new CancellationTokenSource(CommitTimeout, _time);

@@ -14,7 +14,7 @@ internal sealed record InstanceSettings
 
     private const string ByDuration = "by_duration:";
 
-    /// <summary>Null for one of the proxy's choice.</summary>
+    /// <summary>Null to let the proxy generate a name.</summary>
     public string? Name { get; init; }
 
     public EmbeddedFormat Format { get; init; } = EmbeddedFormat.Binary;
@@ -51,13 +51,23 @@ internal sealed record InstanceSettings
                     settings = settings with { Name = text };
                     break;
                 case "format":
-                    settings = settings with { Format = EmbeddedFormats.Find(text) is { } format and not EmbeddedFormat.String ? format : throw V2Refusals.Malformed("Invalid format type.") };
+                    settings = settings with
+                    {
+                        Format = EmbeddedFormats.Find(text) is { } format and not EmbeddedFormat.String
+                            ? format
+                            : throw V2Refusals.Malformed("Invalid format type.")
+                    };
                     break;
                 case "auto.offset.reset":
                     settings = settings with { OffsetReset = ReadReset(text) };
                     break;
                 case "auto.commit.enable":
-                    settings = settings with { IsCommitting = bool.TryParse(text, out var isCommitting) ? isCommitting : throw V2Refusals.InvalidConsumer($"{field.Name} must be true or false, not {text}.") };
+                    settings = settings with
+                    {
+                        IsCommitting = bool.TryParse(text, out var isCommitting)
+                            ? isCommitting
+                            : throw V2Refusals.InvalidConsumer($"{field.Name} must be true or false, not {text}.")
+                    };
                     break;
                 case "fetch.min.bytes" or "responseMinBytes":
                     settings = settings with { MinBytes = ReadMinBytes(field.Name, text) };
@@ -70,7 +80,7 @@ internal sealed record InstanceSettings
             }
         }
 
-        // An old name of the same, which counts more.
+        // "id" is the old name of "name", and takes precedence.
         settings = settings with { Name = id ?? settings.Name };
         return settings.Name is "" ? throw V2Refusals.InvalidConsumer("The name of an instance cannot be empty.") : settings;
     }
@@ -84,13 +94,15 @@ internal sealed record InstanceSettings
                 "earliest" => OffsetReset.Earliest,
                 "latest" => OffsetReset.Latest,
                 "none" => OffsetReset.None,
-                var age when age.StartsWith(ByDuration, StringComparison.Ordinal) => OffsetReset.ByDuration(XmlConvert.ToTimeSpan(text[ByDuration.Length..])),
+                var age when age.StartsWith(ByDuration, StringComparison.Ordinal) =>
+                    OffsetReset.ByDuration(XmlConvert.ToTimeSpan(text[ByDuration.Length..])),
                 _ => throw new FormatException(),
             };
         }
         catch (Exception e) when (e is FormatException or OverflowException or ArgumentOutOfRangeException)
         {
-            throw V2Refusals.InvalidConsumer($"auto.offset.reset must be earliest, latest, none, or a duration such as by_duration:PT1H, not {text}.");
+            throw V2Refusals.InvalidConsumer(
+                $"auto.offset.reset must be earliest, latest, none, or a duration such as by_duration:PT1H, not {text}.");
         }
     }
 
@@ -98,7 +110,9 @@ internal sealed record InstanceSettings
     {
         -1 => null,
         <= MostMinBytes and var bytes => bytes,
-        _ => throw new RefusedException(40001, $"Invalid consumer configuration. It does not abide by the constraints: {name} may be up to {MostMinBytes}, and is {text}."),
+        _ =>
+            throw new RefusedException(
+                40001, $"Invalid consumer configuration. It does not abide by the constraints: {name} may be up to {MostMinBytes}, and is {text}."),
     };
 
     private static int ReadNumber(string name, string text, int lowest = 0) =>

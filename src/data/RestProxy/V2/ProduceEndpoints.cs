@@ -29,8 +29,10 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             throw V2Refusals.TopicNotFound();
         }
 
-        // All are on their way before the first answer is awaited: they travel together, and in their order.
-        var sending = request.Records.Select(record => Send(producer, topic, record with { Partition = record.Partition ?? partition }, context.RequestAborted)).ToList();
+        // Send all records before awaiting the first result, so that they are batched and keep their order.
+        var sending = request.Records
+            .Select(record => Send(producer, topic, record with { Partition = record.Partition ?? partition }, context.RequestAborted))
+            .ToList();
         var answers = new List<SentAnswer>(sending.Count);
         foreach (var record in sending)
         {
@@ -47,7 +49,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
 
         if (answers.Exists(answer => answer.ErrorCode == V2Refusals.PartitionNotFoundCode))
         {
-            // It may be the topic that is gone.
+            // The whole topic may have been deleted.
             _known.Forget(topic);
         }
 
@@ -56,7 +58,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             throw V2Refusals.PartitionNotFound();
         }
 
-        // What may not be written is told by the status too, as Confluent's proxy does.
+        // Authentication and authorization errors also set the HTTP status, as in Confluent's proxy.
         var status = answers.Exists(answer => answer.ErrorCode / 100 == StatusCodes.Status401Unauthorized) ? StatusCodes.Status401Unauthorized
             : answers.Exists(answer => answer.ErrorCode / 100 == StatusCodes.Status403Forbidden) ? StatusCodes.Status403Forbidden
             : StatusCodes.Status200OK;
@@ -87,11 +89,12 @@ internal sealed class ProduceEndpoints(Upstream upstream)
     {
         try
         {
-            return producer.SendAsync(topic, record.Key, record.Value, SentBytes.Serde, SentBytes.Serde, partition: record.Partition, cancellation: cancellation);
+            return producer.SendAsync(
+                topic, record.Key, record.Value, SentBytes.Serde, SentBytes.Serde, partition: record.Partition, cancellation: cancellation);
         }
         catch (ClientException e)
         {
-            // It is about this record alone, such as its size.
+            // The error concerns only this record, such as its size.
             return ValueTask.FromException<RecordPosition>(e);
         }
     }

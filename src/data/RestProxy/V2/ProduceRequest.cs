@@ -10,7 +10,7 @@ namespace Milena.RestProxy.V2;
 internal readonly record struct SentRecord(int? Partition, ReadOnlyMemory<byte>? Key, ReadOnlyMemory<byte>? Value);
 
 /// <summary>Reads <c>{"key_schema": ..., "value_schema": ..., "records": [{"key": ..., "value": ..., "partition": 0}]}</c>.</summary>
-/// <remarks>The whole request is read before a record is sent: either all are, or the client hears what is wrong and none is.</remarks>
+/// <remarks>The whole request is parsed before any record is sent, so an invalid request sends nothing.</remarks>
 internal sealed class ProduceRequest
 {
     private const int MaxDepth = 500;
@@ -85,19 +85,26 @@ internal sealed class ProduceRequest
             };
         }
 
-        return fields.Records.ValueKind == JsonValueKind.Array && fields.Records.GetArrayLength() > 0 ? fields : throw V2Refusals.Malformed("records must be an array with one record or more.");
+        return fields.Records.ValueKind == JsonValueKind.Array && fields.Records.GetArrayLength() > 0
+            ? fields
+            : throw V2Refusals.Malformed("records must be an array with one record or more.");
     }
 
-    /// <returns>Null where the format wants a schema and the request has none: it then may have no such data.</returns>
+    /// <returns>Null if the format needs a schema and the request has none. The records then must not have this part.</returns>
     private static async ValueTask<DataWriter?> FindWriterAsync(
         RecordCodecs codecs, string topic, RecordPart part, EmbeddedFormat format, string? schema, int? id, CancellationToken cancellation)
     {
         if (schema is not null && id is not null)
         {
-            throw V2Refusals.Malformed(part == RecordPart.Key ? "Give one of key_schema and key_schema_id, not both." : "Give one of value_schema and value_schema_id, not both.");
+            throw V2Refusals.Malformed(
+                part == RecordPart.Key
+                    ? "Give one of key_schema and key_schema_id, not both."
+                    : "Give one of value_schema and value_schema_id, not both.");
         }
 
-        return format.HasSchema && schema is null && id is null ? null : await codecs.FindWriterAsync(topic, part, new SchemaChoice { Format = format, Text = schema, Id = id }, cancellation);
+        return format.HasSchema && schema is null && id is null
+            ? null
+            : await codecs.FindWriterAsync(topic, part, new SchemaChoice { Format = format, Text = schema, Id = id }, cancellation);
     }
 
     private void Add(JsonElement record, DataWriter? keys, DataWriter? values)
@@ -141,7 +148,7 @@ internal sealed class ProduceRequest
         return writer.Write(json, _bytes) ? start.._bytes.WrittenCount : null;
     }
 
-    // Without its type, the null would become empty memory, which is a key or value too.
+    // Without the cast, null would convert to empty memory, which is an empty key or value and not a missing one.
     private ReadOnlyMemory<byte>? Part(Range? range) => range is { } where ? _bytes.WrittenMemory[where] : (ReadOnlyMemory<byte>?)null;
 
     private static string? Text(JsonProperty field) => field.Value.ValueKind switch

@@ -3,10 +3,10 @@ using Milena.Model;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>Which records an instance has at hand, which ones its client has got, and what may be committed of them. No I/O.</summary>
+/// <summary>Tracks which records an instance has buffered, which its client has received, and which may be committed. No I/O.</summary>
 /// <remarks>
-/// Records count as processed when their client comes back: one that fails with an answer in its hands has the group read them again. Safe for several threads, because a group
-/// may take partitions away beside a read.
+/// Records count as processed only when the client returns for more, so the group reads them again if the client fails before that. Thread-safe,
+/// because a rebalance may revoke partitions during a read.
 /// </remarks>
 internal sealed class ReadProgress
 {
@@ -52,7 +52,7 @@ internal sealed class ReadProgress
         }
     }
 
-    /// <summary>The client gets these records.</summary>
+    /// <summary>Notes that the client receives these records.</summary>
     public void Given(IEnumerable<ConsumedRecord<byte[], byte[]>> records)
     {
         lock (_lock)
@@ -64,7 +64,7 @@ internal sealed class ReadProgress
         }
     }
 
-    /// <summary>The client does not get these records now, and is the first to get them.</summary>
+    /// <summary>Returns undelivered records to the front of the buffer.</summary>
     public void PutBack(IEnumerable<ConsumedRecord<byte[], byte[]>> records)
     {
         lock (_lock)
@@ -73,7 +73,7 @@ internal sealed class ReadProgress
             {
                 if (_left.TryGetValue(record.TopicPartition, out var left))
                 {
-                    // The partition went meanwhile. If it comes back, reading goes on here.
+                    // The partition was revoked in the meantime. If it is assigned again, reading continues at this record.
                     _left[record.TopicPartition] = Math.Min(left, record.Offset);
                 }
                 else
@@ -84,7 +84,7 @@ internal sealed class ReadProgress
         }
     }
 
-    /// <summary>The client has come back, and is done with what it has got.</summary>
+    /// <summary>Marks all records that the client has received as processed.</summary>
     public void Processed()
     {
         lock (_lock)
@@ -99,7 +99,9 @@ internal sealed class ReadProgress
     }
 
     /// <summary>What is processed and not committed.</summary>
-    /// <param name="held">The partitions that the instance has now. A group takes no offsets of others from it, and none at all where one of them is with it.</param>
+    /// <param name="held">
+    /// The partitions that the instance has now. Others are left out, because one of them would make the group refuse the whole commit.
+    /// </param>
     public IReadOnlyDictionary<TopicPartition, CommittedOffset> ToCommit(IReadOnlyCollection<TopicPartition> held)
     {
         lock (_lock)
@@ -108,7 +110,7 @@ internal sealed class ReadProgress
         }
     }
 
-    /// <summary>The group goes on at these offsets, or behind them.</summary>
+    /// <summary>Notes committed offsets, and forgets own offsets that are not ahead of them.</summary>
     public void Committed(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
     {
         lock (_lock)
@@ -126,9 +128,9 @@ internal sealed class ReadProgress
         }
     }
 
-    /// <summary>The group takes partitions away, if only until it has shared them out anew.</summary>
-    /// <param name="positions">The next offset to be fetched of each, null where it is not known.</param>
-    /// <returns>What is to be committed before others read on.</returns>
+    /// <summary>Notes that partitions are revoked, possibly only until the rebalance ends.</summary>
+    /// <param name="positions">The next fetch offset of each partition; null if unknown.</param>
+    /// <returns>The offsets to commit before other members continue.</returns>
     public IReadOnlyDictionary<TopicPartition, CommittedOffset> Revoked(IReadOnlyDictionary<TopicPartition, long?> positions)
     {
         lock (_lock)
@@ -147,8 +149,8 @@ internal sealed class ReadProgress
         }
     }
 
-    /// <summary>The group gives a partition to this instance.</summary>
-    /// <returns>Where the client was in it, if this instance had it before; null otherwise.</returns>
+    /// <summary>Notes that a partition is assigned to this instance.</summary>
+    /// <returns>The client's position if this instance had the partition before; otherwise null.</returns>
     public long? Assigned(TopicPartition partition)
     {
         lock (_lock)
@@ -157,7 +159,7 @@ internal sealed class ReadProgress
         }
     }
 
-    /// <summary>The client goes to another place of a partition.</summary>
+    /// <summary>Forgets a partition's records and offsets, after a seek or when it is unassigned.</summary>
     public void Moved(TopicPartition partition)
     {
         lock (_lock)

@@ -9,18 +9,21 @@ using RecordPart = Milena.RestProxy.Records.RecordPart;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>The answer to a request for records. It goes out while it grows, so that its size costs no memory.</summary>
-/// <param name="maxBytes">Of keys and values. A first record is taken whatever its size, because none behind it could ever be read.</param>
+/// <summary>The response to a request for records. It is sent in pieces as it grows, so its size costs no memory.</summary>
+/// <param name="maxBytes">The limit for keys and values. The first record is always taken, or a large one would block all later records.</param>
 internal sealed class RecordsAnswer(HttpContext context, RecordCodecs codecs, EmbeddedFormat format, long maxBytes)
 {
     private const int PieceBytes = 64 << 10;
 
-    /// <summary>How long an answer with records waits for more, where the client has not said how many bytes it wants. Other brokers answer within this time.</summary>
+    /// <summary>
+    /// How long a non-empty response waits for more records if the client set no minimum size. The other brokers answer within this time.
+    /// </summary>
     private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(100);
 
     private readonly ArrayBufferWriter<byte> _piece = new();
     private readonly ArrayBufferWriter<byte> _record = new();
-    private readonly Utf8JsonWriter _json = new(Stream.Null, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true });
+    private readonly Utf8JsonWriter _json = new(
+        Stream.Null, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true });
     private Stream? _body;
     private long _bytes;
 
@@ -28,7 +31,7 @@ internal sealed class RecordsAnswer(HttpContext context, RecordCodecs codecs, Em
 
     public bool HasRoomFor(ConsumedRecord<byte[], byte[]> record) => Count == 0 || _bytes + SizeOf(record) <= maxBytes;
 
-    /// <summary>How long more records are worth a wait.</summary>
+    /// <summary>How long to wait for more records.</summary>
     public TimeSpan WaitFor(TimeSpan left, int? minBytes) =>
         Count == 0 || _bytes < minBytes ? left
         : minBytes is not null || _bytes >= maxBytes ? TimeSpan.Zero
@@ -37,7 +40,7 @@ internal sealed class RecordsAnswer(HttpContext context, RecordCodecs codecs, Em
     /// <exception cref="RefusedException">The record cannot be shown in this format. The answer stays as it was.</exception>
     public async ValueTask AddAsync(ConsumedRecord<byte[], byte[]> record, CancellationToken cancellation)
     {
-        // Apart from the others, because it may turn out to be unreadable half way.
+        // Write the record to a separate buffer, because it may turn out to be unreadable halfway.
         _record.ResetWrittenCount();
         _json.Reset(_record);
         _json.WriteStartObject();
@@ -62,7 +65,7 @@ internal sealed class RecordsAnswer(HttpContext context, RecordCodecs codecs, Em
         }
     }
 
-    /// <summary>Nothing is added after it.</summary>
+    /// <summary>Completes the response. Nothing may be added afterwards.</summary>
     public Task EndAsync(CancellationToken cancellation)
     {
         _piece.Write(Count == 0 ? "[]"u8 : "]"u8);

@@ -23,7 +23,9 @@ internal sealed class TopicEndpoints(Upstream upstream)
             var topic = await DescribeAsync(context.Topic(), context);
             var configs = await (await AdminAsync(context)).DescribeConfigsAsync(ConfigResource.Topic(topic.Name), context.RequestAborted);
             await context.WriteJsonAsync(
-                new TopicAnswer(topic.Name, configs.ToDictionary(config => config.Key, config => config.Value.Value), [.. topic.Partitions.Select(AnswerOf)]), V2Json.Relaxed.TopicAnswer);
+                new TopicAnswer(
+                    topic.Name, configs.ToDictionary(config => config.Key, config => config.Value.Value), [.. topic.Partitions.Select(AnswerOf)]),
+                V2Json.Relaxed.TopicAnswer);
         });
         routes.Get("/topics/{topic}/partitions", async context =>
         {
@@ -31,14 +33,17 @@ internal sealed class TopicEndpoints(Upstream upstream)
             await context.WriteJsonAsync([.. topic.Partitions.Select(AnswerOf)], V2Json.Relaxed.IReadOnlyListPartitionAnswer);
         });
         routes.Get("/topics/{topic}/partitions/{partition}", async context =>
-            await context.WriteJsonAsync(AnswerOf(await DescribeAsync(context.Topic(), context.Partition(), context)), V2Json.Relaxed.PartitionAnswer));
+            await context.WriteJsonAsync(
+                AnswerOf(await DescribeAsync(context.Topic(), context.Partition(), context)), V2Json.Relaxed.PartitionAnswer));
         routes.Get("/topics/{topic}/partitions/{partition}/offsets", async context =>
         {
             var partition = new TopicPartition(context.Topic(), context.Partition());
             await DescribeAsync(partition.Topic, partition.Partition, context);
             var admin = await AdminAsync(context);
             var beginning = await OffsetAsync(admin, partition, OffsetSpec.Earliest, context.RequestAborted);
-            await context.WriteJsonAsync(new OffsetsAnswer(beginning, await OffsetAsync(admin, partition, OffsetSpec.Latest, context.RequestAborted)), V2Json.Relaxed.OffsetsAnswer);
+            await context.WriteJsonAsync(
+                new OffsetsAnswer(beginning, await OffsetAsync(admin, partition, OffsetSpec.Latest, context.RequestAborted)),
+                V2Json.Relaxed.OffsetsAnswer);
         });
         routes.Get("/brokers", async context =>
         {
@@ -70,5 +75,7 @@ internal sealed class TopicEndpoints(Upstream upstream)
         (await DescribeAsync(topic, context)).Partitions.FirstOrDefault(one => one.Partition == partition) ?? throw V2Refusals.PartitionNotFound();
 
     private static async Task<long> OffsetAsync(AdminClient admin, TopicPartition partition, OffsetSpec which, CancellationToken cancellation) =>
-        (await admin.ListOffsetsAsync(new Dictionary<TopicPartition, OffsetSpec> { [partition] = which }, cancellation: cancellation))[partition].Offset ?? 0;
+        (await admin.ListOffsetsAsync(
+            new Dictionary<TopicPartition, OffsetSpec> { [partition] = which }, cancellation: cancellation))[partition].Offset
+            ?? 0;
 }

@@ -15,7 +15,7 @@ internal sealed record OffsetsAnswer(long BeginningOffset, long EndOffset);
 
 internal sealed record BrokersAnswer(IReadOnlyList<int> Brokers);
 
-/// <param name="Offset">-1 where the broker had the record already and does not say where.</param>
+/// <param name="Offset">-1 if the record was a duplicate and the broker did not report its offset.</param>
 internal sealed record SentAnswer(int? Partition, long? Offset, int? ErrorCode, string? Error);
 
 internal sealed record ProduceAnswer(IReadOnlyList<SentAnswer> Offsets, int? KeySchemaId, int? ValueSchemaId);
@@ -48,7 +48,7 @@ internal sealed record PositionsBody(IReadOnlyList<OffsetBody>? Offsets = null, 
 
 internal sealed record SubscriptionBody(IReadOnlyList<string>? Topics = null, string? TopicPattern = null) : V2Body;
 
-/// <summary>A part of a request. What it does not know is refused, because it is a typing error or asks for what would not happen.</summary>
+/// <summary>A part of a request. Unknown fields are refused: they are typing errors, or ask for something that would not happen.</summary>
 internal abstract record V2Body : IJsonOnDeserialized
 {
     [JsonExtensionData]

@@ -24,14 +24,15 @@ internal static class V2MediaTypes
     /// <summary>Every route takes all of them, so that a client may always send the same headers.</summary>
     public static ServedTypes All { get; } = new([Plain, .. Embedded.Values, Json]);
 
-    /// <summary>Those that an answer with records may have.</summary>
+    /// <summary>The media types that a response with records may have.</summary>
     public static IReadOnlyList<string> ForRecords(EmbeddedFormat format) => [Embedded[format], Plain, Json];
 
-    /// <summary>What the request's body says that its records are. A body without a type has bytes.</summary>
-    /// <exception cref="RefusedException">The type does not tell.</exception>
+    /// <summary>The format of the records, from the request's content type. Without a type, they are binary.</summary>
+    /// <exception cref="RefusedException">The type does not name a format.</exception>
     public static EmbeddedFormat SentFormat(this HttpContext context)
     {
-        if (!MediaTypeHeaderValue.TryParse(context.Request.ContentType, out var sent) || sent.MediaType.Equals("application/octet-stream", StringComparison.OrdinalIgnoreCase))
+        if (!MediaTypeHeaderValue.TryParse(context.Request.ContentType, out var sent)
+            || sent.MediaType.Equals("application/octet-stream", StringComparison.OrdinalIgnoreCase))
         {
             return EmbeddedFormat.Binary;
         }
@@ -45,6 +46,8 @@ internal static class V2MediaTypes
         }
 
         throw new RefusedException(
-            StatusCodes.Status415UnsupportedMediaType, $"The type {sent.MediaType} does not say what the records are. Send a header 'Content-Type' with one of {string.Join(", ", Embedded.Values)}.");
+            StatusCodes.Status415UnsupportedMediaType,
+            $"The type {sent.MediaType} does not say what the records are. "
+                + $"Send a header 'Content-Type' with one of {string.Join(", ", Embedded.Values)}.");
     }
 }

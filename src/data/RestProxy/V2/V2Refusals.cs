@@ -18,9 +18,11 @@ internal static class V2Refusals
 
     public static RefusedException InstanceNotFound() => new(40403, "Consumer instance not found.");
 
-    public static RefusedException FormatMismatch() => new(40601, "The requested embedded data format does not match the deserializer for this consumer instance");
+    public static RefusedException FormatMismatch() =>
+        new(40601, "The requested embedded data format does not match the deserializer for this consumer instance");
 
-    public static RefusedException InstanceExists() => new(40902, "Consumer with specified consumer ID already exists in the specified consumer group.");
+    public static RefusedException InstanceExists() =>
+        new(40902, "Consumer with specified consumer ID already exists in the specified consumer group.");
 
     public static RefusedException IllegalState(string reason, Exception? cause = null) => new(40903, $"Illegal state: {reason}", cause);
 
@@ -32,12 +34,17 @@ internal static class V2Refusals
 
     public static RefusedException Stopping() => new(StatusCodes.Status503ServiceUnavailable, "The node is stopping.");
 
-    public static RefusedException TooManyInstances(int most) => new(StatusCodes.Status503ServiceUnavailable, $"There are {most} consumer instances, and there may be no more. Delete those that are not needed.");
+    public static RefusedException TooManyInstances(int most) =>
+        new(
+            StatusCodes.Status503ServiceUnavailable,
+            $"There are {most} consumer instances, and there may be no more. Delete those that are not needed.");
 
     public static RefusedException OfCluster(ClientException cause) =>
-        cause is CommitFailedException ? IllegalState(cause.Message, cause) : new(CodeOf(cause), cause.Code == ErrorCode.UnknownTopicOrPartition ? cause.Message : $"Kafka error: {cause.Message}", cause);
+        cause is CommitFailedException
+            ? IllegalState(cause.Message, cause)
+            : new(CodeOf(cause), cause.Code == ErrorCode.UnknownTopicOrPartition ? cause.Message : $"Kafka error: {cause.Message}", cause);
 
-    /// <summary>Also for a single record of a request that went well otherwise.</summary>
+    /// <summary>The API's code for an error. Also used for a single failed record in an otherwise successful request.</summary>
     public static int CodeOf(ClientException error) => error.Code switch
     {
         ErrorCode.SaslAuthenticationFailed => 40101,

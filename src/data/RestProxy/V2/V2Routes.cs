@@ -40,7 +40,9 @@ internal static class V2Requests
 
     /// <exception cref="RefusedException">It is no number, so there is no such partition.</exception>
     public static int Partition(this HttpContext context) =>
-        int.TryParse(context.PathValue("partition"), NumberStyles.None, CultureInfo.InvariantCulture, out var partition) ? partition : throw V2Refusals.PartitionNotFound();
+        int.TryParse(context.PathValue("partition"), NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
+            ? partition
+            : throw V2Refusals.PartitionNotFound();
 
     /// <returns>Null where the query does not have it.</returns>
     /// <exception cref="RefusedException">It is no number.</exception>
@@ -78,7 +80,7 @@ internal static class V2Requests
         }
     }
 
-    /// <summary>Answers that there is nothing to say.</summary>
+    /// <summary>Responds with 204 No Content.</summary>
     public static Task WriteNothing(this HttpContext context)
     {
         context.Response.StatusCode = StatusCodes.Status204NoContent;

@@ -13,7 +13,7 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
 {
     public AdminClient Admin => Client.Admin;
 
-    /// <summary>Ends when the client goes away.</summary>
+    /// <summary>Cancelled when the client disconnects.</summary>
     public CancellationToken Cancellation => Http.RequestAborted;
 
     public string Topic => Text("topic_name");
@@ -22,7 +22,7 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
     public string Text(string name) => Http.PathValue(name)!;
 
     /// <summary>A number in the path.</summary>
-    /// <exception cref="RefusedException">It is none, so there is no such thing.</exception>
+    /// <exception cref="RefusedException">The value is not a number, so the resource cannot exist.</exception>
     public int Number(string name) => int.TryParse(Text(name), NumberStyles.None, CultureInfo.InvariantCulture, out var number)
         ? number
         : throw Refusals.NotFound($"'{Text(name)}' is no number: there is no such {name}.");
@@ -38,7 +38,8 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
     };
 
     /// <exception cref="RefusedException">There is no body, or it has another shape.</exception>
-    public ValueTask<T> ReadAsync<T>(JsonTypeInfo<T> type) => Http.Request is { ContentLength: null or 0 } and { Headers.TransferEncoding.Count: 0, Protocol: "HTTP/1.1" }
+    public ValueTask<T> ReadAsync<T>(JsonTypeInfo<T> type) =>
+        Http.Request is { ContentLength: null or 0 } and { Headers.TransferEncoding.Count: 0, Protocol: "HTTP/1.1" }
         ? throw Refusals.Payload("The request's body is empty.")
         : Http.ReadJsonAsync(type);
 

@@ -8,13 +8,15 @@ using Milena.RestProxy.V3.Resources;
 
 namespace Milena.RestProxy.V3;
 
-/// <summary>Adds routes below <c>/v3/clusters</c>, refuses requests about other clusters, and turns failures of the cluster into errors of the API.</summary>
+/// <summary>
+/// Adds routes below <c>/v3/clusters</c>, refuses requests about other clusters, and turns failures of the cluster into errors of the API.
+/// </summary>
 internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, Upstream upstream)
 {
     private const string Clusters = "/v3/clusters";
     private const string ClusterId = "cluster_id";
 
-    /// <summary>It never changes.</summary>
+    /// <summary>Cached, because it never changes.</summary>
     private string? _clusterId;
 
     public void Get(string path, Func<ClusterRequest, Task> answer, RouteDoc doc) => Map(HttpMethods.Get, path, answer, doc);
@@ -28,7 +30,8 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, Upstream upstr
     public void Delete(string path, Func<ClusterRequest, Task> answer, RouteDoc doc) => Map(HttpMethods.Delete, path, answer, doc);
 
     /// <summary>The path of all clusters, of which a proxy has one.</summary>
-    public void GetClusters(Func<ClusterRequest, Task> answer, RouteDoc doc) => routes.MapMethods(Clusters, [HttpMethods.Get], context => AnswerAsync(context, answer)).WithMetadata(doc);
+    public void GetClusters(Func<ClusterRequest, Task> answer, RouteDoc doc) =>
+        routes.MapMethods(Clusters, [HttpMethods.Get], context => AnswerAsync(context, answer)).WithMetadata(doc);
 
     /// <param name="path">Below the cluster; empty for the cluster itself.</param>
     public IEndpointConventionBuilder Map(string method, string path, Func<ClusterRequest, Task> answer, RouteDoc doc) =>

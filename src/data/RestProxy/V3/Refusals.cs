@@ -18,7 +18,7 @@ internal static class Refusals
 
     public static RefusedException PartitionNotFound() => new(40402, "Partition not found.");
 
-    /// <summary>A body that is there and makes no sense.</summary>
+    /// <summary>The body is missing or has invalid content.</summary>
     public static RefusedException Payload(string reason) => new(42206, $"Payload error. {reason}");
 
     /// <summary>What the cluster refused, or could not do.</summary>
@@ -29,12 +29,16 @@ internal static class Refusals
         ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId => UnknownTopicOrPartition,
         ErrorCode.GroupIdNotFound or ErrorCode.UnknownMemberId => 404,
         ErrorCode.SaslAuthenticationFailed => 40101,
-        ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed or ErrorCode.TransactionalIdAuthorizationFailed => 40301,
+        ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed
+            or ErrorCode.TransactionalIdAuthorizationFailed =>
+            40301,
         ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge => 413,
         ErrorCode.ThrottlingQuotaExceeded => 42901,
         ErrorCode.BrokerNotAvailable => 50302,
-        ErrorCode.InvalidReplicationFactor or ErrorCode.InvalidReplicaAssignment or ErrorCode.InvalidPartitions or ErrorCode.InvalidRequest or ErrorCode.InvalidConfig
-            or ErrorCode.InvalidTopicException or ErrorCode.InvalidTimestamp or ErrorCode.InvalidRecord or ErrorCode.InvalidGroupId or ErrorCode.TopicAlreadyExists
+        ErrorCode.InvalidReplicationFactor or ErrorCode.InvalidReplicaAssignment or ErrorCode.InvalidPartitions or ErrorCode.InvalidRequest
+            or ErrorCode.InvalidConfig
+            or ErrorCode.InvalidTopicException or ErrorCode.InvalidTimestamp or ErrorCode.InvalidRecord or ErrorCode.InvalidGroupId
+            or ErrorCode.TopicAlreadyExists
             or ErrorCode.TopicDeletionDisabled or ErrorCode.PolicyViolation or ErrorCode.SecurityDisabled or ErrorCode.UnsupportedVersion
             or ErrorCode.UnknownServerError => BadRequestCode,
         _ => new ClientException(code, "").IsRetriable ? 50003 : 50002,

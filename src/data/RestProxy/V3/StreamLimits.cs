@@ -5,10 +5,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
 namespace Milena.RestProxy.V3;
 
-/// <summary>Lets bodies be streams: without an end that could be too far, and silent for as long as nothing happens.</summary>
+/// <summary>Allows streaming bodies: of unlimited size, and silent for any length of time.</summary>
 internal static class StreamLimits
 {
-    /// <summary>A client that takes nothing of its answer for so long is given up.</summary>
+    /// <summary>A client that reads its response slower than this, after the grace period, is disconnected.</summary>
     private static readonly MinDataRate LeastRate = new(bytesPerSecond: 100, gracePeriod: TimeSpan.FromMinutes(5));
 
     public static void Apply(HttpContext context)

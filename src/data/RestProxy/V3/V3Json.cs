@@ -45,7 +45,7 @@ internal sealed partial class V3Json : JsonSerializerContext
     public static V3Json Relaxed { get; } = new(new JsonSerializerOptions
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-        // A misspelt name would otherwise be a setting that has no effect.
+        // Refuse unknown members, because a misspelt name would silently have no effect.
         UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     });

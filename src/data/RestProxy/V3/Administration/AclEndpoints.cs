@@ -8,7 +8,8 @@ namespace Milena.RestProxy.V3.Administration;
 /// <summary>Shows, creates and deletes permissions. A cluster without an authorizer answers each call with an error.</summary>
 internal static class AclEndpoints
 {
-    private static readonly QueryParameter ResourceType = new("resource_type", "TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER or ANY.");
+    private static readonly QueryParameter ResourceType = new(
+        "resource_type", "TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER or ANY.");
     private static readonly QueryParameter ResourceName = new("resource_name", "Left out: of any name.");
     private static readonly QueryParameter PatternType = new("pattern_type", "LITERAL, PREFIXED, MATCH or ANY.");
     private static readonly QueryParameter Principal = new("principal", "Such as User:alice.");
@@ -25,7 +26,14 @@ internal static class AclEndpoints
         routes.Delete("/acls", Delete, new RouteDoc("Deletes the permissions that a filter matches.")
         {
             Answer = typeof(DeletedAcls),
-            Query = [.. filter.Select(parameter => parameter with { IsRequired = parameter == ResourceType || parameter == PatternType || parameter == Operation || parameter == Permission })],
+            Query =
+            [
+                .. filter.Select(parameter =>
+                    parameter with
+                    {
+                        IsRequired = parameter == ResourceType || parameter == PatternType || parameter == Operation || parameter == Permission
+                    })
+            ],
         });
     }
 
@@ -33,7 +41,10 @@ internal static class AclEndpoints
     {
         var rules = await request.Admin.DescribeAclsAsync(FilterOf(request, isWhole: false), request.Cancellation);
         await request.AnswerAsync(
-            Collection<AclData>.Of(AclData.Name, new Place($"{request.Cluster.Url}/acls{request.Http.Request.QueryString}", ""), rules.Select(rule => AclData.Of(request.Cluster, request.ClusterId, rule))),
+            Collection<AclData>.Of(
+                AclData.Name,
+                new Place($"{request.Cluster.Url}/acls{request.Http.Request.QueryString}", ""),
+                rules.Select(rule => AclData.Of(request.Cluster, request.ClusterId, rule))),
             V3Json.Relaxed.CollectionAclData);
     }
 
@@ -48,7 +59,9 @@ internal static class AclEndpoints
     private static async Task CreateSeveral(ClusterRequest request)
     {
         var body = await request.ReadAsync(V3Json.Relaxed.CreateAclsRequest);
-        var rules = body.Data is { Count: > 0 } data ? data.Select(ToRule).Distinct().ToList() : throw Refusals.Payload("The data is a list of permissions.");
+        var rules = body.Data is { Count: > 0 } data
+            ? data.Select(ToRule).Distinct().ToList()
+            : throw Refusals.Payload("The data is a list of permissions.");
         (await request.Admin.CreateAclsAsync(rules, request.Cancellation)).ThrowIfFailed();
         await request.AnswerDone();
     }
@@ -57,10 +70,13 @@ internal static class AclEndpoints
     {
         var filter = FilterOf(request, isWhole: true);
         var deleted = (await request.Admin.DeleteAclsAsync([filter], request.Cancellation))[filter];
-        await request.AnswerAsync(new DeletedAcls([.. deleted.Select(rule => AclData.Of(request.Cluster, request.ClusterId, rule))]), V3Json.Relaxed.DeletedAcls);
+        await request.AnswerAsync(
+            new DeletedAcls([.. deleted.Select(rule => AclData.Of(request.Cluster, request.ClusterId, rule))]), V3Json.Relaxed.DeletedAcls);
     }
 
-    /// <param name="isWhole">Whether a missing parameter is an error: a slip would otherwise delete everything.</param>
+    /// <param name="isWhole">
+    /// Whether a missing parameter is an error. For deletions it is, because an omission would otherwise delete everything.
+    /// </param>
     private static AclFilter FilterOf(ClusterRequest request, bool isWhole)
     {
         return new AclFilter(
@@ -93,9 +109,12 @@ internal static class AclEndpoints
             Parse<AclPermission>(Permission.Name, body.Permission),
             Parse<AclPattern>(PatternType.Name, body.PatternType),
             body.Host ?? "*");
-        var isFilter = rule.ResourceType == AclResourceType.Any || rule.Pattern is AclPattern.Any or AclPattern.Match || rule.Operation is AclOperation.Any or AclOperation.Unknown;
+        var isFilter = rule.ResourceType == AclResourceType.Any
+            || rule.Pattern is AclPattern.Any or AclPattern.Match
+            || rule.Operation is AclOperation.Any or AclOperation.Unknown;
         return isFilter || rule.Permission == AclPermission.Any
-            ? throw Refusals.BadRequest("ANY and MATCH are for filters. A permission is about one resource_type, pattern_type, operation and permission.")
+            ? throw Refusals.BadRequest(
+                "ANY and MATCH are for filters. A permission is about one resource_type, pattern_type, operation and permission.")
             : rule;
     }
 
@@ -103,5 +122,7 @@ internal static class AclEndpoints
         where T : struct, Enum =>
         text is { Length: > 0 } && Names.TryParse<T>(text, out var value)
             ? value
-            : throw Refusals.BadRequest($"{name} is {(string.IsNullOrEmpty(text) ? "missing" : $"'{text}'")}. It is one of {string.Join(", ", Enum.GetValues<T>().Select(one => Names.Of(one)))}.");
+            : throw Refusals.BadRequest(
+                $"{name} is {(string.IsNullOrEmpty(text) ? "missing" : $"'{text}'")}. "
+                    + $"It is one of {string.Join(", ", Enum.GetValues<T>().Select(one => Names.Of(one)))}.");
 }

@@ -18,17 +18,21 @@ internal static class ClusterEndpoints
     private static async Task ListClusters(ClusterRequest request)
     {
         var cluster = ClusterData.Of(request.Cluster, await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation));
-        await request.AnswerAsync(Collection<ClusterData>.Of(ClusterData.Name, Place.Clusters(request.Http.Request), [cluster]), V3Json.Relaxed.CollectionClusterData);
+        await request.AnswerAsync(
+            Collection<ClusterData>.Of(ClusterData.Name, Place.Clusters(request.Http.Request), [cluster]), V3Json.Relaxed.CollectionClusterData);
     }
 
     private static async Task GetCluster(ClusterRequest request) =>
-        await request.AnswerAsync(ClusterData.Of(request.Cluster, await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation)), V3Json.Relaxed.ClusterData);
+        await request.AnswerAsync(
+            ClusterData.Of(request.Cluster, await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation)),
+            V3Json.Relaxed.ClusterData);
 
     private static async Task ListBrokers(ClusterRequest request)
     {
         var cluster = await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation);
         var brokers = cluster.Brokers.Select(broker => BrokerData.Of(request.Cluster, request.ClusterId, broker));
-        await request.AnswerAsync(Collection<BrokerData>.Of(BrokerData.Name, request.Cluster.Part("brokers"), brokers), V3Json.Relaxed.CollectionBrokerData);
+        await request.AnswerAsync(
+            Collection<BrokerData>.Of(BrokerData.Name, request.Cluster.Part("brokers"), brokers), V3Json.Relaxed.CollectionBrokerData);
     }
 
     private static async Task GetBroker(ClusterRequest request)

@@ -25,13 +25,20 @@ internal static class ConfigEndpoints
 
     private static void Map(ClusterRoutes routes, string path, string owner, Func<ClusterRequest, ConfigOwner> find)
     {
-        routes.Get(path, request => ListAsync(request, find(request)), new RouteDoc($"The settings of {owner}.") { Answer = typeof(Collection<ConfigData>) });
+        routes.Get(
+            path,
+            request => ListAsync(request, find(request)),
+            new RouteDoc($"The settings of {owner}.") { Answer = typeof(Collection<ConfigData>) });
         routes.Post(
             $"{path}:alter",
             request => AlterAsync(request, find(request)),
             new RouteDoc($"Changes settings of {owner}: all of them, or none.") { Body = typeof(AlterConfigsRequest), Status = 204 });
-        routes.Get($"{path}/{{name}}", request => GetAsync(request, find(request)), new RouteDoc($"A setting of {owner}.") { Answer = typeof(ConfigData) });
-        routes.Put($"{path}/{{name}}", request => SetAsync(request, find(request)), new RouteDoc($"Changes a setting of {owner}.") { Body = typeof(UpdateConfigRequest), Status = 204 });
+        routes.Get(
+            $"{path}/{{name}}", request => GetAsync(request, find(request)), new RouteDoc($"A setting of {owner}.") { Answer = typeof(ConfigData) });
+        routes.Put(
+            $"{path}/{{name}}",
+            request => SetAsync(request, find(request)),
+            new RouteDoc($"Changes a setting of {owner}.") { Body = typeof(UpdateConfigRequest), Status = 204 });
         routes.Delete(
             $"{path}/{{name}}",
             request => ChangeAsync(request, find(request), [ConfigChange.Reset(request.Text("name"))]),
@@ -47,14 +54,22 @@ internal static class ConfigEndpoints
     private static async Task GetAsync(ClusterRequest request, ConfigOwner owner)
     {
         var name = request.Text("name");
-        var found = (await request.Admin.DescribeConfigsAsync([owner.Resource], [name], includeSynonyms: true, cancellation: request.Cancellation))[owner.Resource];
-        await request.AnswerAsync(found.TryGetValue(name, out var config) ? owner.ToData(config) : throw NotFound(owner, name), V3Json.Relaxed.ConfigData);
+        var found = (await request.Admin.DescribeConfigsAsync(
+            [owner.Resource], [name], includeSynonyms: true, cancellation: request.Cancellation))[owner.Resource];
+        await request.AnswerAsync(
+            found.TryGetValue(name, out var config) ? owner.ToData(config) : throw NotFound(owner, name), V3Json.Relaxed.ConfigData);
     }
 
     private static async Task SetAsync(ClusterRequest request, ConfigOwner owner)
     {
         var body = await request.ReadAsync(V3Json.Relaxed.UpdateConfigRequest);
-        await ChangeAsync(request, owner, [ConfigChange.Set(request.Text("name"), body.Value ?? throw Refusals.Payload("The value is missing. To return to the default, send DELETE."))]);
+        await ChangeAsync(
+            request,
+            owner,
+            [
+                ConfigChange.Set(
+                    request.Text("name"), body.Value ?? throw Refusals.Payload("The value is missing. To return to the default, send DELETE."))
+            ]);
     }
 
     private static async Task AlterAsync(ClusterRequest request, ConfigOwner owner)
@@ -63,9 +78,11 @@ internal static class ConfigEndpoints
         await ChangeAsync(request, owner, ToChanges(body.Data), body.ValidateOnly ?? false);
     }
 
-    private static async Task ChangeAsync(ClusterRequest request, ConfigOwner owner, IReadOnlyCollection<ConfigChange> changes, bool validateOnly = false)
+    private static async Task ChangeAsync(
+        ClusterRequest request, ConfigOwner owner, IReadOnlyCollection<ConfigChange> changes, bool validateOnly = false)
     {
-        var changed = await request.Admin.AlterConfigsAsync(new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>> { [owner.Resource] = changes }, validateOnly, request.Cancellation);
+        var changed = await request.Admin.AlterConfigsAsync(
+            new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>> { [owner.Resource] = changes }, validateOnly, request.Cancellation);
         if (changed.Errors.TryGetValue(owner.Resource, out var error))
         {
             throw await ExplainAsync(request, owner, changes, error);
@@ -74,8 +91,11 @@ internal static class ConfigEndpoints
         await request.AnswerDone();
     }
 
-    /// <summary>An unknown setting is one that is not found, as an unknown topic is. The cluster calls both that and a bad value an invalid one.</summary>
-    private static async Task<RefusedException> ExplainAsync(ClusterRequest request, ConfigOwner owner, IReadOnlyCollection<ConfigChange> changes, ClientException error)
+    /// <summary>
+    /// Reports an unknown setting as "not found", like an unknown topic. The cluster has one error for both unknown names and bad values.
+    /// </summary>
+    private static async Task<RefusedException> ExplainAsync(
+        ClusterRequest request, ConfigOwner owner, IReadOnlyCollection<ConfigChange> changes, ClientException error)
     {
         if (error.Code == ErrorCode.InvalidConfig && owner.HasAllConfigs)
         {
@@ -93,14 +113,17 @@ internal static class ConfigEndpoints
     {
         var topics = await request.Admin.ListTopicsAsync(cancellation: request.Cancellation);
         var configs = await DescribeAsync(request, [.. topics.Select(topic => ConfigOwner.Topic(request, topic.Name))]);
-        await request.AnswerAsync(Collection<ConfigData>.Of(ConfigOwner.TopicKind, request.Cluster.Part("topics/-/configs"), configs), V3Json.Relaxed.CollectionConfigData);
+        await request.AnswerAsync(
+            Collection<ConfigData>.Of(ConfigOwner.TopicKind, request.Cluster.Part("topics/-/configs"), configs), V3Json.Relaxed.CollectionConfigData);
     }
 
     private static async Task ListOfEachBroker(ClusterRequest request)
     {
         var cluster = await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation);
         var configs = await DescribeAsync(request, [.. cluster.Brokers.Select(broker => ConfigOwner.Broker(request, broker.Id))]);
-        await request.AnswerAsync(Collection<ConfigData>.Of(ConfigOwner.BrokerKind, request.Cluster.Part("brokers/-/configs"), configs), V3Json.Relaxed.CollectionConfigData);
+        await request.AnswerAsync(
+            Collection<ConfigData>.Of(ConfigOwner.BrokerKind, request.Cluster.Part("brokers/-/configs"), configs),
+            V3Json.Relaxed.CollectionConfigData);
     }
 
     private static async Task AlterTopics(ClusterRequest request)
@@ -114,7 +137,8 @@ internal static class ConfigEndpoints
         var changes = entries.GroupBy(entry => ConfigResource.Topic(entry.TopicName!))
             .ToDictionary(topic => topic.Key, IReadOnlyCollection<ConfigChange> (topic) => [.. topic.SelectMany(entry => ToChanges(entry.Configs))]);
         var changed = await request.Admin.AlterConfigsAsync(changes, body.ValidateOnly ?? false, request.Cancellation);
-        var failures = changed.Errors.Select(error => new AlterTopicConfigsFailure(error.Key.Name, Refusals.Of(error.Value).ErrorCode, error.Value.Message));
+        var failures = changed.Errors.Select(
+            error => new AlterTopicConfigsFailure(error.Key.Name, Refusals.Of(error.Value).ErrorCode, error.Value.Message));
         await request.AnswerAsync(new AlterTopicsConfigsAnswer([.. failures]), V3Json.Relaxed.AlterTopicsConfigsAnswer);
     }
 
@@ -125,7 +149,8 @@ internal static class ConfigEndpoints
             return [];
         }
 
-        var found = await request.Admin.DescribeConfigsAsync(owners.Select(owner => owner.Resource), includeSynonyms: true, cancellation: request.Cancellation);
+        var found = await request.Admin.DescribeConfigsAsync(
+            owners.Select(owner => owner.Resource), includeSynonyms: true, cancellation: request.Cancellation);
         return owners.SelectMany(owner => found[owner.Resource].Values.OrderBy(config => config.Name, StringComparer.Ordinal).Select(owner.ToData));
     }
 
@@ -146,10 +171,12 @@ internal static class ConfigEndpoints
             ("SET", { } value) => ConfigChange.Set(name, value),
             ("APPEND", { } value) => ConfigChange.Append(name, value),
             ("SUBTRACT", { } value) => ConfigChange.Subtract(name, value),
-            ("SET" or "APPEND" or "SUBTRACT", null) => throw Refusals.Payload($"The setting {name} has no value. To return to the default, give it the operation DELETE."),
+            ("SET" or "APPEND" or "SUBTRACT", null) =>
+                throw Refusals.Payload($"The setting {name} has no value. To return to the default, give it the operation DELETE."),
             _ => throw Refusals.Payload($"There is no operation {operation}. Use SET, DELETE, APPEND or SUBTRACT."),
         };
     }
 
-    private static RefusedException NotFound(ConfigOwner owner, string name) => Refusals.NotFound($"Config {name} cannot be found for {owner.Resource}.");
+    private static RefusedException NotFound(ConfigOwner owner, string name) =>
+        Refusals.NotFound($"Config {name} cannot be found for {owner.Resource}.");
 }

@@ -3,8 +3,8 @@ using Milena.RestProxy.V3.Resources;
 
 namespace Milena.RestProxy.V3.Administration;
 
-/// <summary>What has settings, and how the API shows them.</summary>
-/// <param name="Kind">That of its settings.</param>
+/// <summary>The owner of settings, and how the API shows them.</summary>
+/// <param name="Kind">The resource kind of its settings.</param>
 /// <param name="Configs">The collection of its settings.</param>
 internal sealed record ConfigOwner(string ClusterId, ConfigResource Resource, string Kind, Place Configs)
 {
@@ -17,7 +17,7 @@ internal sealed record ConfigOwner(string ClusterId, ConfigResource Resource, st
 
     private int? BrokerId { get; init; }
 
-    /// <summary>Whether a list of its settings names all that there are. That of all brokers has only those that were set.</summary>
+    /// <summary>Whether listing its settings returns all that exist. The cluster-wide list has only those that were set.</summary>
     public bool HasAllConfigs => Kind != ClusterKind;
 
     private Place Owner { get; init; }
@@ -37,7 +37,11 @@ internal sealed record ConfigOwner(string ClusterId, ConfigResource Resource, st
     }
 
     public static ConfigOwner AllBrokers(ClusterRequest request) =>
-        new(request.ClusterId, ConfigResource.AllBrokers, ClusterKind, request.Cluster.Part("broker-configs")) { Owner = request.Cluster, ConfigName = "broker-config" };
+        new(request.ClusterId, ConfigResource.AllBrokers, ClusterKind, request.Cluster.Part("broker-configs"))
+        {
+            Owner = request.Cluster,
+            ConfigName = "broker-config"
+        };
 
     public ConfigData ToData(ConfigEntry config) => new(
         Kind,

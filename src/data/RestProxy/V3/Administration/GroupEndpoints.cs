@@ -18,8 +18,14 @@ internal static class GroupEndpoints
         routes.Get(Group, Get, new RouteDoc("A consumer group.") { Answer = typeof(ConsumerGroupData) });
         routes.Get($"{Group}/consumers", ListConsumers, new RouteDoc("The consumers of a group.") { Answer = typeof(Collection<ConsumerData>) });
         routes.Get(Consumer, GetConsumer, new RouteDoc("A consumer.") { Answer = typeof(ConsumerData) });
-        routes.Get($"{Consumer}/assignments", ListAssignments, new RouteDoc("The partitions that a consumer reads.") { Answer = typeof(Collection<ConsumerAssignmentData>) });
-        routes.Get($"{Consumer}/assignments/{{topic_name}}/partitions/{{partition_id}}", GetAssignment, new RouteDoc("A partition that a consumer reads.") { Answer = typeof(ConsumerAssignmentData) });
+        routes.Get(
+            $"{Consumer}/assignments",
+            ListAssignments,
+            new RouteDoc("The partitions that a consumer reads.") { Answer = typeof(Collection<ConsumerAssignmentData>) });
+        routes.Get(
+            $"{Consumer}/assignments/{{topic_name}}/partitions/{{partition_id}}",
+            GetAssignment,
+            new RouteDoc("A partition that a consumer reads.") { Answer = typeof(ConsumerAssignmentData) });
         LagEndpoints.Map(routes, Group);
     }
 
@@ -33,34 +39,44 @@ internal static class GroupEndpoints
 
     private static async Task List(ClusterRequest request)
     {
-        // Groups of other kinds, such as those of connectors, share their coordinators.
-        var ids = (await request.Admin.ListGroupsAsync(cancellation: request.Cancellation)).Where(group => group.ProtocolType is "consumer" or "").Select(group => group.Id);
+        // List only consumer groups. The coordinators also manage other kinds, such as those of Connect workers.
+        var ids = (await request.Admin.ListGroupsAsync(cancellation: request.Cancellation))
+            .Where(group => group.ProtocolType is "consumer" or "")
+            .Select(group => group.Id);
         var found = await request.Admin.DescribeGroupsAsync(ids, cancellation: request.Cancellation);
         if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.GroupIdNotFound) is { } error)
         {
             throw error;
         }
 
-        var groups = found.Values.Values.OrderBy(group => group.Id, StringComparer.Ordinal).Select(group => ConsumerGroupData.Of(request.Cluster, request.ClusterId, group));
-        await request.AnswerAsync(Collection<ConsumerGroupData>.Of(ConsumerGroupData.Name, request.Cluster.Part("consumer-groups"), groups), V3Json.Relaxed.CollectionConsumerGroupData);
+        var groups = found.Values.Values.OrderBy(group => group.Id, StringComparer.Ordinal)
+            .Select(group => ConsumerGroupData.Of(request.Cluster, request.ClusterId, group));
+        await request.AnswerAsync(
+            Collection<ConsumerGroupData>.Of(ConsumerGroupData.Name, request.Cluster.Part("consumer-groups"), groups),
+            V3Json.Relaxed.CollectionConsumerGroupData);
     }
 
     private static async Task Get(ClusterRequest request) =>
-        await request.AnswerAsync(ConsumerGroupData.Of(request.Cluster, request.ClusterId, await FindAsync(request)), V3Json.Relaxed.ConsumerGroupData);
+        await request.AnswerAsync(
+            ConsumerGroupData.Of(request.Cluster, request.ClusterId, await FindAsync(request)), V3Json.Relaxed.ConsumerGroupData);
 
     private static async Task ListConsumers(ClusterRequest request)
     {
         var group = await FindAsync(request);
         var place = ConsumerGroupData.PlaceOf(request.Cluster, group.Id);
         await request.AnswerAsync(
-            Collection<ConsumerData>.Of(ConsumerData.Name, place.Part("consumers"), group.Members.Select(member => ConsumerData.Of(place, request.ClusterId, group.Id, member))),
+            Collection<ConsumerData>.Of(
+                ConsumerData.Name,
+                place.Part("consumers"),
+                group.Members.Select(member => ConsumerData.Of(place, request.ClusterId, group.Id, member))),
             V3Json.Relaxed.CollectionConsumerData);
     }
 
     private static async Task GetConsumer(ClusterRequest request)
     {
         var (group, member) = await FindMemberAsync(request);
-        await request.AnswerAsync(ConsumerData.Of(ConsumerGroupData.PlaceOf(request.Cluster, group.Id), request.ClusterId, group.Id, member), V3Json.Relaxed.ConsumerData);
+        await request.AnswerAsync(
+            ConsumerData.Of(ConsumerGroupData.PlaceOf(request.Cluster, group.Id), request.ClusterId, group.Id, member), V3Json.Relaxed.ConsumerData);
     }
 
     private static async Task ListAssignments(ClusterRequest request)
@@ -70,7 +86,9 @@ internal static class GroupEndpoints
         var assignments = member.Partitions.OrderBy(partition => partition.Topic, StringComparer.Ordinal).ThenBy(partition => partition.Partition);
         await request.AnswerAsync(
             Collection<ConsumerAssignmentData>.Of(
-                ConsumerAssignmentData.Name, place, assignments.Select(partition => ConsumerAssignmentData.Of(request.Cluster, request.ClusterId, group.Id, member, partition))),
+                ConsumerAssignmentData.Name,
+                place,
+                assignments.Select(partition => ConsumerAssignmentData.Of(request.Cluster, request.ClusterId, group.Id, member, partition))),
             V3Json.Relaxed.CollectionConsumerAssignmentData);
     }
 

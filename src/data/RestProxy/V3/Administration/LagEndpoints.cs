@@ -10,15 +10,24 @@ internal static class LagEndpoints
 {
     public static void Map(ClusterRoutes routes, string group)
     {
-        routes.Get($"{group}/lags", List, new RouteDoc("How far a group is behind in each partition.") { Answer = typeof(Collection<ConsumerLagData>) });
-        routes.Get($"{group}/lags/{{topic_name}}/partitions/{{partition_id}}", Get, new RouteDoc("How far a group is behind in a partition.") { Answer = typeof(ConsumerLagData) });
-        routes.Get($"{group}/lag-summary", Summarize, new RouteDoc("How far a group is behind in all, and in which partition most.") { Answer = typeof(ConsumerGroupLagSummaryData) });
+        routes.Get(
+            $"{group}/lags", List, new RouteDoc("How far a group is behind in each partition.") { Answer = typeof(Collection<ConsumerLagData>) });
+        routes.Get(
+            $"{group}/lags/{{topic_name}}/partitions/{{partition_id}}",
+            Get,
+            new RouteDoc("How far a group is behind in a partition.") { Answer = typeof(ConsumerLagData) });
+        routes.Get(
+            $"{group}/lag-summary",
+            Summarize,
+            new RouteDoc("How far a group is behind in all, and in which partition most.") { Answer = typeof(ConsumerGroupLagSummaryData) });
     }
 
     private static async Task List(ClusterRequest request)
     {
         var (group, lags) = await FindAsync(request);
-        await request.AnswerAsync(Collection<ConsumerLagData>.Of(ConsumerLagData.Name, ConsumerGroupData.PlaceOf(request.Cluster, group).Part("lags"), lags), V3Json.Relaxed.CollectionConsumerLagData);
+        await request.AnswerAsync(
+            Collection<ConsumerLagData>.Of(ConsumerLagData.Name, ConsumerGroupData.PlaceOf(request.Cluster, group).Part("lags"), lags),
+            V3Json.Relaxed.CollectionConsumerLagData);
     }
 
     private static async Task Get(ClusterRequest request)
@@ -26,7 +35,8 @@ internal static class LagEndpoints
         var partition = new TopicPartition(request.Topic, request.Number("partition_id"));
         var (group, lags) = await FindAsync(request);
         await request.AnswerAsync(
-            lags.FirstOrDefault(lag => lag.TopicName == partition.Topic && lag.PartitionId == partition.Partition) ?? throw Refusals.NotFound($"Group {group} has committed no offset of {partition}."),
+            lags.FirstOrDefault(lag => lag.TopicName == partition.Topic && lag.PartitionId == partition.Partition)
+                ?? throw Refusals.NotFound($"Group {group} has committed no offset of {partition}."),
             V3Json.Relaxed.ConsumerLagData);
     }
 
@@ -53,23 +63,31 @@ internal static class LagEndpoints
             V3Json.Relaxed.ConsumerGroupLagSummaryData);
     }
 
-    /// <returns>At least one.</returns>
+    /// <returns>The group's id and the lags of at least one partition.</returns>
     private static async Task<(string Group, IReadOnlyList<ConsumerLagData> Lags)> FindAsync(ClusterRequest request)
     {
         var group = await GroupEndpoints.FindAsync(request);
         var committed = await request.Admin.ListGroupOffsetsAsync(group.Id, request.Cancellation);
         // Partitions of topics that were deleted since have no end.
-        var ends = committed.Count == 0 ? null : await request.Admin.ListOffsetsAsync(committed.Keys.ToDictionary(partition => partition, _ => OffsetSpec.Latest), cancellation: request.Cancellation);
+        var ends = committed.Count == 0
+            ? null
+            : await request.Admin.ListOffsetsAsync(
+                committed.Keys.ToDictionary(partition => partition, _ => OffsetSpec.Latest), cancellation: request.Cancellation);
         if (ends is not { Values.Count: > 0 })
         {
             throw Refusals.NotFound("Consumer group offsets could not be found.");
         }
 
         var place = ConsumerGroupData.PlaceOf(request.Cluster, group.Id);
-        var readers = group.Members.SelectMany(member => member.Partitions.Select(partition => (partition, member))).GroupBy(one => one.partition).ToDictionary(one => one.Key, one => one.First().member);
+        var readers = group.Members.SelectMany(member => member.Partitions.Select(partition => (partition, member)))
+            .GroupBy(one => one.partition)
+            .ToDictionary(one => one.Key, one => one.First().member);
         return (group.Id,
         [
-            .. ends.Values.Where(end => end.Value.Offset is not null).OrderBy(end => end.Key.Topic, StringComparer.Ordinal).ThenBy(end => end.Key.Partition).Select(end =>
+            .. ends.Values.Where(end => end.Value.Offset is not null)
+                .OrderBy(end => end.Key.Topic, StringComparer.Ordinal)
+                .ThenBy(end => end.Key.Partition)
+                .Select(end =>
             {
                 var (partition, offset, reader) = (end.Key, committed[end.Key].Offset, readers.GetValueOrDefault(end.Key));
                 return new ConsumerLagData(

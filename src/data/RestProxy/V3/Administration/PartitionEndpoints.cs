@@ -18,13 +18,32 @@ internal static class PartitionEndpoints
     {
         routes.Get(Partitions, List, new RouteDoc("The partitions of a topic.") { Answer = typeof(Collection<PartitionData>) });
         routes.Get(Partition, Get, new RouteDoc("A partition.") { Answer = typeof(PartitionData) });
-        routes.Get($"{Partition}/offset", GetOffsets, new RouteDoc("The offsets of the first and the next record of a partition.") { Answer = typeof(PartitionWithOffsetsData), Query = [OffsetType] });
+        routes.Get(
+            $"{Partition}/offset",
+            GetOffsets,
+            new RouteDoc("The offsets of the first and the next record of a partition.")
+            {
+                Answer = typeof(PartitionWithOffsetsData),
+                Query = [OffsetType]
+            });
         routes.Get($"{Partition}/replicas", ListReplicas, new RouteDoc("The replicas of a partition.") { Answer = typeof(Collection<ReplicaData>) });
         routes.Get($"{Partition}/replicas/{{broker_id}}", GetReplica, new RouteDoc("A replica.") { Answer = typeof(ReplicaData) });
-        routes.Get("/brokers/{broker_id}/partition-replicas", ListReplicasOfBroker, new RouteDoc("The replicas that a broker has.") { Answer = typeof(Collection<ReplicaData>) });
-        routes.Get("/topics/-/partitions/-/reassignment", ListReassignments, new RouteDoc("The moves of replicas that are under way.") { Answer = typeof(Collection<ReassignmentData>) });
-        routes.Get($"{Partitions}/-/reassignment", ListReassignmentsOfTopic, new RouteDoc("The moves of a topic's replicas that are under way.") { Answer = typeof(Collection<ReassignmentData>) });
-        routes.Get($"{Partition}/reassignment", GetReassignment, new RouteDoc("The move of a partition's replicas that is under way.") { Answer = typeof(ReassignmentData) });
+        routes.Get(
+            "/brokers/{broker_id}/partition-replicas",
+            ListReplicasOfBroker,
+            new RouteDoc("The replicas that a broker has.") { Answer = typeof(Collection<ReplicaData>) });
+        routes.Get(
+            "/topics/-/partitions/-/reassignment",
+            ListReassignments,
+            new RouteDoc("The moves of replicas that are under way.") { Answer = typeof(Collection<ReassignmentData>) });
+        routes.Get(
+            $"{Partitions}/-/reassignment",
+            ListReassignmentsOfTopic,
+            new RouteDoc("The moves of a topic's replicas that are under way.") { Answer = typeof(Collection<ReassignmentData>) });
+        routes.Get(
+            $"{Partition}/reassignment",
+            GetReassignment,
+            new RouteDoc("The move of a partition's replicas that is under way.") { Answer = typeof(ReassignmentData) });
     }
 
     private static async Task List(ClusterRequest request)
@@ -32,7 +51,8 @@ internal static class PartitionEndpoints
         var topic = await request.Admin.DescribeTopicAsync(request.Topic, cancellation: request.Cancellation);
         var place = request.Cluster.One("topics", "topic", topic.Name);
         var partitions = topic.Partitions.Select(partition => PartitionData.Of(place, request.ClusterId, topic.Name, partition));
-        await request.AnswerAsync(Collection<PartitionData>.Of(PartitionData.Name, place.Part("partitions"), partitions), V3Json.Relaxed.CollectionPartitionData);
+        await request.AnswerAsync(
+            Collection<PartitionData>.Of(PartitionData.Name, place.Part("partitions"), partitions), V3Json.Relaxed.CollectionPartitionData);
     }
 
     private static async Task Get(ClusterRequest request)
@@ -49,11 +69,20 @@ internal static class PartitionEndpoints
         }
 
         var partition = new TopicPartition(request.Topic, (await FindAsync(request)).Partition);
-        var first = await request.Admin.ListOffsetsAsync(new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Earliest }, cancellation: request.Cancellation);
-        var next = await request.Admin.ListOffsetsAsync(new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Latest }, cancellation: request.Cancellation);
+        var first = await request.Admin.ListOffsetsAsync(
+            new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Earliest }, cancellation: request.Cancellation);
+        var next = await request.Admin.ListOffsetsAsync(
+            new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Latest }, cancellation: request.Cancellation);
         var place = request.Cluster.One("topics", "topic", partition.Topic).One("partitions", "partition", partition.Partition).Part("offset");
         await request.AnswerAsync(
-            new PartitionWithOffsetsData("KafkaPartitionWithOffsets", place.Metadata, request.ClusterId, partition.Topic, partition.Partition, first[partition].Offset, next[partition].Offset),
+            new PartitionWithOffsetsData(
+                "KafkaPartitionWithOffsets",
+                place.Metadata,
+                request.ClusterId,
+                partition.Topic,
+                partition.Partition,
+                first[partition].Offset,
+                next[partition].Offset),
             V3Json.Relaxed.PartitionWithOffsetsData);
     }
 
@@ -61,7 +90,10 @@ internal static class PartitionEndpoints
     {
         var partition = await FindAsync(request);
         var place = request.Cluster.One("topics", "topic", request.Topic).One("partitions", "partition", partition.Partition).Part("replicas");
-        await AnswerAsync(request, place, partition.Replicas.Select(broker => ReplicaData.Of(request.Cluster, request.ClusterId, request.Topic, partition, broker)));
+        await AnswerAsync(
+            request,
+            place,
+            partition.Replicas.Select(broker => ReplicaData.Of(request.Cluster, request.ClusterId, request.Topic, partition, broker)));
     }
 
     private static async Task GetReplica(ClusterRequest request)
@@ -85,12 +117,14 @@ internal static class PartitionEndpoints
         }
 
         var topics = await TopicEndpoints.DescribeAllAsync(request, includeInternal: true);
-        await AnswerAsync(request, request.Cluster.One("brokers", "broker", broker).Part("partition-replicas"), topics.SelectMany(topic => topic.Partitions
-            .Where(partition => partition.Replicas.Contains(broker))
-            .Select(partition => ReplicaData.Of(request.Cluster, request.ClusterId, topic.Name, partition, broker))));
+        await AnswerAsync(
+            request, request.Cluster.One("brokers", "broker", broker).Part("partition-replicas"), topics.SelectMany(topic => topic.Partitions
+                .Where(partition => partition.Replicas.Contains(broker))
+                .Select(partition => ReplicaData.Of(request.Cluster, request.ClusterId, topic.Name, partition, broker))));
     }
 
-    private static Task ListReassignments(ClusterRequest request) => AnswerReassignmentsAsync(request, request.Cluster.Part("topics/-/partitions/-/reassignment"), null);
+    private static Task ListReassignments(ClusterRequest request) =>
+        AnswerReassignmentsAsync(request, request.Cluster.Part("topics/-/partitions/-/reassignment"), null);
 
     private static async Task ListReassignmentsOfTopic(ClusterRequest request)
     {
@@ -124,9 +158,12 @@ internal static class PartitionEndpoints
 
     private static async Task AnswerReassignmentsAsync(ClusterRequest request, Place place, IReadOnlyCollection<TopicPartition>? partitions)
     {
-        var found = (await request.Admin.ListReassignmentsAsync(partitions, request.Cancellation)).OrderBy(one => one.Key.Topic, StringComparer.Ordinal).ThenBy(one => one.Key.Partition);
+        var found = (await request.Admin.ListReassignmentsAsync(partitions, request.Cancellation))
+            .OrderBy(one => one.Key.Topic, StringComparer.Ordinal)
+            .ThenBy(one => one.Key.Partition);
         await request.AnswerAsync(
-            Collection<ReassignmentData>.Of(ReassignmentData.Name, place, found.Select(one => ReassignmentData.Of(request.Cluster, request.ClusterId, one.Key, one.Value))),
+            Collection<ReassignmentData>.Of(
+                ReassignmentData.Name, place, found.Select(one => ReassignmentData.Of(request.Cluster, request.ClusterId, one.Key, one.Value))),
             V3Json.Relaxed.CollectionReassignmentData);
     }
 }

@@ -9,22 +9,29 @@ namespace Milena.RestProxy.V3.Administration;
 /// <summary>Creates, shows, enlarges and deletes topics.</summary>
 internal static class TopicEndpoints
 {
-    private static readonly QueryParameter IncludeAuthorizedOperations = new("include_authorized_operations", "Whether to say what the proxy may do with the topic.", "boolean");
+    private static readonly QueryParameter IncludeAuthorizedOperations = new(
+        "include_authorized_operations", "Whether to say what the proxy may do with the topic.", "boolean");
 
     public static void Map(ClusterRoutes routes)
     {
         routes.Get("/topics", List, new RouteDoc("All topics.") { Answer = typeof(Collection<TopicData>), Query = [IncludeAuthorizedOperations] });
-        routes.Post("/topics", Create, new RouteDoc("Creates a topic.") { Body = typeof(CreateTopicRequest), Answer = typeof(TopicData), Status = 201 });
+        routes.Post(
+            "/topics", Create, new RouteDoc("Creates a topic.") { Body = typeof(CreateTopicRequest), Answer = typeof(TopicData), Status = 201 });
         routes.Get("/topics/{topic_name}", Get, new RouteDoc("A topic.") { Answer = typeof(TopicData), Query = [IncludeAuthorizedOperations] });
-        routes.Patch("/topics/{topic_name}", Update, new RouteDoc("Adds partitions to a topic.") { Body = typeof(UpdateTopicRequest), Answer = typeof(TopicData) });
+        routes.Patch(
+            "/topics/{topic_name}",
+            Update,
+            new RouteDoc("Adds partitions to a topic.") { Body = typeof(UpdateTopicRequest), Answer = typeof(TopicData) });
         routes.Delete("/topics/{topic_name}", Delete, new RouteDoc("Deletes a topic with its records.") { Status = 204 });
     }
 
-    /// <summary>All topics; those that go meanwhile are left out.</summary>
-    public static async Task<IReadOnlyCollection<TopicDescription>> DescribeAllAsync(ClusterRequest request, bool includeInternal, bool includeAuthorizedOperations = false)
+    /// <summary>Describes all topics, except those that are deleted in the meantime.</summary>
+    public static async Task<IReadOnlyCollection<TopicDescription>> DescribeAllAsync(
+        ClusterRequest request, bool includeInternal, bool includeAuthorizedOperations = false)
     {
         var topics = await request.Admin.ListTopicsAsync(includeInternal, request.Cancellation);
-        var described = await request.Admin.DescribeTopicsAsync(topics.Select(topic => topic.Name), includeAuthorizedOperations, request.Cancellation);
+        var described = await request.Admin.DescribeTopicsAsync(
+            topics.Select(topic => topic.Name), includeAuthorizedOperations, request.Cancellation);
         if (described.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } error)
         {
             throw error;
@@ -38,7 +45,8 @@ internal static class TopicEndpoints
         // Confluent's proxy does not list the brokers' own topics either.
         var topics = await DescribeAllAsync(request, includeInternal: false, request.Flag(IncludeAuthorizedOperations.Name));
         await request.AnswerAsync(
-            Collection<TopicData>.Of(TopicData.Name, request.Cluster.Part("topics"), topics.Select(topic => TopicData.Of(request.Cluster, request.ClusterId, topic))),
+            Collection<TopicData>.Of(
+                TopicData.Name, request.Cluster.Part("topics"), topics.Select(topic => TopicData.Of(request.Cluster, request.ClusterId, topic))),
             V3Json.Relaxed.CollectionTopicData);
     }
 
@@ -68,7 +76,13 @@ internal static class TopicEndpoints
         var created = (await request.Admin.CreateTopicsAsync([topic], isTrial, request.Cancellation))[name];
         request.Http.Response.Headers.Location = request.Cluster.One("topics", "topic", name).Url;
         await request.AnswerAsync(
-            TopicData.Of(request.Cluster, request.ClusterId, name, TopicNames.IsInternal(name), Math.Max(0, created.ReplicationFactor), Math.Max(0, created.Partitions)),
+            TopicData.Of(
+                request.Cluster,
+                request.ClusterId,
+                name,
+                TopicNames.IsInternal(name),
+                Math.Max(0, created.ReplicationFactor),
+                Math.Max(0, created.Partitions)),
             V3Json.Relaxed.TopicData,
             isTrial ? StatusCodes.Status200OK : StatusCodes.Status201Created);
     }
@@ -76,7 +90,8 @@ internal static class TopicEndpoints
     private static async Task Update(ClusterRequest request)
     {
         var body = await request.ReadAsync(V3Json.Relaxed.UpdateTopicRequest);
-        await request.Admin.CreatePartitionsAsync(request.Topic, body.PartitionsCount ?? throw Refusals.Payload("Partitions_count is required."), request.Cancellation);
+        await request.Admin.CreatePartitionsAsync(
+            request.Topic, body.PartitionsCount ?? throw Refusals.Payload("Partitions_count is required."), request.Cancellation);
         await AnswerAsync(request);
     }
 

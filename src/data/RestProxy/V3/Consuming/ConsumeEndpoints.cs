@@ -16,7 +16,7 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
     private const string Json = "application/json";
     private const string Events = "text/event-stream";
 
-    /// <summary>Proxies on the way often close connections that are silent for a minute.</summary>
+    /// <summary>Intermediate proxies often close connections that are silent for a minute.</summary>
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(15);
 
     private const int DefaultArrayLimit = 500;
@@ -24,14 +24,17 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
     /// <summary>How long an array waits for records, where the client does not say.</summary>
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long it first waits for the group, which shares its partitions out within some seconds. Without that, each answer of a new group would be empty.</summary>
+    /// <summary>
+    /// How long an array request first waits for its assignment, which takes a few seconds. Otherwise each response for a new group would be empty.
+    /// </summary>
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>An array ends after the record that makes it larger.</summary>
+    /// <summary>An array ends with the record that takes it beyond this size.</summary>
     private const int MaxArrayBytes = 4 << 20;
 
     public void Map(ClusterRoutes routes) => routes.Map(HttpMethods.Get, "/topics/{topic_name}/records", ReadAsync, new RouteDoc(
-        $"Reads records. With the header 'Accept: {Events}' as server-sent events without an end, each with an id by which a client goes on; else as an array of those that are there.")
+        $"Reads records. With the header 'Accept: {Events}' as server-sent events without an end, each with an id by which a client goes on; "
+            + "else as an array of those that are there.")
     {
         Answer = typeof(IReadOnlyList<ConsumedRecordData>),
         Query = ReadRequest.Parameters,
@@ -59,9 +62,10 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
         StreamLimits.Apply(context);
         context.Response.ContentType = Events;
         context.Response.Headers.CacheControl = "no-cache";
-        // Nginx would else hold events back until it has some KiB.
+        // Otherwise Nginx holds events back until it has a few KiB.
         context.Response.Headers["X-Accel-Buffering"] = "no";
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, context.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(
+            cancellation, context.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
         var events = new EventStream(context.Response.BodyWriter, source, text);
         await events.WriteHeartbeatAsync(cancellation);
         for (var left = read.Limit ?? long.MaxValue; left > 0;)
@@ -80,7 +84,7 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
             }
             catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
             {
-                // The proxy stops. The client connects again, and goes on with another one or later.
+                // The proxy is stopping. The client reconnects, and continues later or with another proxy.
                 return;
             }
             catch (ClientException e)
@@ -94,7 +98,7 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
         }
 
         await source.CompleteAsync(cancellation);
-        // A browser would connect again, and go on.
+        // Mark the end explicitly. Otherwise a browser would reconnect and continue.
         await events.WriteAsync("end", "{}"u8.ToArray(), cancellation);
     }
 
@@ -140,8 +144,10 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
     /// <summary>The same request, beginning where this one ended.</summary>
     private static string NextUrl(ClusterRequest request, RecordSource source)
     {
-        var others = request.Http.Request.Query.Where(parameter => parameter.Key != "from").Select(parameter => $"&{parameter.Key}={Uri.EscapeDataString($"{parameter.Value}")}");
-        return $"{request.Cluster.One("topics", "topic", request.Topic).Url}/records?from={Offsets.Format(source.NextOffsets)}{string.Concat(others)}";
+        var others = request.Http.Request.Query.Where(parameter => parameter.Key != "from")
+            .Select(parameter => $"&{parameter.Key}={Uri.EscapeDataString($"{parameter.Value}")}");
+        return $"{request.Cluster.One("topics", "topic", request.Topic).Url}/records"
+            + $"?from={Offsets.Format(source.NextOffsets)}{string.Concat(others)}";
     }
 
     private static byte[] ErrorOf(ClientException e)

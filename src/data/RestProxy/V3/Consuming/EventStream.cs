@@ -5,7 +5,7 @@ using Milena.Client;
 
 namespace Milena.RestProxy.V3.Consuming;
 
-/// <summary>Writes records as server-sent events. The id of each event says where reading goes on, in all partitions.</summary>
+/// <summary>Writes records as server-sent events. The id of each event holds the next offsets of all partitions.</summary>
 /// <remarks>A client that does not read holds up its own stream: nothing is read from the cluster for it meanwhile.</remarks>
 internal sealed class EventStream(PipeWriter output, RecordSource source, RecordText text)
 {
@@ -29,8 +29,10 @@ internal sealed class EventStream(PipeWriter output, RecordSource source, Record
         await FlushAsync(cancellation);
     }
 
-    /// <summary>A comment, by which the client and all in between see that the stream lives.</summary>
-    /// <remarks>With it goes the id, so that a client which has had no record yet comes back to the place where it began. An id alone is no event.</remarks>
+    /// <summary>Writes a comment, which shows the client and any proxies that the stream is alive.</summary>
+    /// <remarks>
+    /// The id is sent too, so that a client that has received no record yet reconnects at its starting position. An id alone is not an event.
+    /// </remarks>
     public async Task WriteHeartbeatAsync(CancellationToken cancellation)
     {
         output.Write(":\n"u8);

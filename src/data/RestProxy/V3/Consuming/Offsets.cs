@@ -4,7 +4,7 @@ using Milena.Http;
 
 namespace Milena.RestProxy.V3.Consuming;
 
-/// <summary>Where reading goes on in each partition, as text: <c>0:15,1:7</c>. It is the id of events, and a start that clients can ask for.</summary>
+/// <summary>The next offset of each partition as a string: <c>0:15,1:7</c>. It is the id of events, and clients can request it as a start.</summary>
 internal static class Offsets
 {
     private const int MaxPartitions = 10_000;
@@ -21,7 +21,7 @@ internal static class Offsets
     }
 
     /// <param name="name">Where the text comes from, for the error.</param>
-    /// <exception cref="RefusedException">It says something else.</exception>
+    /// <exception cref="RefusedException">The text does not have this form.</exception>
     public static SortedDictionary<int, long> Parse(string name, string text)
     {
         var offsets = new SortedDictionary<int, long>();

@@ -8,10 +8,10 @@ namespace Milena.RestProxy.V3.Consuming;
 /// <summary>What a client wants to read of a topic, and how.</summary>
 /// <param name="Group">Null reads all partitions without a group.</param>
 /// <param name="Partitions">Null for all.</param>
-/// <param name="Seen">How far the client has read already, where it comes back; null where it is new.</param>
+/// <param name="Seen">The offsets that a reconnecting client has reached; null for a new client.</param>
 /// <param name="Limit">The most records; null for no end.</param>
 /// <param name="Timeout">How long to wait for records; null where the client does not say.</param>
-/// <param name="KeyFormat">Null finds out for each record, as <paramref name="ValueFormat"/>.</param>
+/// <param name="KeyFormat">Null to detect the format of each record. The same applies to <paramref name="ValueFormat"/>.</param>
 internal sealed record ReadRequest(
     string? Group,
     IReadOnlyCollection<int>? Partitions,
@@ -34,7 +34,10 @@ internal sealed record ReadRequest(
 
     public static IReadOnlyList<QueryParameter> Parameters { get; } =
     [
-        new(From, "Where to begin: end (the default), beginning, a time such as 2021-02-05T19:14:42Z, or the offset of each partition such as 0:15,1:7. For a new group, beginning or end."),
+        new(
+            From,
+            "Where to begin: end (the default), beginning, a time such as 2021-02-05T19:14:42Z, or the offset of each partition such as 0:15,1:7. "
+                + "For a new group, beginning or end."),
         new(Partition, "The partitions to read, with commas in between. Left out: all."),
         new(GroupName, "The consumer group to read as a member of. It shares the partitions out, and remembers how far it has read."),
         new(LimitName, "The most records. A stream ends after them.", "integer"),
@@ -46,7 +49,7 @@ internal sealed record ReadRequest(
     /// <exception cref="RefusedException">A parameter is unknown, or its value makes no sense.</exception>
     public static ReadRequest Of(ClusterRequest request)
     {
-        // A misspelt one would begin at the wrong place, and nothing would tell.
+        // Refuse unknown parameters: a misspelt one would silently start reading at the wrong place.
         if (request.Http.Request.Query.Keys.FirstOrDefault(name => Parameters.All(known => known.Name != name)) is { } unknown)
         {
             throw Refusals.BadRequest($"There is no parameter {unknown}. There are {string.Join(", ", Parameters.Select(known => known.Name))}.");
@@ -54,7 +57,9 @@ internal sealed record ReadRequest(
 
         var read = new ReadRequest(
             request.Query(GroupName) is { Length: > 0 } group ? group : null,
-            request.Query(Partition) is { Length: > 0 } partitions ? [.. partitions.Split(',').Select(text => (int)Number(Partition, text, int.MaxValue)).Distinct()] : null,
+            request.Query(Partition) is { Length: > 0 } partitions
+                ? [.. partitions.Split(',').Select(text => (int)Number(Partition, text, int.MaxValue)).Distinct()]
+                : null,
             StartPoint.Parse(From, request.Query(From)),
             request.Http.Request.Headers[LastEventId].ToString() is { Length: > 0 } seen ? Offsets.Parse(LastEventId, seen) : null,
             request.Query(LimitName) is { Length: > 0 } limit ? Number(LimitName, limit, long.MaxValue) : null,
@@ -63,7 +68,8 @@ internal sealed record ReadRequest(
             FormatOf(ValueFormatName, request.Query(ValueFormatName)));
         return read switch
         {
-            { Group: not null, Partitions: not null } => throw Refusals.BadRequest($"A group shares the partitions out itself: give {GroupName} or {Partition}."),
+            { Group: not null, Partitions: not null } =>
+                throw Refusals.BadRequest($"A group shares the partitions out itself: give {GroupName} or {Partition}."),
             { Group: not null } when read.Start != StartPoint.Beginning && read.Start != StartPoint.End =>
                 throw Refusals.BadRequest($"A new group begins with {From}=beginning or {From}=end, and a known one where it was."),
             _ => read,
@@ -75,7 +81,9 @@ internal sealed record ReadRequest(
             ? number
             : throw Refusals.BadRequest($"{name}={text} is no number from 0 to {most}.");
 
-    private static EmbeddedFormat? FormatOf(string name, string? text) => text is null or "" || text.Equals("auto", StringComparison.OrdinalIgnoreCase)
+    private static EmbeddedFormat? FormatOf(string name, string? text) =>
+        text is null or "" || text.Equals("auto", StringComparison.OrdinalIgnoreCase)
         ? null
-        : EmbeddedFormats.Find(text) ?? throw Refusals.BadRequest($"{name}={text} is unknown. Use AUTO, BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF.");
+        : EmbeddedFormats.Find(text)
+            ?? throw Refusals.BadRequest($"{name}={text} is unknown. Use AUTO, BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF.");
 }

@@ -4,18 +4,20 @@ using Milena.Model;
 
 namespace Milena.RestProxy.V3.Consuming;
 
-/// <summary>Reads a topic for one client, and knows how far the client is. It ends with the request.</summary>
+/// <summary>Reads a topic for one request, and tracks the client's position.</summary>
 /// <remarks>
-/// As a member of a group it commits records only some seconds after they went out. What a client did not get, because it or its connection broke, is then read again by the group, and a
-/// client that comes back goes on where it was. An array leaves as one, and nothing of it is committed before.
+/// As a group member, it commits a stream's records only some seconds after they were sent. If the client or its connection fails, the
+/// group reads the undelivered records again, and a reconnecting client continues where it was. An array is sent as a whole, and nothing of
+/// it is committed before that.
 /// </remarks>
 internal sealed class RecordSource : IAsyncDisposable
 {
     private static readonly TimeSpan CommitInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(30);
 
-    /// <summary>A client that reads slowly holds no more than this and one answer of a broker.</summary>
-    private static readonly ConsumerOptions Options = new() { AutoCommitInterval = TimeSpan.Zero, MaxWaitingBytes = 1 << 20, MaxBytes = 1 << 20, MaxPartitionBytes = 256 << 10 };
+    /// <summary>Limits what a slow client keeps in memory to this buffer and one fetch response.</summary>
+    private static readonly ConsumerOptions Options =
+        new() { AutoCommitInterval = TimeSpan.Zero, MaxWaitingBytes = 1 << 20, MaxBytes = 1 << 20, MaxPartitionBytes = 256 << 10 };
 
     private readonly ClusterRequest _request;
     private readonly ReadRequest _read;
@@ -35,19 +37,19 @@ internal sealed class RecordSource : IAsyncDisposable
     {
         (_request, _read, _isStream, _offsets, _time) = (request, read, isStream, offsets, time);
         _seen = new Dictionary<int, long>(read.Seen ?? new Dictionary<int, long>());
-        // Without a group, an offset that is no longer there is that of an old record.
+        // Without a group, an offset out of range belongs to a deleted record, so continue at the earliest one.
         var reset = read.Group is not null && read.Start == StartPoint.End ? OffsetReset.Latest : OffsetReset.Earliest;
         _consumer = request.Client.CreateConsumer<byte[], byte[]>(read.Group, Options with { OffsetReset = reset });
         _committedAt = _lookedAt = time.GetTimestamp();
     }
 
-    /// <summary>Where reading goes on in each partition.</summary>
+    /// <summary>The next offset to read in each partition.</summary>
     public IReadOnlyDictionary<int, long> NextOffsets => _offsets;
 
-    /// <summary>False while a group has not shared its partitions out, or has none for this member.</summary>
+    /// <summary>False until the group has assigned partitions to this member.</summary>
     public bool HasPartitions => _consumer.Assignment.Count > 0;
 
-    /// <param name="isStream">Records leave one by one, and not together at the end.</param>
+    /// <param name="isStream">Whether records are sent one by one, and not together at the end.</param>
     /// <exception cref="ClientException">There is no such topic.</exception>
     /// <exception cref="RefusedException">It has no such partition.</exception>
     public static async Task<RecordSource> OpenAsync(ClusterRequest request, ReadRequest read, bool isStream, TimeProvider time)
@@ -56,7 +58,8 @@ internal sealed class RecordSource : IAsyncDisposable
         if (read.Group is not null)
         {
             var member = new RecordSource(request, read, isStream, [], time);
-            member._consumer.Subscribe([request.Topic], new RebalanceCallbacks { Assigned = member.BeginAsync, Revoked = member.GiveAwayAsync, Lost = member.ForgetAsync });
+            member._consumer.Subscribe(
+                [request.Topic], new RebalanceCallbacks { Assigned = member.BeginAsync, Revoked = member.GiveAwayAsync, Lost = member.ForgetAsync });
             return member;
         }
 
@@ -73,9 +76,9 @@ internal sealed class RecordSource : IAsyncDisposable
         return source;
     }
 
-    /// <summary>The records that lie ready; waits for the first.</summary>
-    /// <returns>None when the time is over.</returns>
-    /// <exception cref="ClientException">The topic, a partition or the group cannot be read on.</exception>
+    /// <summary>Returns the available records, waiting for the first if necessary.</summary>
+    /// <returns>Empty after the timeout.</returns>
+    /// <exception cref="ClientException">The topic, a partition or the group can no longer be read.</exception>
     public async ValueTask<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> NextAsync(TimeSpan patience, CancellationToken cancellation)
     {
         await KeepUpAsync(cancellation);
@@ -91,7 +94,7 @@ internal sealed class RecordSource : IAsyncDisposable
         }
         catch (UnreadableRecordException e)
         {
-            // The next call goes on behind it.
+            // Skip the record, so that the next call continues after it.
             _consumer.Seek(e.Partition, e.NextOffset);
             _offsets[e.Partition.Partition] = e.NextOffset;
             throw;
@@ -101,7 +104,7 @@ internal sealed class RecordSource : IAsyncDisposable
     /// <summary>Notes that a record goes to the client.</summary>
     public void Passed(ConsumedRecord<byte[], byte[]> record) => _offsets[record.Partition] = record.Offset + 1;
 
-    /// <summary>Commits all that went to the client, which has got everything it wanted.</summary>
+    /// <summary>Commits all records that were sent. Call it when the client has received everything that it asked for.</summary>
     public Task CompleteAsync(CancellationToken cancellation) => CommitAsync(_offsets, cancellation);
 
     public ValueTask DisposeAsync()
@@ -110,7 +113,8 @@ internal sealed class RecordSource : IAsyncDisposable
         return _consumer.DisposeAsync();
     }
 
-    private static async Task<SortedDictionary<int, long>> FindOffsetsAsync(ClusterRequest request, ReadRequest read, IReadOnlyCollection<int> partitions)
+    private static async Task<SortedDictionary<int, long>> FindOffsetsAsync(
+        ClusterRequest request, ReadRequest read, IReadOnlyCollection<int> partitions)
     {
         if ((read.Seen ?? read.Start.Offsets) is { } given)
         {
@@ -118,14 +122,15 @@ internal sealed class RecordSource : IAsyncDisposable
         }
 
         var found = await ListAsync(partitions, read.Start.Spec!.Value);
-        // No record may be as late as the time: the next one will be.
+        // If no record has this time or a later one, start at the end of the partition.
         var late = found.Where(one => one.Value is null).Select(one => one.Key).ToList();
         var ends = late.Count == 0 ? [] : await ListAsync(late, OffsetSpec.Latest);
         return new SortedDictionary<int, long>(found.ToDictionary(one => one.Key, one => one.Value ?? ends[one.Key]!.Value));
 
         async Task<Dictionary<int, long?>> ListAsync(IEnumerable<int> of, OffsetSpec spec)
         {
-            var offsets = await request.Admin.ListOffsetsAsync(of.ToDictionary(partition => new TopicPartition(request.Topic, partition), _ => spec), cancellation: request.Cancellation);
+            var offsets = await request.Admin.ListOffsetsAsync(
+                of.ToDictionary(partition => new TopicPartition(request.Topic, partition), _ => spec), cancellation: request.Cancellation);
             offsets.ThrowIfFailed();
             return offsets.Values.ToDictionary(one => one.Key.Partition, one => one.Value.Offset);
         }
@@ -152,7 +157,8 @@ internal sealed class RecordSource : IAsyncDisposable
 
     private async Task CommitAsync(IReadOnlyDictionary<int, long> offsets, CancellationToken cancellation)
     {
-        var read = offsets.Where(one => _read.Group is not null && _offsets.ContainsKey(one.Key)).ToDictionary(one => new TopicPartition(_request.Topic, one.Key), one => new CommittedOffset(one.Value));
+        var read = offsets.Where(one => _read.Group is not null && _offsets.ContainsKey(one.Key))
+            .ToDictionary(one => new TopicPartition(_request.Topic, one.Key), one => new CommittedOffset(one.Value));
         if (read.Count == 0)
         {
             return;
@@ -164,11 +170,13 @@ internal sealed class RecordSource : IAsyncDisposable
         }
         catch (CommitFailedException)
         {
-            // The group shares the partitions out anew. The next member reads these records again.
+            // The group is rebalancing. The next member reads these records again.
         }
     }
 
-    /// <summary>Partitions came. Where this client has read on alone since the last commit, it goes on there.</summary>
+    /// <summary>
+    /// Handles assigned partitions. If the client has read beyond the committed offset, reading continues at the client's position.
+    /// </summary>
     private async Task BeginAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
         if (_seen.Count == 0)
@@ -194,7 +202,8 @@ internal sealed class RecordSource : IAsyncDisposable
     {
         if (!_isClosing && _isStream)
         {
-            await CommitAsync(_offsets.Where(one => partitions.Any(partition => partition.Partition == one.Key)).ToDictionary(), _request.Cancellation);
+            await CommitAsync(
+                _offsets.Where(one => partitions.Any(partition => partition.Partition == one.Key)).ToDictionary(), _request.Cancellation);
         }
 
         await ForgetAsync(partitions);
@@ -204,11 +213,11 @@ internal sealed class RecordSource : IAsyncDisposable
     {
         foreach (var partition in partitions)
         {
-            // Another member may read on, and this one then must not take the group back.
+            // Forget the offset: another member may read further, and a later commit from this one must not move the group back.
             _sent.Remove(partition.Partition);
             if (_offsets.Remove(partition.Partition, out var next) && !_isStream)
             {
-                // The array has these records already, if the partition comes back.
+                // The array already has these records. Do not add them again if the partition is assigned again.
                 _seen[partition.Partition] = next;
             }
         }

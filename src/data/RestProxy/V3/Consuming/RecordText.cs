@@ -17,11 +17,12 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, R
     private const int MaxUnknownSchemas = 1000;
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
-    private static readonly SearchValues<byte> Controls = SearchValues.Create([.. Enumerable.Range(0, ' ').Except(['\t', '\r', '\n']).Select(code => (byte)code)]);
+    private static readonly SearchValues<byte> Controls = SearchValues.Create(
+        [.. Enumerable.Range(0, ' ').Except(['\t', '\r', '\n']).Select(code => (byte)code)]);
 
     private readonly ArrayBufferWriter<byte> _data = new();
 
-    /// <summary>Bytes that look like a schema's id, and are none: the registry is not asked again for each record.</summary>
+    /// <summary>Ids that the registry does not know. They are remembered so that it is not asked again for each record.</summary>
     private readonly HashSet<int> _unknown = [];
 
     /// <summary>One object, without line breaks.</summary>
@@ -59,7 +60,12 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, R
     }
 
     private async ValueTask WriteAsync(
-        Utf8JsonWriter json, RecordPart part, EmbeddedFormat? wanted, byte[]? data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
+        Utf8JsonWriter json,
+        RecordPart part,
+        EmbeddedFormat? wanted,
+        byte[]? data,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
+        CancellationToken cancellation)
     {
         if (data is null)
         {
@@ -80,16 +86,16 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, R
         }
 
         await TryWriteDataAsync(EmbeddedFormat.Binary, part, data, headers, cancellation);
-        // Nothing is wrong with bytes that are neither JSON nor text.
+        // Report a problem only if a format or schema was expected. Otherwise binary data is not an error.
         WritePart(json, EmbeddedFormat.Binary, null, _data.WrittenSpan, wanted is null && schema is null ? null : problem);
     }
 
-    /// <summary>What the data may be, in the order in which it is tried.</summary>
+    /// <summary>The formats to try, in order.</summary>
     private static EmbeddedFormat[] FormatsOf(EmbeddedFormat? wanted, RegisteredSchema? schema, byte[] data) => (wanted, schema) switch
     {
         ({ } one, _) => [one],
         (_, not null) => [schema.Schema.Format.Embedded],
-        // Small numbers in binary are valid UTF-8, too.
+        // Exclude control characters, because small binary numbers are valid UTF-8 too.
         _ when Utf8.IsValid(data) && !data.AsSpan().ContainsAny(Controls) => [EmbeddedFormat.Json, EmbeddedFormat.String],
         _ => [],
     };
@@ -139,19 +145,24 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, R
     }
 
     /// <returns>Null where the data was written without a schema, or with one that the registry does not give.</returns>
-    private async ValueTask<RegisteredSchema?> FindSchemaAsync(RecordPart part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
+    private async ValueTask<RegisteredSchema?> FindSchemaAsync(
+        RecordPart part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
     {
         var name = part == RecordPart.Key ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
         var header = headers.LastOrDefault(header => header.Key == name).Value;
-        // A GUID stands in headers alone.
-        if (!SchemaFrame.TryRead(header ?? data, SchemaFormat.Avro, out var frame, out _) || (header is null && frame!.Id is null) || (frame!.Id is { } known && _unknown.Contains(known)))
+        // Accept a GUID only from a header, not from the data.
+        if (!SchemaFrame.TryRead(header ?? data, SchemaFormat.Avro, out var frame, out _)
+            || (header is null && frame!.Id is null)
+            || (frame!.Id is { } known && _unknown.Contains(known)))
         {
             return null;
         }
 
         try
         {
-            return frame.Guid is { } guid ? await schemas.GetAsync(guid, cancellation) : await schemas.GetAsync(frame.Id!.Value, cancellation: cancellation);
+            return frame.Guid is { } guid
+                ? await schemas.GetAsync(guid, cancellation)
+                : await schemas.GetAsync(frame.Id!.Value, cancellation: cancellation);
         }
         catch (RegistryException e)
         {

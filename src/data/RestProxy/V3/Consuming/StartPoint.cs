@@ -6,7 +6,7 @@ namespace Milena.RestProxy.V3.Consuming;
 
 /// <summary>Where reading begins: at an end of the partitions, at a time, or at offsets.</summary>
 /// <param name="Spec">Null where offsets are given.</param>
-/// <param name="Offsets">Null for an end or a time. Partitions that it does not name begin with their first record: they came after those that it names.</param>
+/// <param name="Offsets">Null for an end or a time. Partitions that are not listed were added later, and begin with their first record.</param>
 internal sealed record StartPoint(OffsetSpec? Spec, IReadOnlyDictionary<int, long>? Offsets)
 {
     public static StartPoint Beginning { get; } = new(OffsetSpec.Earliest, null);
@@ -24,14 +24,16 @@ internal sealed record StartPoint(OffsetSpec? Spec, IReadOnlyDictionary<int, lon
                 return Beginning;
         }
 
-        // A plus sign in a query stands for a space.
-        if (text.Contains('-') && DateTimeOffset.TryParse(text.Replace(' ', '+'), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
+        // A plus sign in the time zone arrives as a space, so restore it.
+        if (text.Contains('-')
+            && DateTimeOffset.TryParse(text.Replace(' ', '+'), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
         {
             return new StartPoint(OffsetSpec.At(time), null);
         }
 
         return text.Contains(':') && !text.Contains('-')
             ? new StartPoint(null, Consuming.Offsets.Parse(name, text))
-            : throw Refusals.BadRequest($"{name}={text} is no start. It is beginning, end, a time such as 2021-02-05T19:14:42Z, or offsets such as 0:15,1:7.");
+            : throw Refusals.BadRequest(
+                $"{name}={text} is no start. It is beginning, end, a time such as 2021-02-05T19:14:42Z, or offsets such as 0:15,1:7.");
     }
 }

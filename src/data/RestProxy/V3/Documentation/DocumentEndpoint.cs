@@ -10,8 +10,10 @@ internal static class DocumentEndpoint
 {
     public static void Map(IEndpointRouteBuilder routes)
     {
-        // Routes are complete when the first request comes.
-        var document = new Lazy<byte[]>(() => OpenApiDocument.Write(routes.DataSources.SelectMany(source => source.Endpoints).OfType<RouteEndpoint>()));
-        routes.MapMethods("/v3/openapi.json", [HttpMethods.Get], context => context.WriteAsync(document.Value)).WithMetadata(new RouteDoc("This document."));
+        // Build it on the first request, when all routes are mapped.
+        var document = new Lazy<byte[]>(
+            () => OpenApiDocument.Write(routes.DataSources.SelectMany(source => source.Endpoints).OfType<RouteEndpoint>()));
+        routes.MapMethods("/v3/openapi.json", [HttpMethods.Get], context => context.WriteAsync(document.Value))
+            .WithMetadata(new RouteDoc("This document."));
     }
 }

@@ -8,7 +8,7 @@ using Milena.RestProxy.V2;
 
 namespace Milena.RestProxy.V3.Documentation;
 
-/// <summary>Describes the routes that are served as an OpenAPI document. It is made of the routes and the types of their bodies themselves, so it cannot say anything else.</summary>
+/// <summary>Builds the OpenAPI document from the mapped routes and the types of their bodies, so that it always matches them.</summary>
 internal sealed class OpenApiDocument
 {
     private const string Json = "application/json";
@@ -21,7 +21,8 @@ internal sealed class OpenApiDocument
         {
             ["type"] = "object",
             ["required"] = new JsonArray("error_code", "message"),
-            ["properties"] = new JsonObject { ["error_code"] = new JsonObject { ["type"] = "integer" }, ["message"] = new JsonObject { ["type"] = "string" } },
+            ["properties"] =
+                new JsonObject { ["error_code"] = new JsonObject { ["type"] = "integer" }, ["message"] = new JsonObject { ["type"] = "string" } },
         },
     };
 
@@ -45,7 +46,8 @@ internal sealed class OpenApiDocument
                 ["info"] = new JsonObject
                 {
                     ["title"] = "Milena REST proxy",
-                    ["description"] = "Kafka over HTTP, with the paths of versions 2 and 3 of Confluent's REST proxy, and reading as server-sent events.",
+                    ["description"] =
+                        "Kafka over HTTP, with the paths of versions 2 and 3 of Confluent's REST proxy, and reading as server-sent events.",
                     ["version"] = typeof(OpenApiDocument).Assembly.GetName().Version!.ToString(3),
                 },
                 ["paths"] = document._paths,
@@ -85,9 +87,17 @@ internal sealed class OpenApiDocument
         operation["responses"] = new JsonObject
         {
             [$"{doc.Status}"] = doc.Answer is { } answer
-                ? new JsonObject { ["description"] = doc.IsStream ? "One object for each record." : "The answer.", ["content"] = ContentOf(answer, types) }
+                ? new JsonObject
+                {
+                    ["description"] = doc.IsStream ? "One object for each record." : "The answer.",
+                    ["content"] = ContentOf(answer, types)
+                }
                 : new JsonObject { ["description"] = "Done." },
-            ["default"] = new JsonObject { ["description"] = "An error.", ["content"] = new JsonObject { [Json] = new JsonObject { ["schema"] = ReferTo(ErrorSchema) } } },
+            ["default"] = new JsonObject
+            {
+                ["description"] = "An error.",
+                ["content"] = new JsonObject { [Json] = new JsonObject { ["schema"] = ReferTo(ErrorSchema) } }
+            },
         };
         return operation;
     }
@@ -95,11 +105,13 @@ internal sealed class OpenApiDocument
     private static JsonNode ToParameter(RoutePatternParameterPart parameter) => ToParameter(
         parameter.Name, "path", "", parameter.Name is "partition_id" or "broker_id" or "partition" ? "integer" : "string", isRequired: true);
 
-    private static JsonNode ToParameter(QueryParameter parameter) => ToParameter(parameter.Name, "query", parameter.Description, parameter.Type, parameter.IsRequired);
+    private static JsonNode ToParameter(QueryParameter parameter) =>
+        ToParameter(parameter.Name, "query", parameter.Description, parameter.Type, parameter.IsRequired);
 
     private static JsonObject ToParameter(string name, string place, string description, string type, bool isRequired)
     {
-        var parameter = new JsonObject { ["name"] = name, ["in"] = place, ["required"] = isRequired, ["schema"] = new JsonObject { ["type"] = type } };
+        var parameter =
+            new JsonObject { ["name"] = name, ["in"] = place, ["required"] = isRequired, ["schema"] = new JsonObject { ["type"] = type } };
         if (description.Length > 0)
         {
             parameter["description"] = description;

@@ -1,6 +1,6 @@
 namespace Milena.RestProxy.V3.Documentation;
 
-/// <summary>What the document of the API says of a route besides its path and method: metadata of endpoints.</summary>
+/// <summary>Endpoint metadata that describes a route in the OpenAPI document.</summary>
 internal sealed record RouteDoc(string Summary)
 {
     public IReadOnlyList<QueryParameter> Query { get; init; } = [];
@@ -11,10 +11,10 @@ internal sealed record RouteDoc(string Summary)
     /// <summary>The type of the answer's body; null where it has none.</summary>
     public Type? Answer { get; init; }
 
-    /// <summary>Where the body is a stream of such objects, and the answer too.</summary>
+    /// <summary>Whether the request and response bodies are streams of such objects.</summary>
     public bool IsStream { get; init; }
 
-    /// <summary>Of an answer without an error.</summary>
+    /// <summary>The status of a successful response.</summary>
     public int Status { get; init; } = 200;
 }
 

@@ -9,12 +9,12 @@ using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>Writes what became of records, as Confluent's proxy does: with the cluster, the topic, and the kinds of key and value.</summary>
+/// <summary>Writes the result of each record as Confluent's proxy does: with the cluster, the topic, and the types of key and value.</summary>
 internal sealed class AnswerText(string clusterId, string topic)
 {
     private const int Ok = 200;
 
-    /// <summary>Five numbers, the timestamp, and what stands in between.</summary>
+    /// <summary>Room for five numbers, the timestamp, and the text between them.</summary>
     private const int MostFixedBytes = 200;
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
@@ -27,7 +27,7 @@ internal sealed class AnswerText(string clusterId, string topic)
     private (DataWriter? Writer, byte[] Text) _key;
     private (DataWriter? Writer, byte[] Text) _value;
 
-    /// <summary>An answer of its own, in a line.</summary>
+    /// <summary>Writes the result of a record as a line of its own.</summary>
     public void Write(in SentRecord record, RecordPosition position, IBufferWriter<byte> to)
     {
         to.Write(_beginning);
@@ -41,7 +41,7 @@ internal sealed class AnswerText(string clusterId, string topic)
         WriteRest(record, position, "}"u8, to);
     }
 
-    /// <param name="id">That of a record in a batch; null elsewhere.</param>
+    /// <param name="id">The id of a record in a batch; otherwise null.</param>
     public static void WriteError(string? id, RefusedException error, IBufferWriter<byte> to)
     {
         using var json = new Utf8JsonWriter(to, Options);
@@ -56,13 +56,14 @@ internal sealed class AnswerText(string clusterId, string topic)
         json.WriteEndObject();
     }
 
-    private static string Place(string clusterId, string topic) => $"\"cluster_id\":{Quote(clusterId)},\"topic_name\":{Quote(topic)},\"partition_id\":";
+    private static string Place(string clusterId, string topic) =>
+        $"\"cluster_id\":{Quote(clusterId)},\"topic_name\":{Quote(topic)},\"partition_id\":";
 
     private static string Quote(string text) => $"\"{JavaScriptEncoder.UnsafeRelaxedJsonEscaping.Encode(text)}\"";
 
     private void WriteRest(in SentRecord record, RecordPosition position, ReadOnlySpan<byte> end, IBufferWriter<byte> to)
     {
-        // In one piece: this is written for each record.
+        // Write into one span, because this runs for every record.
         var key = TextOf("key", record.Key, ref _key);
         var value = TextOf("value", record.Value, ref _value);
         var span = to.GetSpan(MostFixedBytes + key.Length + value.Length);
@@ -79,7 +80,7 @@ internal sealed class AnswerText(string clusterId, string topic)
         to.Advance(length);
     }
 
-    /// <summary>Many records in a row have the same.</summary>
+    /// <summary>Formats a timestamp. The last one is cached, because many consecutive records share it.</summary>
     private ReadOnlySpan<byte> TextOf(DateTimeOffset timestamp)
     {
         var milliseconds = timestamp.ToUnixTimeMilliseconds();
@@ -92,7 +93,7 @@ internal sealed class AnswerText(string clusterId, string topic)
         return _timestamp;
     }
 
-    /// <summary>What is said of all keys, or values, that have the same format and schema.</summary>
+    /// <summary>The JSON that describes a key or value. It is cached while the format and schema stay the same.</summary>
     private static ReadOnlySpan<byte> TextOf(string name, SentPart part, ref (DataWriter? Writer, byte[] Text) last)
     {
         if (part.Writer is null)
@@ -103,7 +104,8 @@ internal sealed class AnswerText(string clusterId, string topic)
         if (last.Writer != part.Writer)
         {
             var schema = part.Writer.Schema is { } found
-                ? $",\"subject\":{Quote(found.Subject ?? "")},\"schema_id\":{found.Id}{(found.Version is { } version ? $",\"schema_version\":{version}" : "")}"
+                ? $",\"subject\":{Quote(found.Subject ?? "")},\"schema_id\":{found.Id}"
+                    + $"{(found.Version is { } version ? $",\"schema_version\":{version}" : "")}"
                 : "";
             last = (part.Writer, Encoding.UTF8.GetBytes($",\"{name}\":{{\"type\":\"{part.Writer.Format.Name}\"{schema},\"size\":"));
         }

@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>Tells what became of the records of a batch: first those that are written, then those that failed.</summary>
+/// <summary>Writes the results of a batch: first the successes, then the failures.</summary>
 internal static class BatchAnswer
 {
     public static async Task<ReadOnlyMemory<byte>> WriteAsync(IReadOnlyList<(string Id, SentRecord Record)> sent, AnswerText text)

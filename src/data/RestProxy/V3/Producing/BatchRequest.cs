@@ -4,13 +4,13 @@ using Milena.Http;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>Takes a body apart that holds a list of records, each with an id.</summary>
+/// <summary>Splits a request body into its records, each of which has an id.</summary>
 internal static partial class BatchRequest
 {
     private const int Code = 42208;
 
     /// <returns>The JSON of each record, by its id.</returns>
-    /// <exception cref="RefusedException">The body is none, or an id is missing or comes twice.</exception>
+    /// <exception cref="RefusedException">The body is not a batch, or an id is missing or duplicated.</exception>
     public static async Task<IReadOnlyList<(string Id, ReadOnlyMemory<byte> Json)>> ReadAsync(Stream body, CancellationToken cancellation)
     {
         using var buffer = new MemoryStream();

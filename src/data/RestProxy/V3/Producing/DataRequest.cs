@@ -4,7 +4,7 @@ using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>The key or the value of a record in a request: its data, and what that is. Used again for each record.</summary>
+/// <summary>The key or value of a record in a request: its data, format and schema. Reused for each record.</summary>
 internal sealed class DataRequest
 {
     public SchemaChoice Choice { get; private set; }
@@ -19,7 +19,7 @@ internal sealed class DataRequest
 
     public void Clear() => (Choice, Data, IsGiven) = (default, default, false);
 
-    /// <param name="reader">In front of the part.</param>
+    /// <param name="reader">Positioned just before the key or value.</param>
     /// <param name="json">What the reader reads.</param>
     /// <exception cref="RefusedException">A property is unknown, or its value is of the wrong kind.</exception>
     public void Read(ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
@@ -62,7 +62,7 @@ internal sealed class DataRequest
     {
         if (reader.TokenType == JsonTokenType.String)
         {
-            // Without a string for each record.
+            // Compare the common names as UTF-8, to avoid allocating a string for each record.
             if (reader.ValueTextEquals("BINARY"u8))
             {
                 return EmbeddedFormat.Binary;

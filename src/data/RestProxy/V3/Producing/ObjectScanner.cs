@@ -2,7 +2,9 @@ using System.Buffers;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>Finds where a JSON object ends that arrives in pieces. It looks at braces and strings alone: whether the object is valid, its reader finds.</summary>
+/// <summary>
+/// Finds the end of a JSON object that arrives in pieces. It tracks only braces and strings; the parser validates the object later.
+/// </summary>
 internal struct ObjectScanner
 {
     private static readonly SearchValues<byte> Structure = SearchValues.Create("{}\""u8);
@@ -15,8 +17,8 @@ internal struct ObjectScanner
     /// <summary>Whether an object has begun and not ended.</summary>
     public readonly bool IsInside => _depth > 0;
 
-    /// <param name="bytes">What follows those of the last call.</param>
-    /// <returns>The length of the object's rest; -1 where it does not end yet.</returns>
+    /// <param name="bytes">The bytes that follow those of the previous call.</param>
+    /// <returns>The number of these bytes up to the object's end; -1 if it does not end in them.</returns>
     public int FindEnd(ReadOnlySpan<byte> bytes)
     {
         for (var at = 0; at < bytes.Length; at++)

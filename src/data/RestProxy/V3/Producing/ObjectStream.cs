@@ -4,10 +4,12 @@ using Milena.Model;
 namespace Milena.RestProxy.V3.Producing;
 
 /// <summary>The JSON objects of a body, one after the other, with or without white space in between.</summary>
-/// <remarks>The bytes are copied once, into one buffer: objects then lie in one piece, and no larger part of the body is held than the object at hand.</remarks>
+/// <remarks>
+/// The bytes are copied once, into one buffer. So each object is contiguous, and little more than the current object is kept in memory.
+/// </remarks>
 internal sealed class ObjectStream(Stream body) : IDisposable
 {
-    /// <summary>A larger object is passed over. Brokers take records up to 1 MiB by default, and JSON has a third more for binary ones.</summary>
+    /// <summary>A larger object is skipped. Brokers accept records up to 1 MiB by default, and base64 adds a third for binary ones.</summary>
     public const int MaxObjectBytes = 4 << 20;
 
     private const int FirstBufferBytes = 64 << 10;
@@ -25,7 +27,9 @@ internal sealed class ObjectStream(Stream body) : IDisposable
 
     /// <summary>Gives the next object, if all of it has arrived.</summary>
     /// <param name="json">Valid until the next <see cref="FillAsync"/>.</param>
-    /// <exception cref="RefusedException">An object is too large, and was passed over, or something else than an object follows, which ends the stream.</exception>
+    /// <exception cref="RefusedException">
+    /// An object is too large and was skipped, or something other than an object follows, which ends the stream.
+    /// </exception>
     public bool TryNext(out ReadOnlyMemory<byte> json)
     {
         json = default;
@@ -100,9 +104,10 @@ internal sealed class ObjectStream(Stream body) : IDisposable
         {
             var found = (char)_buffer[_start];
             (_isEnded, _start, _scanned) = (true, _end, _end);
-            // Where the next record begins cannot be told.
+            // The stream has to end here, because the start of the next record cannot be found.
             found = char.IsAscii(found) && !char.IsControl(found) ? found : '?';
-            throw Refusals.BadRequest($"Bad Request: records are JSON objects without commas in between, and here stands '{found}'. The rest of the body was not read.");
+            throw Refusals.BadRequest(
+                $"Bad Request: records are JSON objects without commas in between, and here stands '{found}'. The rest of the body was not read.");
         }
 
         return _start < _end;
@@ -116,7 +121,7 @@ internal sealed class ObjectStream(Stream body) : IDisposable
         }
         else if (_end == _buffer.Length)
         {
-            // An object that fills half of the buffer needs a larger one; of a smaller one the rest is moved to the front.
+            // Grow the buffer if the partial object fills more than half of it. Otherwise move the object to the front.
             var target = _end - _start > _buffer.Length / 2 ? BytePool.Rent(_buffer.Length * 2) : _buffer;
             _buffer.AsSpan(_start.._end).CopyTo(target);
             if (target != _buffer)

@@ -52,7 +52,7 @@ internal static class PlainWriter
         reader.Read();
         try
         {
-            // No escape is shorter than what it stands for.
+            // The output cannot be longer than the input, because no escape is shorter than its character.
             destination.Advance(reader.CopyString(destination.GetSpan(json.Length)));
         }
         catch (InvalidOperationException e)
@@ -61,7 +61,7 @@ internal static class PlainWriter
         }
     }
 
-    /// <summary>Some encoders leave out the padding, and some escape the slashes.</summary>
+    /// <summary>Decodes base64 that lacks its padding or has escaped slashes, as some encoders write it.</summary>
     private static int DecodeUnusual(ReadOnlySpan<byte> json, Span<byte> destination)
     {
         var reader = new Utf8JsonReader(json);

@@ -9,13 +9,16 @@ namespace Milena.RestProxy.V3.Producing;
 
 /// <summary>Writes a stream of records, and answers with a stream: each record has its answer, in the order of the request.</summary>
 /// <remarks>
-/// One task reads the body and sends records, another waits until they are written, and a third gives the answers to the client. So many records are under way at once, and a client may
-/// send all before it reads an answer.
+/// One task reads the body and sends records, a second waits until they are written, and a third writes the answers to the client. So many records
+/// are in flight at once, and a client may send all of them before it reads an answer.
 /// </remarks>
 internal sealed class ProduceEndpoints(Upstream upstream)
 {
-    /// <summary>Answers that wait for clients which read nothing before they have sent all: some 300,000 for a single one, and fewer for each where there are many.</summary>
-    /// <remarks>A client with more of them is no longer read from, until it reads.</remarks>
+    /// <summary>
+    /// The buffer for the answers of a client that reads only after it has sent everything: about 300,000 answers for a single
+    /// client, and fewer each for many.
+    /// </summary>
+    /// <remarks>When it is full, the proxy stops reading the request until the client reads answers.</remarks>
     private const int MaxWaitingBytes = 64 << 20;
 
     private const int MinWaitingBytes = 1 << 20;
@@ -26,7 +29,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
 
     private const int SegmentBytes = 32 << 10;
 
-    /// <summary>After so much, answers leave although the next one is there already.</summary>
+    /// <summary>Answers are flushed at this size, even if the next one is ready.</summary>
     private const int FlushBytes = 16 << 10;
 
     private readonly TopicCheck _topics = new();
@@ -41,12 +44,15 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             Answer = typeof(ProduceRecordAnswer),
             IsStream = true,
         });
-        routes.Post("/topics/{topic_name}/records:batch", ProduceBatchAsync, new RouteDoc("Writes several records, and answers when all are written or have failed.")
-        {
-            Body = typeof(ProduceBatchRequest),
-            Answer = typeof(ProduceBatchAnswer),
-            Status = StatusCodes.Status207MultiStatus,
-        });
+        routes.Post(
+            "/topics/{topic_name}/records:batch",
+            ProduceBatchAsync,
+            new RouteDoc("Writes several records, and answers when all are written or have failed.")
+            {
+                Body = typeof(ProduceBatchRequest),
+                Answer = typeof(ProduceBatchAnswer),
+                Status = StatusCodes.Status207MultiStatus,
+            });
     }
 
     private async Task ProduceAsync(ClusterRequest request)
@@ -72,7 +78,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            // The client has gone, within a record or before the body's end. What it sent until then is written.
+            // The client disconnected before the end of the body. The complete records that it sent are written.
             context.Abort();
         }
         finally
@@ -97,10 +103,14 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             sent.Add((id, await sender.SendAsync(record)));
         }
 
-        await context.WriteAsync(await BatchAnswer.WriteAsync(sent, new AnswerText(request.ClusterId, request.Topic)), StatusCodes.Status207MultiStatus);
+        await context.WriteAsync(
+            await BatchAnswer.WriteAsync(sent, new AnswerText(request.ClusterId, request.Topic)), StatusCodes.Status207MultiStatus);
     }
 
-    /// <param name="isLong">Whether many records may come: they wait for others some milliseconds, and travel in larger batches. Clients that send little wait for its answer.</param>
+    /// <param name="isLong">
+    /// Whether many records may come. They then linger a few milliseconds to form larger batches. Short requests do not, because
+    /// their clients are waiting.
+    /// </param>
     private async ValueTask<RecordSender> OpenSenderAsync(ClusterRequest request, bool isLong) => new(
         isLong ? request.Client.Producer : await upstream.ProducerAsync(request.Http),
         await upstream.CodecsAsync(request.Http),
@@ -129,7 +139,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             }
             catch (RefusedException e)
             {
-                // It is about one record, and the next one follows.
+                // The error concerns one record. Continue with the next.
                 await records.AddAsync(new SentRecord(e));
             }
         }
@@ -183,7 +193,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            // The client has gone. The answers for the rest are written to nowhere.
+            // The client has disconnected. The remaining answers are discarded.
         }
         finally
         {

@@ -4,7 +4,7 @@ using Milena.Http;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>A record as a request describes it. Used again for the next one.</summary>
+/// <summary>A record as a request describes it. Reused for each record.</summary>
 internal sealed class RecordRequest
 {
     public const int MaxDepth = 500;
@@ -24,7 +24,7 @@ internal sealed class RecordRequest
 
     public DataRequest Value { get; } = new();
 
-    /// <param name="json">An object. The data of key and value stay parts of it.</param>
+    /// <param name="json">A JSON object. The data of key and value are slices of it.</param>
     /// <param name="isInBatch">Whether the record has an id.</param>
     /// <exception cref="RefusedException">It does not describe a record.</exception>
     public void Read(ReadOnlyMemory<byte> json, bool isInBatch = false)
@@ -32,7 +32,7 @@ internal sealed class RecordRequest
         (Id, Partition, Timestamp, Headers) = (null, null, null, null);
         Key.Clear();
         Value.Clear();
-        // The reader does not look into strings.
+        // Utf8JsonReader does not validate the bytes inside strings.
         if (!Utf8.IsValid(json.Span))
         {
             throw Refusals.BadRequest("Bad Request: the record holds bytes that are no UTF-8.");
@@ -49,7 +49,7 @@ internal sealed class RecordRequest
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            // The second tells of half a surrogate pair in a string.
+            // InvalidOperationException means an unpaired surrogate in a string.
             throw Refusals.BadRequest($"Bad Request: {e.Message}", e);
         }
     }
@@ -139,7 +139,8 @@ internal sealed class RecordRequest
                 {
                     name = Scalars.ReadText(ref reader, "name");
                 }
-                else if (reader.TokenType != JsonTokenType.Null && (reader.TokenType != JsonTokenType.String || !reader.TryGetBytesFromBase64(out value)))
+                else if (reader.TokenType != JsonTokenType.Null
+                    && (reader.TokenType != JsonTokenType.String || !reader.TryGetBytesFromBase64(out value)))
                 {
                     throw BadHeaders();
                 }
@@ -149,5 +150,6 @@ internal sealed class RecordRequest
         }
     }
 
-    private static RefusedException BadHeaders() => Refusals.BadRequest("""Bad Request: headers are a list of objects such as {"name":"a","value":"Yg=="}, whose values are in base64.""");
+    private static RefusedException BadHeaders() =>
+        Refusals.BadRequest("""Bad Request: headers are a list of objects such as {"name":"a","value":"Yg=="}, whose values are in base64.""");
 }

@@ -9,7 +9,8 @@ namespace Milena.RestProxy.V3.Producing;
 
 /// <summary>Writes the records of one request to its topic. For one caller at a time.</summary>
 /// <param name="exists">Whether the topic is known to exist. Otherwise brokers may create it, and the first record waits for that.</param>
-internal sealed class RecordSender(Producer producer, RecordCodecs codecs, string topic, bool exists, RestOptions options, CancellationToken cancellation)
+internal sealed class RecordSender(
+    Producer producer, RecordCodecs codecs, string topic, bool exists, RestOptions options, CancellationToken cancellation)
 {
     private static readonly SchemaChoice Binary = new() { Format = EmbeddedFormat.Binary };
 
@@ -17,7 +18,7 @@ internal sealed class RecordSender(Producer producer, RecordCodecs codecs, strin
     private bool _exists = exists;
     private bool _isMissing;
 
-    /// <returns>When the record has its place in the order of its partition. It is not written yet.</returns>
+    /// <returns>Completes when the record is queued in its partition's order, before it is written.</returns>
     public async ValueTask<SentRecord> SendAsync(RecordRequest request)
     {
         try
@@ -30,7 +31,8 @@ internal sealed class RecordSender(Producer producer, RecordCodecs codecs, strin
             var hasValue = Write(valueWriter, request.Value);
             var written = _bytes.WrittenMemory;
             var timestamp = request.Timestamp ?? options.Time.GetUtcNow();
-            var (key, value) = (hasKey ? written[..keyBytes] : (ReadOnlyMemory<byte>?)null, hasValue ? written[keyBytes..] : (ReadOnlyMemory<byte>?)null);
+            var (key, value) =
+                (hasKey ? written[..keyBytes] : (ReadOnlyMemory<byte>?)null, hasValue ? written[keyBytes..] : (ReadOnlyMemory<byte>?)null);
             if (!_exists)
             {
                 await FindTopicAsync();
@@ -45,7 +47,7 @@ internal sealed class RecordSender(Producer producer, RecordCodecs codecs, strin
         }
         catch (ClientException e)
         {
-            // It is about this record alone, such as its size.
+            // The error concerns only this record, such as its size.
             return new SentRecord(Refusals.Of(e));
         }
     }
@@ -68,14 +70,14 @@ internal sealed class RecordSender(Producer producer, RecordCodecs codecs, strin
             return default;
         }
 
-        // A part that says nothing has no schema to look for: it is null.
+        // A part with neither data nor a schema is null. Treat it as binary, so that no schema is looked up.
         var writer = codecs.FindWriterAsync(topic, part, !request.HasData && request.Choice == default ? Binary : request.Choice, cancellation);
         return writer.IsCompletedSuccessfully ? new ValueTask<DataWriter?>(writer.Result) : Await(writer);
 
         static async ValueTask<DataWriter?> Await(ValueTask<DataWriter> writer) => await writer;
     }
 
-    /// <returns>False for null: a record then has no bytes there.</returns>
+    /// <returns>False if the key or value is null. Nothing is written then.</returns>
     private bool Write(DataWriter? writer, DataRequest request)
     {
         if (writer is null || !request.HasData)

@@ -6,23 +6,26 @@ namespace Milena.RestProxy.V3.Producing;
 /// <summary>The records of one request that are sent and not answered yet, in their order. One task adds them, another takes them out.</summary>
 internal sealed class RecordsUnderWay
 {
-    /// <summary>Bytes of keys and values, and <see cref="RecordCost"/> for each record. Enough for several batches on the way to each partition.</summary>
+    /// <summary>
+    /// Bytes of keys and values, and <see cref="RecordCost"/> for each record. Enough for several batches on the way to each partition.
+    /// </summary>
     private const long Capacity = 4 << 20;
 
     private const int RecordCost = 200;
 
-    private readonly Channel<SentRecord> _records = Channel.CreateUnbounded<SentRecord>(new UnboundedChannelOptions { SingleReader = true, SingleWriter = true });
+    private readonly Channel<SentRecord> _records = Channel.CreateUnbounded<SentRecord>(
+        new UnboundedChannelOptions { SingleReader = true, SingleWriter = true });
     private long _cost;
     private TaskCompletionSource? _room;
 
-    /// <returns>When there is room for the next one.</returns>
+    /// <returns>Completes when there is room for the next record.</returns>
     public ValueTask AddAsync(in SentRecord record)
     {
         _records.Writer.TryWrite(record);
         return Interlocked.Add(ref _cost, CostOf(record)) > Capacity ? new ValueTask(WaitForRoomAsync()) : ValueTask.CompletedTask;
     }
 
-    /// <summary>No record is added any more.</summary>
+    /// <summary>Signals that no more records will be added.</summary>
     public void Complete() => _records.Writer.Complete();
 
     /// <returns>False when all records of a complete request are taken.</returns>
@@ -30,7 +33,7 @@ internal sealed class RecordsUnderWay
 
     public bool TryTake([MaybeNullWhen(false)] out SentRecord record) => _records.Reader.TryRead(out record);
 
-    /// <summary>A record that was taken is written, or has failed.</summary>
+    /// <summary>Frees the room of a record that was taken and is now written or has failed.</summary>
     public void Done(in SentRecord record)
     {
         if (Interlocked.Add(ref _cost, -CostOf(record)) <= Capacity && Volatile.Read(ref _room) is not null)
@@ -47,7 +50,7 @@ internal sealed class RecordsUnderWay
         {
             var room = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             Interlocked.Exchange(ref _room, room);
-            // It may have come before anything could tell.
+            // Check again: room may have been freed before the waiter was published.
             if (Interlocked.Read(ref _cost) <= Capacity)
             {
                 return;

@@ -7,14 +7,15 @@ namespace Milena.RestProxy.V3.Producing;
 /// <summary>A record that is under way, or was refused.</summary>
 /// <param name="Sending">Awaited once.</param>
 /// <param name="Refusal">Why it was not sent; null where it was.</param>
-internal readonly record struct SentRecord(ValueTask<RecordPosition> Sending, DateTimeOffset Timestamp, SentPart Key, SentPart Value, RefusedException? Refusal)
+internal readonly record struct SentRecord(
+    ValueTask<RecordPosition> Sending, DateTimeOffset Timestamp, SentPart Key, SentPart Value, RefusedException? Refusal)
 {
     public SentRecord(RefusedException refusal)
         : this(default, default, default, default, refusal)
     {
     }
 
-    /// <summary>What it takes of the memory for records that are under way.</summary>
+    /// <summary>The bytes that it counts against the limit for records in flight.</summary>
     public int Bytes => Key.Size + Value.Size;
 }
 

@@ -4,14 +4,14 @@ using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>Knows which topics exist, so that a request about another one does not wait for it until the client gives up. Safe for several threads.</summary>
+/// <summary>Caches which topics exist, so that a request for a missing topic does not wait until its client gives up. Thread-safe.</summary>
 internal sealed class TopicCheck
 {
     private const int MaxKnownTopics = 10_000;
 
     private readonly BoundedCache<string, bool> _known = new(MaxKnownTopics);
 
-    /// <exception cref="ClientException">The cluster does not tell.</exception>
+    /// <exception cref="ClientException">The cluster answers with an error other than "unknown topic".</exception>
     public async ValueTask<bool> ExistsAsync(AdminClient admin, string topic, CancellationToken cancellation)
     {
         if (_known.TryGet(topic, out _))

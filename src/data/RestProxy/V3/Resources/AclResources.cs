@@ -30,11 +30,14 @@ internal sealed record AclData(
 
     /// <summary>A query that finds this rule alone.</summary>
     public static string UrlOf(Place cluster, AclRule rule) =>
-        $"{cluster.Url}/acls?resource_type={Names.Of(rule.ResourceType)}&resource_name={Uri.EscapeDataString(rule.ResourceName)}&pattern_type={Names.Of(rule.Pattern)}"
-        + $"&principal={Uri.EscapeDataString(rule.Principal)}&host={Uri.EscapeDataString(rule.Host)}&operation={Names.Of(rule.Operation)}&permission={Names.Of(rule.Permission)}";
+        $"{cluster.Url}/acls?resource_type={Names.Of(rule.ResourceType)}&resource_name={Uri.EscapeDataString(rule.ResourceName)}"
+            + $"&pattern_type={Names.Of(rule.Pattern)}"
+        + $"&principal={Uri.EscapeDataString(rule.Principal)}&host={Uri.EscapeDataString(rule.Host)}&operation={Names.Of(rule.Operation)}"
+        + $"&permission={Names.Of(rule.Permission)}";
 }
 
-internal sealed record CreateAclRequest(string? ResourceType, string? ResourceName, string? PatternType, string? Principal, string? Host, string? Operation, string? Permission);
+internal sealed record CreateAclRequest(
+    string? ResourceType, string? ResourceName, string? PatternType, string? Principal, string? Host, string? Operation, string? Permission);
 
 internal sealed record CreateAclsRequest(IReadOnlyList<CreateAclRequest>? Data);
 

@@ -38,6 +38,7 @@ internal sealed record BrokerData(
     {
         var place = cluster.One("brokers", "broker", broker.Id);
         return new BrokerData(
-            Name, place.Metadata, clusterId, broker.Id, broker.Host, broker.Port, broker.Rack, place.Part("configs").Link, place.Part("partition-replicas").Link);
+            Name, place.Metadata, clusterId, broker.Id, broker.Host, broker.Port, broker.Rack, place.Part("configs").Link,
+            place.Part("partition-replicas").Link);
     }
 }

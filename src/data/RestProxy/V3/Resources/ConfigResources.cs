@@ -28,7 +28,7 @@ internal sealed record UpdateConfigRequest(string? Value);
 
 internal sealed record AlterConfigsRequest(IReadOnlyList<AlterConfigEntry>? Data, bool? ValidateOnly);
 
-/// <param name="Operation"><c>SET</c>, which is meant where nothing is said, <c>DELETE</c>, <c>APPEND</c> or <c>SUBTRACT</c>.</param>
+/// <param name="Operation"><c>SET</c> (the default), <c>DELETE</c>, <c>APPEND</c> or <c>SUBTRACT</c>.</param>
 internal sealed record AlterConfigEntry(string? Name, string? Value, string? Operation);
 
 internal sealed record AlterTopicsConfigsRequest(IReadOnlyList<AlterTopicConfigsEntry>? Data, bool? ValidateOnly);

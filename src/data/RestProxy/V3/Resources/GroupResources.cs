@@ -42,19 +42,28 @@ internal sealed record ConsumerGroupData(
 }
 
 internal sealed record ConsumerData(
-    string Kind, Metadata Metadata, string ClusterId, string ConsumerGroupId, string ConsumerId, string? InstanceId, string ClientId, Link Assignments)
+    string Kind,
+    Metadata Metadata,
+    string ClusterId,
+    string ConsumerGroupId,
+    string ConsumerId,
+    string? InstanceId,
+    string ClientId,
+    Link Assignments)
 {
     public const string Name = "KafkaConsumer";
 
     public static ConsumerData Of(Place group, string clusterId, string groupId, MemberDescription member)
     {
         var place = group.One("consumers", "consumer", member.Id);
-        return new ConsumerData(Name, place.Metadata, clusterId, groupId, member.Id, member.InstanceId, member.ClientId, place.Part("assignments").Link);
+        return new ConsumerData(
+            Name, place.Metadata, clusterId, groupId, member.Id, member.InstanceId, member.ClientId, place.Part("assignments").Link);
     }
 }
 
 internal sealed record ConsumerAssignmentData(
-    string Kind, Metadata Metadata, string ClusterId, string ConsumerGroupId, string ConsumerId, string TopicName, int PartitionId, Link Partition, Link Lag)
+    string Kind, Metadata Metadata, string ClusterId, string ConsumerGroupId, string ConsumerId, string TopicName, int PartitionId, Link Partition,
+    Link Lag)
 {
     public const string Name = "KafkaConsumerAssignment";
 
@@ -63,7 +72,9 @@ internal sealed record ConsumerAssignmentData(
         var group = ConsumerGroupData.PlaceOf(cluster, groupId);
         return new ConsumerAssignmentData(
             Name,
-            group.One("consumers", "consumer", member.Id).One("assignments", "assignment", partition.Topic).One("partitions", "partition", partition.Partition).Metadata,
+            group.One("consumers", "consumer", member.Id)
+                .One("assignments", "assignment", partition.Topic)
+                .One("partitions", "partition", partition.Partition).Metadata,
             clusterId,
             groupId,
             member.Id,
@@ -74,7 +85,7 @@ internal sealed record ConsumerAssignmentData(
     }
 }
 
-/// <param name="ConsumerId">Empty where no member reads the partition now, as <paramref name="ClientId"/>.</param>
+/// <param name="ConsumerId">Empty if no member reads the partition now. The same applies to <paramref name="ClientId"/>.</param>
 internal sealed record ConsumerLagData(
     string Kind,
     Metadata Metadata,
@@ -91,7 +102,8 @@ internal sealed record ConsumerLagData(
 {
     public const string Name = "KafkaConsumerLag";
 
-    public static Place PlaceOf(Place group, TopicPartition partition) => group.One("lags", "lag", partition.Topic).One("partitions", "partition", partition.Partition);
+    public static Place PlaceOf(Place group, TopicPartition partition) =>
+        group.One("lags", "lag", partition.Topic).One("partitions", "partition", partition.Partition);
 }
 
 internal sealed record ConsumerGroupLagSummaryData(

@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.RestProxy.V3.Resources;
 
-/// <summary>What Kafka's Java enumerations call things: the API has these names.</summary>
+/// <summary>Converts to and from the names of Kafka's Java enums, which the API uses.</summary>
 internal static class Names
 {
     public static string Of(ConfigSource source) => source switch
@@ -23,10 +23,14 @@ internal static class Names
     public static string Of<T>(T value)
         where T : struct, Enum => OfText($"{value}");
 
-    /// <summary>As <see cref="Of{T}(T)"/>, of names that brokers send: <c>PreparingRebalance</c>.</summary>
+    /// <summary>Like <see cref="Of{T}(T)"/>, for names that brokers send, such as <c>PreparingRebalance</c>.</summary>
     public static string OfText(string name) => JsonNamingPolicy.SnakeCaseUpper.ConvertName(name);
 
     /// <summary>Reads what <see cref="Of{T}(T)"/> writes, in small letters too.</summary>
     public static bool TryParse<T>(string name, out T value)
-        where T : struct, Enum => Enum.TryParse(name.Replace("_", "", StringComparison.Ordinal), ignoreCase: true, out value) && Enum.IsDefined(value) && !char.IsAsciiDigit(name[0]);
+        where T : struct,
+            Enum =>
+                Enum.TryParse(name.Replace("_", "", StringComparison.Ordinal), ignoreCase: true, out value)
+                    && Enum.IsDefined(value)
+                    && !char.IsAsciiDigit(name[0]);
 }

@@ -59,6 +59,13 @@ internal sealed record ReassignmentData(
     {
         var place = cluster.One("topics", "topic", partition.Topic).One("partitions", "partition", partition.Partition);
         return new ReassignmentData(
-            Name, place.Part("reassignment").Metadata, clusterId, partition.Topic, partition.Partition, reassignment.Adding, reassignment.Removing, place.Part("replicas").Link);
+            Name,
+            place.Part("reassignment").Metadata,
+            clusterId,
+            partition.Topic,
+            partition.Partition,
+            reassignment.Adding,
+            reassignment.Removing,
+            place.Part("replicas").Link);
     }
 }

@@ -9,15 +9,15 @@ internal readonly record struct Place(string Url, string Name)
 
     public Link Link => new(Url);
 
-    /// <summary>The clusters of the proxy that a client reaches under the host that it asked.</summary>
+    /// <summary>The collection of clusters, under the host name that the client used.</summary>
     public static Place Clusters(HttpRequest request) => new($"{request.Scheme}://{request.Host}/v3/clusters", "crn://");
 
-    /// <summary>One of several, such as a topic: <c>.../topics/orders</c>.</summary>
+    /// <summary>An item of a collection, such as a topic: <c>.../topics/orders</c>.</summary>
     /// <param name="collection">As the path has it, such as <c>topics</c>; null where the collection is this place.</param>
     /// <param name="kind">As the resource's name has it, such as <c>topic</c>.</param>
     public Place One(string? collection, string kind, object id) =>
         new($"{Url}{(collection is null ? "" : $"/{collection}")}/{Uri.EscapeDataString($"{id}")}", $"{Name}/{kind}={id}");
 
-    /// <summary>What there is once, or a collection: <c>.../topics</c>.</summary>
+    /// <summary>A single sub-resource or a collection: <c>.../topics</c>.</summary>
     public Place Part(string path) => new($"{Url}/{path}", $"{Name}/{path}");
 }

@@ -27,7 +27,13 @@ internal sealed record TopicData(
         [.. (topic.AuthorizedOperations ?? new HashSet<AclOperation>()).Order().Select(operation => Names.Of(operation))]);
 
     public static TopicData Of(
-        Place cluster, string clusterId, string name, bool isInternal, int replicationFactor, int partitions, IReadOnlyList<string>? authorizedOperations = null)
+        Place cluster,
+        string clusterId,
+        string name,
+        bool isInternal,
+        int replicationFactor,
+        int partitions,
+        IReadOnlyList<string>? authorizedOperations = null)
     {
         var place = cluster.One("topics", "topic", name);
         return new TopicData(
@@ -45,7 +51,7 @@ internal sealed record TopicData(
     }
 }
 
-/// <param name="PartitionsCount">Null for the brokers' default, as <paramref name="ReplicationFactor"/>.</param>
+/// <param name="PartitionsCount">Null for the brokers' default. The same applies to <paramref name="ReplicationFactor"/>.</param>
 /// <param name="ReplicasAssignments">The brokers of each partition, in place of the two numbers.</param>
 internal sealed record CreateTopicRequest(
     string? TopicName,
