@@ -9,14 +9,15 @@ namespace Milena.Http;
 
 /// <summary>Serves HTTP/2 without TLS at the port of HTTP/1.1, for clients that begin with it.</summary>
 /// <remarks>
-/// Kestrel chooses the protocol by what TLS has agreed on, and takes HTTP/1.1 where there is none. Here the first bytes of the connection decide, and Kestrel is told as if TLS had agreed.
+/// Kestrel chooses the protocol by TLS negotiation (ALPN), and uses HTTP/1.1 without it. Here the first bytes of the connection decide, and Kestrel
+/// is given the features that TLS negotiation would have set.
 /// </remarks>
 internal static class ClearTextHttp2
 {
     /// <summary>Longer than any client needs to send its first request, and as long as Kestrel keeps idle connections.</summary>
     private static readonly TimeSpan FirstBytesTimeout = TimeSpan.FromSeconds(130);
 
-    /// <summary>The connection preface of HTTP/2 begins so. No method of HTTP/1.1 does.</summary>
+    /// <summary>The start of the HTTP/2 connection preface. No HTTP/1.1 method starts like this.</summary>
     private static ReadOnlySpan<byte> Preface => "PRI "u8;
 
     public static void UseClearTextHttp2(this ListenOptions listen) => listen.Use(next => async connection =>

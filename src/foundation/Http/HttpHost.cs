@@ -20,7 +20,10 @@ namespace Milena.Http;
 /// <remarks>A failure within a request is logged and answered with status 500. It ends nothing else.</remarks>
 public sealed partial class HttpHost : IAsyncDisposable
 {
-    /// <summary>The meter that ASP.NET Core measures requests with: http.server.request.duration, by route and status. Here each request also tells its <see cref="HttpApi.Name"/> as <c>api</c>.</summary>
+    /// <summary>
+    /// The meter of ASP.NET Core's request metrics: http.server.request.duration, by route and status. This host adds the tag <c>api</c>, with the
+    /// <see cref="HttpApi.Name"/>.
+    /// </summary>
     public const string Meter = "Microsoft.AspNetCore.Hosting";
 
     /// <summary>The source of ASP.NET Core's spans, one for each request.</summary>
@@ -34,10 +37,12 @@ public sealed partial class HttpHost : IAsyncDisposable
     private HttpHost(WebApplication application, HttpApi api, HttpLimits limits, ILogger logger)
     {
         (_application, _api, _logger) = (application, api, logger);
-        _rate = limits.RequestsPerSecond is { } most ? new FixedWindowRateLimiter(new FixedWindowRateLimiterOptions { PermitLimit = most, Window = TimeSpan.FromSeconds(1) }) : null;
+        _rate = limits.RequestsPerSecond is { } most
+            ? new FixedWindowRateLimiter(new FixedWindowRateLimiterOptions { PermitLimit = most, Window = TimeSpan.FromSeconds(1) })
+            : null;
     }
 
-    /// <summary>Where it really listens; the port is a free one where 0 was asked for.</summary>
+    /// <summary>The actual address. If port 0 was requested, it has the port that was chosen.</summary>
     public Uri Address => new(_application.Urls.First());
 
     /// <summary>What is served, such as <c>GET /subjects</c>; once for each method.</summary>
@@ -48,7 +53,8 @@ public sealed partial class HttpHost : IAsyncDisposable
 
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     /// <param name="security">Null for a port without TLS that lets in every client.</param>
-    public static async Task<HttpHost> StartAsync(IPEndPoint listen, HttpApi api, ILoggerFactory logs, HttpLimits? limits = null, HttpSecurity? security = null)
+    public static async Task<HttpHost> StartAsync(
+        IPEndPoint listen, HttpApi api, ILoggerFactory logs, HttpLimits? limits = null, HttpSecurity? security = null)
     {
         limits ??= new HttpLimits();
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -57,13 +63,19 @@ public sealed partial class HttpHost : IAsyncDisposable
             options.AddServerHeader = false;
             options.Limits.MaxConcurrentConnections = limits.MaxConnections;
             options.Limits.MaxRequestBodySize = limits.MaxBodyBytes;
-            // Without TLS, Kestrel is made to believe that there is some, and would miss it in the addresses that clients name.
+            // Cleartext HTTP/2 makes Kestrel believe that TLS is in use, so it would reject requests with the scheme http.
             options.AllowAlternateSchemes = api.HasHttp2 && security?.Tls is null;
             options.Listen(listen, endPoint =>
             {
                 if (security?.Tls is { } tls)
                 {
-                    endPoint.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = client => new ValueTask<SslServerAuthenticationOptions>(tls(HttpAccess.HostOf((client.Connection.RemoteEndPoint as IPEndPoint)?.Address))) });
+                    endPoint.UseHttps(
+                        new TlsHandshakeCallbackOptions
+                        {
+                            OnConnection = client =>
+                                new ValueTask<SslServerAuthenticationOptions>(
+                                    tls(HttpAccess.HostOf((client.Connection.RemoteEndPoint as IPEndPoint)?.Address)))
+                        });
                 }
                 else if (api.HasHttp2)
                 {
@@ -96,7 +108,7 @@ public sealed partial class HttpHost : IAsyncDisposable
 
         application.Use((context, next) =>
         {
-            // Without a route there is an error to tell, whatever the types of the request are.
+            // Without a route, report that error instead of refusing the request's media types.
             var route = context.GetEndpoint() as RouteEndpoint;
             JsonExchange.Negotiate(context, route?.Metadata.GetMetadata<ServedTypes>()?.MediaTypes ?? api.MediaTypes, mayRefuse: route is not null);
             return next(context);
@@ -111,7 +123,7 @@ public sealed partial class HttpHost : IAsyncDisposable
         catch (Exception e) when (e is IOException or SocketException)
         {
             await application.DisposeAsync();
-            // Kestrel wraps an address that is taken, and nothing else.
+            // Throw the same exception for all causes. Kestrel wraps only "address in use" in an IOException.
             throw new IOException(e.GetBaseException().Message, e);
         }
     }
@@ -129,30 +141,33 @@ public sealed partial class HttpHost : IAsyncDisposable
         var began = Stopwatch.GetTimestamp();
         if (Activity.Current is { HasRemoteParent: false, Recorded: false })
         {
-            // ASP.NET Core begins a trace for its log. Records that a request writes are to carry one only where the client has sent it, or traces are collected.
+            // Drop the trace that ASP.NET Core starts just for its log. Records that a request writes should carry a trace only if the client sent
+            // one, or traces are collected.
             Activity.Current = null;
         }
 
-        // There is such a feature only while somebody measures.
+        // The feature exists only while a metrics listener is attached.
         context.Features.Get<IHttpMetricsTagsFeature>()?.Tags.Add(new("api", _api.Name));
         try
         {
             using var lease = _rate?.AttemptAcquire();
             if (lease is { IsAcquired: false })
             {
-                throw new RefusedException(StatusCodes.Status429TooManyRequests, "There are more requests than this port takes in a second. Try again.");
+                throw new RefusedException(
+                    StatusCodes.Status429TooManyRequests, "There are more requests than this port takes in a second. Try again.");
             }
 
             await next(context);
             if (context.Response is { HasStarted: false, ContentLength: null, StatusCode: >= 400 and var status })
             {
                 // No route took the request.
-                await WriteErrorAsync(context, status, status, $"HTTP {status} {Microsoft.AspNetCore.WebUtilities.ReasonPhrases.GetReasonPhrase(status)}");
+                await WriteErrorAsync(
+                    context, status, status, $"HTTP {status} {Microsoft.AspNetCore.WebUtilities.ReasonPhrases.GetReasonPhrase(status)}");
             }
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
-            // The client has gone: an answer would have no reader.
+            // The client has disconnected, so no response is needed.
         }
         catch (Exception e) when (!context.Response.HasStarted)
         {
@@ -182,7 +197,13 @@ public sealed partial class HttpHost : IAsyncDisposable
 
             if (_logger.IsEnabled(LogLevel.Debug))
             {
-                Answered(_logger, _api.Name, context.Request.Method, context.Request.Path, context.Response.StatusCode, Stopwatch.GetElapsedTime(began).TotalMilliseconds);
+                Answered(
+                    _logger,
+                    _api.Name,
+                    context.Request.Method,
+                    context.Request.Path,
+                    context.Response.StatusCode,
+                    Stopwatch.GetElapsedTime(began).TotalMilliseconds);
             }
         }
     }
@@ -215,12 +236,17 @@ public sealed partial class HttpHost : IAsyncDisposable
         return context.Response.WriteAsync(message, context.RequestAborted);
     }
 
-    /// <summary>Whether a page of another site has sent it, open in a browser that reaches this port: it could change things here, and read all that a WebSocket tells.</summary>
-    /// <remarks>A browser names the site of the page with what it posts, and when it opens a socket. Programs send no such header. A proxy has to pass on the Host that it was asked for.</remarks>
+    /// <summary>
+    /// Whether the request comes from another site's page, in a browser that can reach this port. Such a page could make changes here, and read
+    /// everything that a WebSocket sends.
+    /// </summary>
+    /// <remarks>
+    /// Browsers send the Origin header when they post or open a WebSocket; other programs send none. A proxy must forward the original Host header.
+    /// </remarks>
     private static bool IsOfOtherSite(HttpRequest request) =>
         request.Headers.Origin is [{ } origin] && (!Uri.TryCreate(origin, UriKind.Absolute, out var site) || site.Authority != request.Host.Value);
 
-    /// <summary>Serves HEAD as GET: load balancers check with it. Kestrel sends the headers of such an answer alone.</summary>
+    /// <summary>Serves HEAD like GET, because load balancers use it for health checks. Kestrel then sends only the headers.</summary>
     private static async Task AnswerHeadAsync(HttpContext context, RequestDelegate next)
     {
         context.Request.Method = HttpMethods.Get;

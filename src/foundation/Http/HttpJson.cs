@@ -9,6 +9,6 @@ internal sealed record ErrorBody([property: JsonPropertyName("error_code")] int 
 [JsonSerializable(typeof(ErrorBody))]
 internal sealed partial class HttpJson : JsonSerializerContext
 {
-    /// <summary>Leaves quotes and letters readable: no answer is put into a web page.</summary>
+    /// <summary>Does not escape quotes and non-ASCII letters for HTML. That is safe, because no response is embedded in a web page.</summary>
     public static HttpJson Relaxed { get; } = new(new JsonSerializerOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
 }

@@ -21,14 +21,19 @@ public static class JsonExchange
         }
         catch (JsonException e)
         {
-            throw context.Request.ContentLength == 0 ? new RefusedException(StatusCodes.Status400BadRequest, "The request's body cannot be read: it is empty.", e) : Unreadable(e, type);
+            throw context.Request.ContentLength == 0
+                ? new RefusedException(StatusCodes.Status400BadRequest, "The request's body cannot be read: it is empty.", e)
+                : Unreadable(e, type);
         }
     }
 
     /// <summary>The error for a body that is no JSON or of another shape.</summary>
-    /// <param name="type">What it was read as; null where it is no JSON.</param>
+    /// <param name="type">The type that the body was read as; null if the body is not valid JSON.</param>
     public static RefusedException Unreadable(JsonException cause, JsonTypeInfo? type = null) =>
-        new(StatusCodes.Status400BadRequest, $"The request's body cannot be read: {(type is null ? $"it is no valid JSON: {cause.Message.TrimEnd('.')}" : cause.InWords(type))}.", cause);
+        new(
+            StatusCodes.Status400BadRequest,
+            $"The request's body cannot be read: {(type is null ? $"it is no valid JSON: {cause.Message.TrimEnd('.')}" : cause.InWords(type))}.",
+            cause);
 
     public static Task WriteJsonAsync<T>(this HttpContext context, T value, JsonTypeInfo<T> type, int status = StatusCodes.Status200OK) =>
         WriteAsync(context, JsonSerializer.SerializeToUtf8Bytes(value, type), status);
@@ -37,18 +42,21 @@ public static class JsonExchange
     public static Task WriteAsync(this HttpContext context, ReadOnlyMemory<byte> json, int status = StatusCodes.Status200OK)
     {
         var response = context.Response;
-        (response.StatusCode, response.ContentType, response.ContentLength) = (status, (string?)context.Items[MediaTypeItem] ?? "application/json", json.Length);
+        (response.StatusCode, response.ContentType, response.ContentLength) =
+            (status, (string?)context.Items[MediaTypeItem] ?? "application/json", json.Length);
         return response.Body.WriteAsync(json, context.RequestAborted).AsTask();
     }
 
-    /// <summary>Begins an answer that goes out piece by piece. Errors can no longer be told after it.</summary>
+    /// <summary>Begins a response that is sent in pieces. Errors can no longer be reported after this call.</summary>
     public static Stream BeginAnswer(this HttpContext context)
     {
         context.Response.ContentType = (string?)context.Items[MediaTypeItem] ?? "application/json";
         return context.Response.Body;
     }
 
-    /// <summary>Chooses the answer's media type among others than the route's: for what an answer can be is known only within the request.</summary>
+    /// <summary>
+    /// Chooses the response's media type from a list other than the route's, for handlers that learn the possible types only from the request.
+    /// </summary>
     /// <param name="mediaTypes">The preferred one first.</param>
     /// <returns>False where the client accepts none of them. The answer's type is then as before.</returns>
     public static bool TryAnswerIn(this HttpContext context, IReadOnlyList<string> mediaTypes)
@@ -60,7 +68,7 @@ public static class JsonExchange
 
     internal static Task WriteErrorAsync(HttpContext context, int status, int errorCode, string message)
     {
-        // Where the answer would have been no JSON, such as a stream of events, its error is JSON all the same.
+        // Errors are always JSON, even if the response would have had another type, such as an event stream.
         if (context.Items[MediaTypeItem] is string type && !type.EndsWith("json", StringComparison.Ordinal))
         {
             context.Items.Remove(MediaTypeItem);
@@ -88,24 +96,31 @@ public static class JsonExchange
 
         if (chosen is null)
         {
-            throw new RefusedException(StatusCodes.Status406NotAcceptable, $"None of these media types is served: {request.Headers.Accept}. Use one of {string.Join(", ", mediaTypes)}.");
+            throw new RefusedException(
+                StatusCodes.Status406NotAcceptable,
+                $"None of these media types is served: {request.Headers.Accept}. Use one of {string.Join(", ", mediaTypes)}.");
         }
 
         if (request.ContentType is { Length: > 0 } sent
-            && !(MediaTypeHeaderValue.TryParse(sent, out var type) && (Knows(mediaTypes, type) || type.MediaType.Equals("application/octet-stream", StringComparison.OrdinalIgnoreCase))))
+            && !(MediaTypeHeaderValue.TryParse(sent, out var type)
+                && (Knows(mediaTypes, type) || type.MediaType.Equals("application/octet-stream", StringComparison.OrdinalIgnoreCase))))
         {
-            throw new RefusedException(StatusCodes.Status415UnsupportedMediaType, $"Bodies of type {sent} are not read. Send the header 'Content-Type: {mediaTypes[0]}'.");
+            throw new RefusedException(
+                StatusCodes.Status415UnsupportedMediaType, $"Bodies of type {sent} are not read. Send the header 'Content-Type: {mediaTypes[0]}'.");
         }
     }
 
     private static string? Choose(Microsoft.Extensions.Primitives.StringValues accept, IReadOnlyList<string> mediaTypes)
     {
-        if (accept.Count == 0 || accept == mediaTypes[0] || accept == "*/*" || !MediaTypeHeaderValue.TryParseList([.. accept.OfType<string>()], out var ranges))
+        if (accept.Count == 0
+            || accept == mediaTypes[0]
+            || accept == "*/*"
+            || !MediaTypeHeaderValue.TryParseList([.. accept.OfType<string>()], out var ranges))
         {
             return mediaTypes[0];
         }
 
-        // Of equal weight, the server's own preference counts: the first one.
+        // If weights are equal, the server's preference decides: the first type wins.
         var (chosen, best) = ((string?)null, 0d);
         foreach (var type in mediaTypes)
         {
@@ -116,14 +131,18 @@ public static class JsonExchange
         return chosen;
     }
 
-    /// <summary>What the most exact of the ranges says that a type is in.</summary>
+    /// <summary>The weight of the most specific range that includes the type.</summary>
     private static double WeightOf(MediaTypeHeaderValue type, IList<MediaTypeHeaderValue> ranges) =>
-        ranges.Where(range => Includes(range, type)).OrderBy(range => range.MatchesAllTypes ? 2 : range.MatchesAllSubTypes ? 1 : 0).Select(range => range.Quality ?? 1).FirstOrDefault();
+        ranges.Where(range => Includes(range, type))
+            .OrderBy(range => range.MatchesAllTypes ? 2 : range.MatchesAllSubTypes ? 1 : 0)
+            .Select(range => range.Quality ?? 1)
+            .FirstOrDefault();
 
-    // By itself, application/json would include every type that ends with +json.
+    // Do not use IsSubsetOf alone: for it, application/json includes every type that ends with +json.
     private static bool Includes(MediaTypeHeaderValue range, MediaTypeHeaderValue type) =>
         type.MediaType.Equals(range.MediaType, StringComparison.OrdinalIgnoreCase)
         || ((range.MatchesAllSubTypes || range.MatchesAllSubTypesWithoutSuffix) && type.IsSubsetOf(new MediaTypeHeaderValue(range.MediaType)));
 
-    private static bool Knows(IReadOnlyList<string> mediaTypes, MediaTypeHeaderValue type) => mediaTypes.Any(known => type.MediaType.Equals(known, StringComparison.OrdinalIgnoreCase));
+    private static bool Knows(IReadOnlyList<string> mediaTypes, MediaTypeHeaderValue type) =>
+        mediaTypes.Any(known => type.MediaType.Equals(known, StringComparison.OrdinalIgnoreCase));
 }

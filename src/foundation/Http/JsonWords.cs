@@ -4,7 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Milena.Http;
 
-/// <summary>Says what is wrong with a JSON text in the words of JSON. The serializer's own messages name .NET types.</summary>
+/// <summary>Describes a deserialization error in JSON terms. The serializer's own messages name .NET types.</summary>
 public static class JsonWords
 {
     /// <param name="type">What the text was read as.</param>
@@ -13,11 +13,13 @@ public static class JsonWords
     {
         if (problem.InnerException is JsonException syntax)
         {
-            // The reader's, which knows of no types.
+            // A syntax error comes from the reader, whose message names no .NET types.
             return $"it is no valid JSON: {syntax.Message.TrimEnd('.')}";
         }
 
-        if (problem.Message.IndexOf(" could not be mapped", StringComparison.Ordinal) is > 0 and var end && problem.Message.IndexOf('\'') is >= 0 and var start && start < end)
+        if (problem.Message.IndexOf(" could not be mapped", StringComparison.Ordinal) is > 0 and var end
+            && problem.Message.IndexOf('\'') is >= 0 and var start
+            && start < end)
         {
             return $"{problem.Message[start..end]} is unknown";
         }
@@ -27,7 +29,7 @@ public static class JsonWords
         return Find(type, path) is { } expected ? $"{place} must be {Describe(expected)}" : $"{place} is not allowed";
     }
 
-    /// <summary>The type that the path leads to; null where it leads out of the types.</summary>
+    /// <summary>The type that the path leads to; null if the path does not exist in the types.</summary>
     private static JsonTypeInfo? Find(JsonTypeInfo type, string path)
     {
         foreach (var name in Split(path))
@@ -78,7 +80,9 @@ public static class JsonWords
     private static string Describe(JsonTypeInfo expected)
     {
         var type = Nullable.GetUnderlyingType(expected.Type) ?? expected.Type;
-        var required = expected.Kind == JsonTypeInfoKind.Object ? expected.Properties.Where(property => property.IsRequired).Select(property => $"'{property.Name}'").ToList() : [];
+        var required = expected.Kind == JsonTypeInfoKind.Object
+            ? expected.Properties.Where(property => property.IsRequired).Select(property => $"'{property.Name}'").ToList()
+            : [];
         return expected.Kind switch
         {
             JsonTypeInfoKind.Enumerable => "an array",

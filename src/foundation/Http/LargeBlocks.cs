@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Milena.Http;
 
-/// <summary>Gives Kestrel blocks of 32 KiB in place of 4 KiB: one call of the system then reads or writes eight times as much of a long body.</summary>
+/// <summary>Gives Kestrel blocks of 32 KiB instead of 4 KiB, so that one system call reads or writes eight times as much of a long body.</summary>
 /// <remarks>A connection that is idle has no block.</remarks>
 internal sealed class LargeBlocks : MemoryPool<byte>, IMemoryPoolFactory<byte>
 {
@@ -15,7 +15,7 @@ internal sealed class LargeBlocks : MemoryPool<byte>, IMemoryPoolFactory<byte>
 
     public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => Shared.Rent(Math.Max(minBufferSize, BlockBytes));
 
-    /// <summary>The blocks are those of the process.</summary>
+    /// <summary>Nothing to dispose: the blocks come from the process's shared pool.</summary>
     protected override void Dispose(bool disposing)
     {
     }

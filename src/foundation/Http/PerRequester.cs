@@ -2,14 +2,20 @@ using Milena.Security;
 
 namespace Milena.Http;
 
-/// <summary>Keeps what is made for each user and the address that it asks from, such as a client with its rights, as long as requests use it and for some minutes longer.</summary>
-/// <param name="create">Quick, and without calls back to this object.</param>
+/// <summary>
+/// Caches an object for each user and client address, such as a client with that user's rights. It is kept while requests use it,
+/// and a few minutes longer.
+/// </summary>
+/// <param name="create">Must be quick and must not call this object, because it runs under a lock.</param>
 public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time) : IAsyncDisposable
     where T : class, IAsyncDisposable
 {
     private static readonly TimeSpan MaxIdle = TimeSpan.FromMinutes(5);
 
-    /// <summary>One account may be used from thousands of addresses, and each that is kept has connections to all brokers.</summary>
+    /// <summary>
+    /// A shorter idle time when there are many entries: one account may be used from thousands of addresses, and each entry has
+    /// connections to all brokers.
+    /// </summary>
     private static readonly TimeSpan MaxIdleAmongMany = TimeSpan.FromSeconds(5);
 
     private const int Many = 100;
@@ -18,8 +24,8 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
     private readonly Dictionary<Requester, Kept> _kept = [];
     private bool _isDisposed;
 
-    /// <returns>To be disposed when it is needed no longer.</returns>
-    /// <exception cref="ObjectDisposedException">The service ends.</exception>
+    /// <returns>A share that the caller disposes when it is no longer needed.</returns>
+    /// <exception cref="ObjectDisposedException">The service is stopping.</exception>
     public Share Rent(Requester requester)
     {
         lock (_gate)
@@ -37,7 +43,7 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
         }
     }
 
-    /// <summary>Ends all of them, also those in use.</summary>
+    /// <summary>Disposes all cached objects, including those in use.</summary>
     public async ValueTask DisposeAsync()
     {
         List<Kept> all;
@@ -61,7 +67,8 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
         {
             if (--kept.Uses == 0 && !_isDisposed)
             {
-                kept.Expiry = time.CreateTimer(_ => Expire(requester, kept), null, _kept.Count > Many ? MaxIdleAmongMany : MaxIdle, Timeout.InfiniteTimeSpan);
+                kept.Expiry = time.CreateTimer(
+                    _ => Expire(requester, kept), null, _kept.Count > Many ? MaxIdleAmongMany : MaxIdle, Timeout.InfiniteTimeSpan);
             }
         }
     }
@@ -70,7 +77,7 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
     {
         lock (_gate)
         {
-            // It may have been asked for at the last moment.
+            // The object may have been rented again just as the timer fired.
             if (kept.Uses > 0 || kept.Expiry is null || _isDisposed)
             {
                 return;
