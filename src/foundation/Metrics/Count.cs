@@ -1,6 +1,6 @@
 namespace Milena.Metrics;
 
-/// <summary>A number that many threads raise.</summary>
+/// <summary>A counter that many threads can increase.</summary>
 public sealed class Count
 {
     private long _value;

@@ -2,14 +2,16 @@ using System.Numerics;
 
 namespace Milena.Metrics;
 
-/// <summary>How long something takes: how often it was done, for how long in all, and the spread of the last minutes. Safe for several threads; a record costs three additions.</summary>
+/// <summary>
+/// Measures durations: their count, their sum, and their distribution over the last minutes. Thread-safe; recording costs three additions.
+/// </summary>
 /// <remarks>Durations are counted in steps that grow by a quarter of a doubling, so that a quantile is at most a quarter too high.</remarks>
 public sealed class Durations(TimeProvider time)
 {
     private const int StepsInDoubling = 4;
     private const int Doublings = 32;
 
-    /// <summary>A spread is that of one to two such windows, when it is read at least once in each.</summary>
+    /// <summary>Quantiles cover one to two such windows, provided that they are read at least once per window.</summary>
     private static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
 
     private readonly Lock _turning = new();
@@ -30,7 +32,9 @@ public sealed class Durations(TimeProvider time)
         Interlocked.Add(ref _ticks, took.Ticks);
     }
 
-    /// <summary>What so many of all are not longer than, for each quantile between 0 and 1, in ascending order. Zero where nothing was done lately.</summary>
+    /// <summary>
+    /// The duration at each quantile. The quantiles must be between 0 and 1, in ascending order. All are zero if nothing was recorded lately.
+    /// </summary>
     public TimeSpan[] Quantiles(params ReadOnlySpan<double> quantiles)
     {
         var steps = Recent();

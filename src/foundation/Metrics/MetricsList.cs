@@ -1,6 +1,6 @@
 namespace Milena.Metrics;
 
-/// <summary>Collects metrics as values, for what does not read Prometheus' text format.</summary>
+/// <summary>Collects metrics as values, for consumers that do not read Prometheus' text format.</summary>
 public sealed class MetricsList : MetricsText
 {
     private readonly List<Metric> _metrics = [];
@@ -12,7 +12,7 @@ public sealed class MetricsList : MetricsText
         public List<(double Value, KeyValuePair<string, object?>[] Labels)> Values { get; } = [];
     }
 
-    /// <summary>In the order written. The parts of a spread are metrics of their own.</summary>
+    /// <summary>The metrics in the order written. The sum and the count of a summary are separate metrics.</summary>
     public IReadOnlyList<Metric> Metrics => _metrics;
 
     protected override void Begin(string name, string type, string help)

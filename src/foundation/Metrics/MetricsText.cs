@@ -14,19 +14,19 @@ public class MetricsText
 
     public ReadOnlyMemory<byte> Written => _bytes.WrittenMemory;
 
-    /// <summary>Begins a metric that only grows, and begins at 0 again with the process.</summary>
+    /// <summary>Begins a metric that only grows, and restarts at 0 with the process.</summary>
     public MetricsText Counter(string name, string help) => BeginNext(name, "counter", help);
 
     /// <summary>Begins a metric that rises and falls.</summary>
     public MetricsText Gauge(string name, string help) => BeginNext(name, "gauge", help);
 
-    /// <summary>Begins a spread: its values are quantiles, and there are the parts <c>_sum</c> and <c>_count</c>.</summary>
+    /// <summary>Begins a summary: its values are quantiles, and it has the parts <c>_sum</c> and <c>_count</c>.</summary>
     public MetricsText Summary(string name, string help) => BeginNext(name, "summary", help);
 
     /// <summary>Adds a value to the metric that was begun last.</summary>
     public MetricsText Add(double value, params ReadOnlySpan<(string Name, string Value)> labels) => AddTo("", value, labels);
 
-    /// <summary>Adds a value to a part of it.</summary>
+    /// <summary>Adds a value to a part of the current metric, such as <c>_sum</c>.</summary>
     public MetricsText AddTo(string part, double value, params ReadOnlySpan<(string Name, string Value)> labels)
     {
         Add(_name + part, value, labels);
@@ -35,7 +35,9 @@ public class MetricsText
 
     /// <summary>Writes the head of a metric.</summary>
     protected virtual void Begin(string name, string type, string help) =>
-        Write($"# HELP {name} {help.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal)}\n# TYPE {name} {type}\n");
+        Write(
+            $"# HELP {name} "
+                + $"{help.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal)}\n# TYPE {name} {type}\n");
 
     /// <summary>Writes a value.</summary>
     protected virtual void Add(string name, double value, ReadOnlySpan<(string Name, string Value)> labels)
@@ -51,7 +53,10 @@ public class MetricsText
         }
 
         Write(labels.Length > 0 ? "} " : " ");
-        Write(double.IsPositiveInfinity(value) ? "+Inf" : double.IsNegativeInfinity(value) ? "-Inf" : value.ToString("R", CultureInfo.InvariantCulture));
+        Write(
+            double.IsPositiveInfinity(value) ? "+Inf"
+                : double.IsNegativeInfinity(value) ? "-Inf"
+                : value.ToString("R", CultureInfo.InvariantCulture));
         Write("\n");
     }
 
@@ -66,5 +71,7 @@ public class MetricsText
 
     private static string Escape(string value) => value.AsSpan().IndexOfAny('\\', '"', '\n') < 0
         ? value
-        : value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
+        : value.Replace("\\", "\\\\", StringComparison.Ordinal)
+            .Replace("\"", "\\\"", StringComparison.Ordinal)
+            .Replace("\n", "\\n", StringComparison.Ordinal);
 }
