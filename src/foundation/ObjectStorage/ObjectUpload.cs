@@ -2,16 +2,16 @@ using Amazon.S3.Model;
 
 namespace Milena.ObjectStorage;
 
-/// <summary>Sends an object in parts, one after the other. The object is there when it is complete, or never.</summary>
+/// <summary>Uploads an object in parts, one after the other. The object becomes visible only when it is complete.</summary>
 public sealed class ObjectUpload : IAsyncDisposable
 {
     /// <summary>S3 refuses smaller parts, the last one excepted.</summary>
     public const int LeastPartBytes = 5 << 20;
 
-    /// <summary>S3 takes no more of an object.</summary>
+    /// <summary>S3 accepts no more parts per object.</summary>
     public const int MaxParts = 10_000;
 
-    /// <summary>How many could be moved in the time that the store needs for a part of a complete object.</summary>
+    /// <summary>The store's time to join one part, expressed as bytes transferred, which is how timeouts are computed.</summary>
     private const long BytesOfJoining = 10_000;
 
     private static readonly TimeSpan AbortPatience = TimeSpan.FromSeconds(10);
@@ -27,7 +27,9 @@ public sealed class ObjectUpload : IAsyncDisposable
     public async Task SendAsync(ArraySegment<byte> part, CancellationToken cancellation)
     {
         _id ??= (await _store.AskAsync(
-            (client, stop) => client.InitiateMultipartUploadAsync(new InitiateMultipartUploadRequest { BucketName = _bucket, Key = _key }, stop), 0, cancellation).ConfigureAwait(false)).UploadId;
+            (client, stop) => client.InitiateMultipartUploadAsync(new InitiateMultipartUploadRequest { BucketName = _bucket, Key = _key }, stop),
+            0,
+            cancellation).ConfigureAwait(false)).UploadId;
         var request = new UploadPartRequest
         {
             BucketName = _bucket,
@@ -42,7 +44,7 @@ public sealed class ObjectUpload : IAsyncDisposable
         _parts.Add(new PartETag(_parts.Count + 1, sent.ETag));
     }
 
-    /// <param name="last">What is left, and may be empty. An object that has no other part goes in one request.</param>
+    /// <param name="last">The remaining bytes; may be empty. If no part was sent before, the object is written in one request.</param>
     public async Task CompleteAsync(ArraySegment<byte> last, CancellationToken cancellation)
     {
         if (_id is null)
@@ -66,7 +68,7 @@ public sealed class ObjectUpload : IAsyncDisposable
         _id = null;
     }
 
-    /// <summary>Removes the parts of an object that is not complete: they cost money, and are not to be seen.</summary>
+    /// <summary>Aborts an incomplete upload. Its parts would cost money, and are not visible in listings.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_id is null)
@@ -78,11 +80,14 @@ public sealed class ObjectUpload : IAsyncDisposable
         try
         {
             await _store.AskAsync(
-                (client, stop) => client.AbortMultipartUploadAsync(new AbortMultipartUploadRequest { BucketName = _bucket, Key = _key, UploadId = _id }, stop), 0, patience.Token).ConfigureAwait(false);
+                (client, stop) =>
+                    client.AbortMultipartUploadAsync(new AbortMultipartUploadRequest { BucketName = _bucket, Key = _key, UploadId = _id }, stop),
+                0,
+                patience.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            // Whatever ended the upload is told. A lifecycle rule of the bucket removes the parts.
+            // Do not hide the error that ended the upload. A lifecycle rule of the bucket can remove the parts.
         }
     }
 

@@ -9,15 +9,15 @@ namespace Milena.ObjectStorage;
 
 /// <summary>Objects in a bucket of S3, or of a server that speaks its protocol.</summary>
 /// <remarks>
-/// Safe for several threads. What the store refuses or leaves unanswered is an <see cref="IOException"/> that says what to do. Amazon's library is loaded by the first request, so that
-/// programs start without it.
+/// Thread-safe. A refusal or a missing response is an <see cref="IOException"/> that says what to do. Amazon's library is loaded by the first
+/// request, so that programs start without it.
 /// </remarks>
 public class S3Bucket : IDisposable
 {
     /// <summary>Larger objects are sent in parts of this size. S3 takes 10,000 of them.</summary>
     public const int PartBytes = 8 << 20;
 
-    /// <summary>Transfers that are slower than this run out of patience.</summary>
+    /// <summary>Transfers slower than this time out.</summary>
     private const double LeastBytesPerSecond = 50_000;
 
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);
@@ -37,7 +37,7 @@ public class S3Bucket : IDisposable
         _client = new Lazy<AmazonS3Client>(() => Connect(settings), LazyThreadSafetyMode.PublicationOnly);
     }
 
-    /// <summary>Writes an object, in the place of one that has the name. Completes when the object is durable.</summary>
+    /// <summary>Writes an object, replacing any of the same name. Completes when the object is durable.</summary>
     /// <param name="content">Knows its length, and is read once.</param>
     public async Task PutAsync(string name, Stream content, CancellationToken cancellation)
     {
@@ -62,7 +62,7 @@ public class S3Bucket : IDisposable
         ValueTask<int> ReadPartAsync() => content.ReadAtLeastAsync(buffer.AsMemory(0, size), size, throwOnEndOfStream: false, cancellation);
     }
 
-    /// <summary>Begins an object whose length is not known yet. It replaces one that has the name when it is complete.</summary>
+    /// <summary>Begins an object whose length is not known yet. When complete, it replaces any object of the same name.</summary>
     public ObjectUpload Upload(string name) => new(this, _bucket, _prefix + name);
 
     /// <summary>Reads a part of an object.</summary>
@@ -109,7 +109,10 @@ public class S3Bucket : IDisposable
     /// <summary>Writes a small object, unless another program has changed it since it was read.</summary>
     /// <param name="before">What was read; null where there was no object.</param>
     /// <returns>Whether it is written.</returns>
-    /// <remarks>Stores that know conditions compare and write at once. For others the object is read again before, which leaves a moment.</remarks>
+    /// <remarks>
+    /// Stores with conditional writes compare and write atomically. For other stores the object is only read again just before,
+    /// which leaves a short race.
+    /// </remarks>
     public async Task<bool> TryReplaceAsync(string name, byte[] bytes, ObjectText? before, CancellationToken cancellation)
     {
         if ((await FindAsync(name, cancellation).ConfigureAwait(false))?.Tag != before?.Tag)
@@ -125,9 +128,11 @@ public class S3Bucket : IDisposable
         {
             await PutAsync(new PutObjectRequest()).ConfigureAwait(false);
         }
-        catch (IOException e) when (e is FileNotFoundException || e.InnerException is AmazonS3Exception { StatusCode: HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict })
+        catch (IOException e)
+            when (e is FileNotFoundException
+                || e.InnerException is AmazonS3Exception { StatusCode: HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict })
         {
-            // A request whose answer was lost is sent again, and finds what it has written itself.
+            // The conflict may be with this very write: if its response was lost, the retry finds the object already changed.
             return (await FindAsync(name, cancellation).ConfigureAwait(false))?.Bytes.AsSpan().SequenceEqual(bytes) is true;
         }
 
@@ -159,16 +164,19 @@ public class S3Bucket : IDisposable
         return found;
     }
 
-    /// <summary>Deletes an object. One that is not there is no error.</summary>
+    /// <summary>Deletes an object. A missing object is not an error.</summary>
     public async Task DeleteAsync(string name, CancellationToken cancellation)
     {
         try
         {
-            await AskAsync((client, stop) => client.DeleteObjectAsync(new DeleteObjectRequest { BucketName = _bucket, Key = _prefix + name }, stop), 0, cancellation).ConfigureAwait(false);
+            await AskAsync(
+                (client, stop) => client.DeleteObjectAsync(new DeleteObjectRequest { BucketName = _bucket, Key = _prefix + name }, stop),
+                0,
+                cancellation).ConfigureAwait(false);
         }
         catch (FileNotFoundException)
         {
-            // Amazon's store does not say so, and others do.
+            // Amazon S3 does not report a missing object, but other stores do.
         }
     }
 
@@ -186,7 +194,7 @@ public class S3Bucket : IDisposable
         }
     }
 
-    /// <param name="bytes">How many the request moves at most: large ones may take longer.</param>
+    /// <param name="bytes">The most bytes that the request transfers. Larger requests get a longer timeout.</param>
     internal async Task<T> AskAsync<T>(Func<AmazonS3Client, CancellationToken, Task<T>> request, long bytes, CancellationToken cancellation)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -206,8 +214,9 @@ public class S3Bucket : IDisposable
         }
     }
 
-    /// <summary>A store that is silent shows at once, and a large object may take its time.</summary>
-    private async Task<T> GetAsync<T>(GetObjectRequest request, Func<GetObjectResponse, CancellationToken, Task<T>> read, CancellationToken cancellation)
+    /// <summary>Uses separate timeouts for headers and body, so that a silent store is noticed soon and a large object still has time.</summary>
+    private async Task<T> GetAsync<T>(
+        GetObjectRequest request, Func<GetObjectResponse, CancellationToken, Task<T>> read, CancellationToken cancellation)
     {
         (request.BucketName, request.Key) = (_bucket, _prefix + request.Key);
         using var answer = await AskAsync((client, stop) => client.GetObjectAsync(request, stop), 0, cancellation).ConfigureAwait(false);
@@ -222,7 +231,9 @@ public class S3Bucket : IDisposable
         }
         catch (FileNotFoundException e)
         {
-            throw new IOException($"{e.Message.TrimEnd('.')}, although none was asked for. {_names.Url} must be the address of the server alone, without the bucket.", e);
+            throw new IOException(
+                $"{e.Message.TrimEnd('.')}, although none was asked for. {_names.Url} must be the address of the server alone, without the bucket.",
+                e);
         }
     }
 
@@ -253,5 +264,5 @@ public class S3Bucket : IDisposable
 }
 
 /// <summary>An object that was read whole.</summary>
-/// <param name="Tag">The store gives each version another one.</param>
+/// <param name="Tag">The ETag, which differs for each version of the object.</param>
 public sealed record ObjectText(byte[] Bytes, string Tag);
