@@ -8,7 +8,7 @@ public static partial class ApiCatalog
 {
     private static readonly ApiInfo?[] ByKey;
 
-    // A constructor, since the generated half's table must be there first, and the order of initialisers across files is not given.
+    // A static constructor, because the generated table must exist first, and the order of initialisers across files is undefined.
     static ApiCatalog() => ByKey = Index();
 
     public static IReadOnlyList<ApiInfo> All => Table;
@@ -18,7 +18,9 @@ public static partial class ApiCatalog
     /// <summary>1, or 2 with tagged fields in flexible versions.</summary>
     public static short RequestHeaderVersion(short apiKey, short version) => version >= ByKey[apiKey]!.FirstFlexibleVersion ? (short)2 : (short)1;
 
-    /// <summary>0, or 1 with tagged fields in flexible versions; always 0 for ApiVersions, which a client sends before it knows what the broker speaks.</summary>
+    /// <summary>
+    /// 0, or 1 with tagged fields in flexible versions; always 0 for ApiVersions, which a client sends before it knows what the broker speaks.
+    /// </summary>
     public static short ResponseHeaderVersion(short apiKey, short version) =>
         apiKey != (short)ApiKey.ApiVersions && version >= ByKey[apiKey]!.FirstFlexibleVersion ? (short)1 : (short)0;
 

@@ -1,6 +1,6 @@
 namespace Milena.Protocol;
 
-/// <summary>Holds the segments that its records lie in until it has been sent.</summary>
+/// <summary>Keeps the segments that hold its records open until it has been sent.</summary>
 public sealed partial class FetchResponse : IDisposable
 {
     public void Dispose()

@@ -21,7 +21,7 @@ public interface IThrottledResponse : IResponseMessage
     int ThrottleTimeMs { get; set; }
 }
 
-/// <summary>Bytes that a message carries without copying them: a stretch of a segment file, on its way to a socket.</summary>
+/// <summary>Bytes that a message carries without copying them: a range of a segment file, on its way to a socket.</summary>
 public interface IRecordsSource : IDisposable
 {
     int Length { get; }
@@ -29,7 +29,7 @@ public interface IRecordsSource : IDisposable
     /// <summary>Reads from <paramref name="position"/> on; fewer bytes than asked only when the file was cut short.</summary>
     int Read(int position, Span<byte> destination);
 
-    /// <summary>The file that the bytes lie in, for a system that can send them without our reading them.</summary>
+    /// <summary>Gets the file that holds the bytes, so that the operating system can send them without a copy (sendfile).</summary>
     /// <param name="file">Open until the source is disposed, which must not happen before the last use.</param>
     /// <param name="start">Where the source's first byte is in the file.</param>
     bool TryGetFile([NotNullWhen(true)] out SafeFileHandle? file, out long start)
@@ -39,7 +39,7 @@ public interface IRecordsSource : IDisposable
     }
 }
 
-/// <summary>The value of a records field: null, bytes at hand, or bytes still in a file.</summary>
+/// <summary>The value of a records field: null, bytes in memory, or bytes still in a file.</summary>
 public readonly struct Records : IDisposable
 {
     private readonly ReadOnlyMemory<byte> _memory;

@@ -2,10 +2,10 @@ using Milena.Model;
 
 namespace Milena.Protocol;
 
-/// <summary>Bytes of a file that belong at a place of an encoded message.</summary>
+/// <summary>Bytes of a file that belong at a position in an encoded message.</summary>
 public readonly record struct Attachment(int Position, IRecordsSource Source);
 
-/// <summary>An encoded message in a pooled array, and the file bytes to be woven into it when it is sent.</summary>
+/// <summary>An encoded message in a pooled array, and the file bytes that are inserted when it is sent.</summary>
 public sealed class MessageBuffer : IDisposable
 {
     private const int InitialBytes = 512;

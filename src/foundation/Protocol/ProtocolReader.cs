@@ -3,8 +3,8 @@ using System.Text;
 
 namespace Milena.Protocol;
 
-/// <summary>Reads Kafka's primitive types from bytes that anybody may have sent. Never throws and never reads past the end.</summary>
-/// <remarks>The first thing that is wrong sets <see cref="Failed"/>, after which every read gives a default; callers look once, at the end.</remarks>
+/// <summary>Reads Kafka's primitive types from untrusted bytes. Never throws and never reads past the end.</summary>
+/// <remarks>The first error sets <see cref="Failed"/>, after which every read returns a default. Callers check once, at the end.</remarks>
 public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
 {
     /// <summary>Kafka 4.4's caps on what one array and one set of tagged fields may announce.</summary>
@@ -83,7 +83,9 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
         return Failed ? null : Decode(bytes);
     }
 
-    /// <summary>As Java does, what is no UTF-8 becomes U+FFFD. That makes it longer, and what has been read must also be writable.</summary>
+    /// <summary>
+    /// Replaces invalid UTF-8 with U+FFFD, as Java does. Fails if that makes the string too long, because all that was read must be writable again.
+    /// </summary>
     private string? Decode(ReadOnlySpan<byte> bytes)
     {
         var text = Encoding.UTF8.GetString(bytes);
@@ -118,7 +120,9 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
 
     public Records ReadRecords(bool compact, bool nullable) => ReadNullableBytes(compact, nullable) is { } bytes ? new Records(bytes) : default;
 
-    /// <param name="minElementBytes">What one element takes at least: more elements than fit into what is left are refused before anything is allocated.</param>
+    /// <param name="minElementBytes">
+    /// The least size of one element. A length that cannot fit in the remaining bytes is refused before anything is allocated.
+    /// </param>
     /// <returns>-1 for null.</returns>
     public int ReadArrayLength(bool compact, bool nullable, int minElementBytes)
     {

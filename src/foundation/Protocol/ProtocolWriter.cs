@@ -6,7 +6,7 @@ namespace Milena.Protocol;
 /// <summary>Writes Kafka's primitive types, big-endian, into a <see cref="MessageBuffer"/>.</summary>
 public readonly ref struct ProtocolWriter(MessageBuffer buffer)
 {
-    /// <summary>What a string may take, in compact form too: a peer refuses a longer one.</summary>
+    /// <summary>The most bytes of a string, in compact form too. Peers refuse a longer one.</summary>
     public const int MaxStringBytes = short.MaxValue;
 
     private const int MaxVarintBytes = 5;
