@@ -32,12 +32,16 @@ internal static class CatalogEmitter
         code.Open();
         foreach (var request in requests)
         {
-            code.Line($"new({request.Key}, \"{NameOf(request)}\", {request.Name}.LowestVersion, {request.Name}.HighestVersion, {request.Name}.FirstFlexibleVersion),");
+            code.Line(
+                $"new({request.Key}, \"{NameOf(request)}\", {request.Name}.LowestVersion, {request.Name}.HighestVersion, "
+                    + $"{request.Name}.FirstFlexibleVersion),");
         }
 
         code.Close(";");
         code.Line();
-        code.Line("/// <summary>Reads a request's body. Bytes behind it are passed over, as brokers do: librdkafka leaves some, in Metadata 13 for one.</summary>");
+        code.Line(
+            "/// <summary>Reads a request's body. Bytes behind it are passed over, as brokers do: librdkafka leaves some, "
+                + "in Metadata 13 for one.</summary>");
         EmitSwitch(code, "TryReadRequest", "IRequestMessage", requests, "ref reader", "var reader = new ProtocolReader(body);");
         code.Line();
         EmitSwitch(code, "TryReadResponse", "IResponseMessage", responses, "body");
@@ -62,7 +66,9 @@ internal static class CatalogEmitter
 
     private static string NameOf((string Kind, int Key, string Name) request) => request.Name.Substring(0, request.Name.Length - "Request".Length);
 
-    /// <param name="from">What the messages are read from: the whole body, or a reader that <paramref name="prepare"/> makes and that need not end with it.</param>
+    /// <param name="from">
+    /// What the messages are read from: the whole body, or a reader that <paramref name="prepare"/> creates, which may leave trailing bytes.
+    /// </param>
     private static void EmitSwitch(
         CodeWriter code, string method, string type, List<(string Kind, int Key, string Name)> messages, string from, string prepare = "")
     {

@@ -80,7 +80,9 @@ internal sealed class MessageEmitter
     private void EmitTryRead()
     {
         _code.Line();
-        _code.Line("/// <summary>Reads a whole body; false when it is malformed or has bytes left over, and for a version that there is none of. Byte fields point into it.</summary>");
+        _code.Line(
+            "/// <summary>Reads a whole body; false when it is malformed or has bytes left over, and for a version that there is none of. "
+                + "Byte fields point into it.</summary>");
         _code.Open($"public static bool TryRead(ReadOnlyMemory<byte> body, short version, [NotNullWhen(true)] out {_message.Name}? message)");
         _code.Line("var reader = new ProtocolReader(body);");
         _code.Line("return TryRead(ref reader, version, out message) && reader.IsAtEnd;");
@@ -204,7 +206,9 @@ internal sealed class TypeNames
         };
     }
 
-    /// <summary>A condition that holds exactly in those of the possible versions that are in <paramref name="wanted"/>; empty where it always does.</summary>
+    /// <summary>
+    /// A condition that holds exactly in those of the possible versions that are in <paramref name="wanted"/>; empty where it always does.
+    /// </summary>
     public static string Condition(Versions wanted, Versions possible)
     {
         if (!wanted.Overlaps(possible))

@@ -30,7 +30,7 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
 
     private string Flexible(Versions versions) => TypeNames.Condition(message.Flexible, versions) is { Length: > 0 } condition ? condition : "true";
 
-    /// <summary>Fields with a tag are read with the tags in the versions where they have it.</summary>
+    /// <summary>Emits code for the versions in which a field is untagged. In its tagged versions it is read with the tags.</summary>
     private static void Guarded(FieldSpec field, CodeWriter code, Versions versions, Action body)
     {
         var plain = field.Tag < 0 ? field.Versions
@@ -104,7 +104,7 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
                 code.Close();
             }
 
-            // An empty list is there from the start, unless null is the default.
+            // The property starts as an empty list, so length 0 needs no new list unless the default is null.
             code.Open(field.Default == "null" ? "if (length >= 0)" : "if (length > 0)");
             code.Line($"var list = new List<{names.ElementType(field)}>(length);");
             code.Open("for (var item = 0; item < length && !reader.Failed; item++)");
@@ -116,7 +116,8 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         }
         else if (!field.IsPrimitive && TypeNames.IsNullable(field))
         {
-            var isNull = nullable switch { "false" => "", "true" => "reader.ReadIsNull() ? null : ", _ => $"{nullable} && reader.ReadIsNull() ? null : " };
+            var isNull =
+                nullable switch { "false" => "", "true" => "reader.ReadIsNull() ? null : ", _ => $"{nullable} && reader.ReadIsNull() ? null : " };
             code.Line($"message.{field.Name} = {isNull}{Element(field, compact, "false")};");
         }
         else
@@ -141,8 +142,10 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         "uuid" => "reader.ReadUuid()",
         "error" => "(ErrorCode)reader.ReadInt16()",
         "records" => $"reader.ReadRecords({compact}, {nullable})",
-        "string" => TypeNames.IsNullable(field) && !field.IsArray ? $"reader.ReadNullableString({compact}, {nullable})" : $"reader.ReadString({compact})",
-        "bytes" => TypeNames.IsNullable(field) && !field.IsArray ? $"reader.ReadNullableBytes({compact}, {nullable})" : $"reader.ReadBytes({compact})",
+        "string" =>
+            TypeNames.IsNullable(field) && !field.IsArray ? $"reader.ReadNullableString({compact}, {nullable})" : $"reader.ReadString({compact})",
+        "bytes" =>
+            TypeNames.IsNullable(field) && !field.IsArray ? $"reader.ReadNullableBytes({compact}, {nullable})" : $"reader.ReadBytes({compact})",
         _ => $"{names.ClassOf(field.Type)}.Read(ref reader, version)",
     };
 
@@ -169,7 +172,7 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
             return MinBytes(field, compact);
         }
 
-        // Where it may be null, a byte says whether it is.
+        // A nullable struct takes at least the one byte that says whether it is null.
         return NullableIn(field, versions) switch
         {
             "true" => "1",

@@ -47,7 +47,8 @@ public readonly struct Versions(short lowest, short highest)
 
     public override string ToString() => IsNone ? "none" : Highest == Open ? $"{Lowest}+" : Lowest == Highest ? $"{Lowest}" : $"{Lowest}-{Highest}";
 
-    private static bool TryParseNumber(string text, out short number) => short.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
+    private static bool TryParseNumber(string text, out short number) =>
+        short.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
 }
 
 /// <summary>One field of a message or struct, as its line in the spec says.</summary>
@@ -95,7 +96,7 @@ public sealed class MessageSpec(string name, string kind, int apiKey, Versions v
 
     public List<FieldSpec> Fields { get; } = [];
 
-    /// <summary>Structs that several fields share; their fields hang below a field-like node of the struct's name.</summary>
+    /// <summary>Structs that several fields share. Each is a pseudo-field that has the struct's name and holds its fields.</summary>
     public List<FieldSpec> CommonStructs { get; } = [];
 
     /// <summary>Every struct of the message by name: those defined below a field, and the common ones.</summary>

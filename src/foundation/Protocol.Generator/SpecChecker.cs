@@ -6,12 +6,13 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Protocol.Generator;
 
-/// <summary>Finds what is well-formed in a spec and yet makes no sense: without it the C# compiler, or nobody, would notice.</summary>
+/// <summary>Finds errors of meaning in a well-formed spec. Without it, they would show only as C# compiler errors, or not at all.</summary>
 internal sealed class SpecChecker
 {
     private static readonly Regex Name = new("^[A-Z][A-Za-z0-9]*$");
 
-    private static readonly string[] MembersOfMessages = ["ApiKey", "LowestVersion", "HighestVersion", "FirstFlexibleVersion", "TryRead", "Read", "Write"];
+    private static readonly string[] MembersOfMessages =
+        ["ApiKey", "LowestVersion", "HighestVersion", "FirstFlexibleVersion", "TryRead", "Read", "Write"];
 
     private static readonly string[] MembersOfStructs = ["MinBytes", "IsDefault", "Read", "Write"];
 
@@ -31,7 +32,10 @@ internal sealed class SpecChecker
     private void Check()
     {
         FailIf(!Name.IsMatch(_message.Name), _message.Line, $"{_message.Name} is no name: letters and digits, a capital first");
-        FailIf(_message.Versions.IsNone || _message.Versions.Highest == Versions.Open, _message.Line, $"the versions of {_message.Name} must have an end");
+        FailIf(
+            _message.Versions.IsNone || _message.Versions.Highest == Versions.Open,
+            _message.Line,
+            $"the versions of {_message.Name} must have an end");
         FailIf(
             !_message.Flexible.IsNone && _message.Flexible.Highest != Versions.Open,
             _message.Line,
@@ -72,7 +76,10 @@ internal sealed class SpecChecker
         foreach (var field in fields)
         {
             FailIf(!Name.IsMatch(field.Name), field.Line, $"{field.Name} is no name of a field: letters and digits, a capital first");
-            FailIf(field.Name == _message.Name || taken.Contains(field.Name), field.Line, $"{field.Name} is already something else in the class {owner}");
+            FailIf(
+                field.Name == _message.Name || taken.Contains(field.Name),
+                field.Line,
+                $"{field.Name} is already something else in the class {owner}");
             FailIf(
                 fields.First(one => one.Name == field.Name) != field, field.Line, $"{owner} has a field {field.Name} already");
             FailIf(field.Versions.IsNone, field.Line, $"{field.Name} is in no version");
@@ -109,7 +116,10 @@ internal sealed class SpecChecker
         }
         else if (text is not null)
         {
-            FailIf(!IsDefaultOf(field, text), field.Line, $"'{text}' is no default of {field.Name}, which is of type {(field.IsArray ? "[]" : "")}{field.Type}");
+            FailIf(
+                !IsDefaultOf(field, text),
+                field.Line,
+                $"'{text}' is no default of {field.Name}, which is of type {(field.IsArray ? "[]" : "")}{field.Type}");
         }
     }
 
@@ -133,7 +143,8 @@ internal sealed class SpecChecker
     {
         var isHex = text.StartsWith("0x", StringComparison.Ordinal);
         var digits = isHex ? text.Substring(2) : text;
-        return long.TryParse(digits, isHex ? NumberStyles.AllowHexSpecifier : NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+        return long.TryParse(
+            digits, isHex ? NumberStyles.AllowHexSpecifier : NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
             && number >= lowest && number <= highest;
     }
 
@@ -158,7 +169,7 @@ internal sealed class SpecChecker
             $"tag {field.Tag} of {field.Name} is already that of {first.Name}");
     }
 
-    /// <summary>A struct that holds itself could be nested without end; an element without bytes could come without number.</summary>
+    /// <summary>Rejects recursive structs, which could nest without end, and array elements of zero bytes, whose number would be unbounded.</summary>
     private void CheckContents()
     {
         var circle = _structs.Values.FirstOrDefault(definition => Holds(definition, SpecParser.TypeNameOf(definition), []));
@@ -168,7 +179,8 @@ internal sealed class SpecChecker
             return;
         }
 
-        foreach (var field in _message.Fields.Concat(_structs.Values.SelectMany(one => one.Fields)).Where(field => field.IsArray && !field.IsPrimitive))
+        foreach (var field in _message.Fields.Concat(_structs.Values.SelectMany(one => one.Fields))
+            .Where(field => field.IsArray && !field.IsPrimitive))
         {
             for (int version = _message.Versions.Lowest; version <= _message.Versions.Highest; version++)
             {

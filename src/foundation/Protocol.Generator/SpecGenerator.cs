@@ -9,11 +9,11 @@ using Microsoft.CodeAnalysis.Text;
 namespace Milena.Protocol.Generator;
 
 /// <summary>Turns every .spec file of a project into codecs, and all of them together into the catalog of APIs.</summary>
-/// <remarks>A file is parsed and emitted again only when its own text changes, the catalog only when an API comes, goes or is renamed.</remarks>
+/// <remarks>A file is parsed and emitted again only when its own text changes, the catalog only when an API is added, removed or renamed.</remarks>
 [Generator(LanguageNames.CSharp)]
 public sealed class SpecGenerator : IIncrementalGenerator
 {
-    /// <summary>The names of the steps by which tests see what was done again.</summary>
+    /// <summary>The names of the pipeline steps, which tests use to see which steps ran again.</summary>
     public const string ParseStep = "Parse";
 
     public const string ClashesStep = "Clashes";
@@ -43,7 +43,8 @@ public sealed class SpecGenerator : IIncrementalGenerator
         foreach (var error in errors)
         {
             var position = new LinePosition(error.Line - 1, 0);
-            context.ReportDiagnostic(Diagnostic.Create(WrongSpec, Location.Create(file.Path, default, new LinePositionSpan(position, position)), error.Message));
+            context.ReportDiagnostic(
+                Diagnostic.Create(WrongSpec, Location.Create(file.Path, default, new LinePositionSpan(position, position)), error.Message));
         }
 
         if (errors.Count == 0)

@@ -16,7 +16,7 @@ public sealed class SpecParser
     private Api? _api;
     private MessageSpec? _message;
 
-    // Behind a line that cannot be understood, what depends on it is not judged: one mistake, one error.
+    // After a line that cannot be parsed, the lines that depend on it are skipped, so that one mistake gives one error.
     private bool _sectionIsWrong;
     private bool _apiIsWrong;
     private int _wrongDepth = int.MaxValue;
@@ -37,7 +37,7 @@ public sealed class SpecParser
         parser.EndApi();
         if (parser._errors.Count == 0)
         {
-            // What a spec means is judged once all of it is understood: a line that was refused may have held what another one lacks.
+            // Check the meaning only if every line was parsed: a refused line may define something that another line needs.
             parser._errors.AddRange(SpecChecker.Check(parser._messages));
         }
 
@@ -94,7 +94,9 @@ public sealed class SpecParser
 
         switch (words[0])
         {
-            case "api" when words.Length == 6 && words[4] == "flexible" && Key(words[1], out var key) && Range(words[3], out var versions) && Range(words[5], out var flexible):
+            case "api"
+                when words.Length == 6 && words[4] == "flexible" && Key(words[1], out var key) && Range(words[3], out var versions)
+                    && Range(words[5], out var flexible):
                 _api = new Api(key, words[2], versions, flexible, line);
                 _message = null;
                 break;
@@ -103,7 +105,9 @@ public sealed class SpecParser
                 api.Sections.Add(words[0]);
                 Start(new MessageSpec(api.Name + suffix, words[0], api.Key, api.Versions, api.Flexible, line));
                 break;
-            case "record" when words.Length == 6 && words[4] == "flexible" && Key(words[1], out var key) && Range(words[3], out var versions) && Range(words[5], out var flexible):
+            case "record"
+                when words.Length == 6 && words[4] == "flexible" && Key(words[1], out var key) && Range(words[3], out var versions)
+                    && Range(words[5], out var flexible):
                 Start(new MessageSpec(words[2], "record", key, versions, flexible, line));
                 break;
             case "data" when words.Length == 5 && words[3] == "flexible" && Range(words[2], out var versions) && Range(words[4], out var flexible):
@@ -123,7 +127,7 @@ public sealed class SpecParser
         _messages.Add(message);
     }
 
-    /// <summary>An API without one of its two sections would be half a catalog entry.</summary>
+    /// <summary>Ends an API, and checks that it has one request and one response, because its catalog entry needs both.</summary>
     private void EndApi()
     {
         if (_api is { } api && _errors.Count == 0 && (api.Sections.Count != 2 || api.Sections.Distinct().Count() != 2))
@@ -211,7 +215,7 @@ public sealed class SpecParser
         return field;
     }
 
-    /// <returns>What is wrong with it; empty for nothing.</returns>
+    /// <returns>The error message; empty if the attribute is valid.</returns>
     private static string ReadAttribute(FieldSpec field, string[] words, ref int position)
     {
         var word = words[position++];

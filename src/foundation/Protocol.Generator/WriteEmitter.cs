@@ -3,7 +3,10 @@ using System.Linq;
 
 namespace Milena.Protocol.Generator;
 
-/// <summary>Writes the Write method of a message or struct. A field that a version cannot carry is dropped if it may be, else it is a bug and throws.</summary>
+/// <summary>
+/// Writes the Write method of a message or struct. A set field that a version cannot carry is dropped if it is ignorable;
+/// otherwise the method throws.
+/// </summary>
 internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
 {
     public void Emit(List<FieldSpec> fields, Versions versions)
@@ -25,7 +28,7 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
         code.Close();
     }
 
-    /// <summary>Whether a struct holds nothing but defaults: then, under a tag, it is not written.</summary>
+    /// <summary>Emits IsDefault: whether a struct holds only defaults. Such a struct is not written as a tagged field.</summary>
     public void EmitIsDefault(List<FieldSpec> fields)
     {
         code.Line($"internal bool IsDefault => {(fields.Count == 0 ? "true" : $"!({string.Join(" || ", fields.Select(IsSet))})")};");
@@ -116,7 +119,9 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
     private void EmitField(FieldSpec field, Versions versions)
     {
         var compact = field.NeverCompact ? "false" : "flexible";
-        var nullable = field.Nullable.IsNone ? "false" : TypeNames.Condition(field.Nullable, versions) is { Length: > 0 } condition ? condition : "true";
+        var nullable = field.Nullable.IsNone ? "false"
+            : TypeNames.Condition(field.Nullable, versions) is { Length: > 0 } condition ? condition
+            : "true";
         if (field.IsArray)
         {
             code.Line(TypeNames.IsNullable(field)
