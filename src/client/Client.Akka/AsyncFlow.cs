@@ -6,7 +6,7 @@ namespace Milena.Client.Akka;
 
 internal static class AsyncFlow
 {
-    /// <summary>As <c>SelectAsync</c>, whose supervision strategy is asked about an <see cref="AggregateException"/>; here it is asked about the error itself.</summary>
+    /// <summary>Like <c>SelectAsync</c>, but the supervision strategy gets the error itself instead of an <see cref="AggregateException"/>.</summary>
     public static Flow<TIn, TOut, NotUsed> Of<TIn, TOut>(int parallelism, Func<TIn, Task<TOut>> select)
     {
         return Flow.Create<TIn>().SelectAsync(parallelism, TryAsync).Select(static result =>

@@ -18,7 +18,8 @@ public static class ClientOfSystem
         builder.AddSetup(new ClientSetup(addresses, options ?? new ClientOptions()));
 
     /// <summary>Gives the actor system one of the application's clients, such as a keyed service. It is not disposed with the system.</summary>
-    public static AkkaConfigurationBuilder WithMilenaClient(this AkkaConfigurationBuilder builder, MilenaClient client) => builder.AddSetup(new ClientSetup(client));
+    public static AkkaConfigurationBuilder WithMilenaClient(this AkkaConfigurationBuilder builder, MilenaClient client) =>
+        builder.AddSetup(new ClientSetup(client));
 
     /// <summary>The client that <c>WithMilenaClient</c> gave to this actor system, else the one among the services of the application.</summary>
     /// <exception cref="InvalidOperationException">There is none.</exception>
@@ -49,12 +50,15 @@ public static class ClientOfSystem
             var setup = system.Settings.Setup.Get<ClientSetup>();
             return new ClientExtension(setup.HasValue ? setup.Value.Client ?? Connect(system, setup.Value)
                 : ServiceOf<MilenaClient>(system)
-                ?? throw new InvalidOperationException($"The actor system '{system.Name}' has no Milena client: add one with WithMilenaClient, or to the services of the application."));
+                ?? throw new InvalidOperationException(
+                    $"The actor system '{system.Name}' has no Milena client: add one with WithMilenaClient, or to the services of the application."));
         }
 
         private static MilenaClient Connect(ExtendedActorSystem system, ClientSetup setup)
         {
-            var options = setup.Options.Logs is NullLoggerFactory && ServiceOf<ILoggerFactory>(system) is { } logs ? setup.Options with { Logs = logs } : setup.Options;
+            var options = setup.Options.Logs is NullLoggerFactory && ServiceOf<ILoggerFactory>(system) is { } logs
+                ? setup.Options with { Logs = logs }
+                : setup.Options;
             var client = MilenaClient.Connect(setup.Addresses, options);
             CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "milena-client", async () =>
             {
@@ -65,6 +69,8 @@ public static class ClientOfSystem
         }
 
         private static T? ServiceOf<T>(ActorSystem system)
-            where T : class => system.Settings.Setup.Get<DependencyResolverSetup>() is { HasValue: true } setup ? setup.Value.DependencyResolver.GetService<T>() : null;
+            where T : class => system.Settings.Setup.Get<DependencyResolverSetup>() is { HasValue: true } setup
+                ? setup.Value.DependencyResolver.GetService<T>()
+                : null;
     }
 }

@@ -2,14 +2,14 @@ using Milena.Model;
 
 namespace Milena.Client.Akka;
 
-/// <summary>What says that records are processed, and can be committed.</summary>
+/// <summary>A marker for processed records that can be committed.</summary>
 public interface ICommittable
 {
-    /// <summary>For each partition the one behind which all is processed.</summary>
+    /// <summary>The offset of the last processed record in each partition.</summary>
     IReadOnlyCollection<CommittableOffset> Offsets { get; }
 
     /// <summary>Commits now. For many records, a <see cref="Committer"/> costs the cluster less.</summary>
-    /// <remarks>An offset of a partition that the group has taken away meanwhile is left out: its next reader gets the records again.</remarks>
+    /// <remarks>Offsets of partitions that were revoked meanwhile are skipped. The next reader of such a partition gets the records again.</remarks>
     /// <exception cref="ClientException">The group does not answer, or refuses.</exception>
     Task CommitAsync(CancellationToken cancellation = default);
 }
@@ -20,11 +20,12 @@ public sealed record CommittableMessage<TKey, TValue>(ConsumedRecord<TKey, TValu
 /// <summary>The place of one record in its partition.</summary>
 public sealed record CommittableOffset : ICommittable
 {
-    internal CommittableOffset(PartitionLease lease, long offset, int leaderEpoch, string metadata) => (Lease, Offset, LeaderEpoch, Metadata) = (lease, offset, leaderEpoch, metadata);
+    internal CommittableOffset(PartitionLease lease, long offset, int leaderEpoch, string metadata) =>
+        (Lease, Offset, LeaderEpoch, Metadata) = (lease, offset, leaderEpoch, metadata);
 
     public TopicPartition Partition => Lease.Partition;
 
-    /// <summary>Of the record itself: the group goes on behind it.</summary>
+    /// <summary>The offset of the record itself. The group resumes after it.</summary>
     public long Offset { get; }
 
     /// <summary>A note that the group keeps with it.</summary>
@@ -42,7 +43,7 @@ public sealed record CommittableOffset : ICommittable
         return Lease.Committer.CommitAsync([Lease], cancellation);
     }
 
-    /// <summary>From here on the offset is committed in any case, when its partition or the source goes at the latest.</summary>
+    /// <summary>Marks the record as processed. Its offset is then committed at the latest when the partition is revoked or the source ends.</summary>
     internal void NoteProcessed() => Lease.Processed(new CommittedOffset(Offset + 1, Metadata, LeaderEpoch));
 }
 
@@ -78,7 +79,7 @@ public sealed class CommittableOffsetBatch : ICommittable
             offset.NoteProcessed();
         }
 
-        // Streams may be merged: each group hears of its own partitions.
+        // A batch may come from merged streams, so commit each partition through its own consumer.
         return Task.WhenAll(_latest.Keys.GroupBy(lease => lease.Committer).Select(one => one.Key.CommitAsync([.. one], cancellation)));
     }
 }

@@ -4,21 +4,21 @@ using Akka.Streams.Dsl;
 namespace Milena.Client.Akka;
 
 /// <summary>When a <see cref="Committer"/> commits.</summary>
-/// <remarks>What it was given before is committed in any case when a partition or the source goes.</remarks>
+/// <remarks>Offsets that it has received are also committed when a partition is revoked or the source ends.</remarks>
 public sealed record CommitterSettings
 {
-    /// <summary>After so many records.</summary>
+    /// <summary>Commits after this many records.</summary>
     public int MaxBatch { get; init; } = 1000;
 
-    /// <summary>So long after the first of them.</summary>
+    /// <summary>Commits at the latest this long after the first uncommitted record.</summary>
     public TimeSpan MaxInterval { get; init; } = TimeSpan.FromSeconds(5);
 }
 
-/// <summary>Commits what a stream has processed, many records at a time. One commit is under way at a time; the stream goes on meanwhile, up to another batch.</summary>
+/// <summary>Commits processed offsets in batches. At most one commit is in flight; meanwhile the stream continues for up to one more batch.</summary>
 /// <remarks>Fails with a <see cref="ClientException"/> when the group does not answer in time, or refuses.</remarks>
 public static class Committer
 {
-    /// <returns>Materializes a task that completes behind the last commit.</returns>
+    /// <returns>Materializes a task that completes after the last commit.</returns>
     public static Sink<ICommittable, Task<Done>> Sink(CommitterSettings? settings = null) =>
         BatchFlow(settings).ToMaterialized(global::Akka.Streams.Dsl.Sink.Ignore<ICommittable>(), Keep.Right);
 

@@ -6,14 +6,16 @@ public interface IConsumerControl
     /// <summary>Completes when the source has left its group and closed its consumer, for whatever reason.</summary>
     Task IsShutdown { get; }
 
-    /// <summary>Ends the source: no record comes any more, and the stream completes behind the last one. What is under way can still be committed.</summary>
+    /// <summary>
+    /// Stops the source. It emits no more records, and the stream completes after the last one. Records in flight can still be committed.
+    /// </summary>
     Task StopAsync();
 
     /// <summary>Ends the source, commits what was processed, and leaves the group at once.</summary>
     Task ShutdownAsync();
 }
 
-/// <summary>Ends a stream in order: all records that it was given are processed and committed, and then it leaves its group.</summary>
+/// <summary>Shuts a stream down gracefully: all emitted records are processed and committed, and then the consumer leaves its group.</summary>
 /// <remarks>Made from what a source and a sink materialize: <c>.ToMaterialized(sink, DrainingControl.Create)</c>.</remarks>
 public sealed class DrainingControl<T>(IConsumerControl control, Task<T> streamCompletion)
 {

@@ -5,53 +5,71 @@ namespace Milena.Client.Akka;
 
 /// <summary>Sources of records. They have the names and the shapes of those of Akka.Streams.Kafka.</summary>
 /// <remarks>
-/// Each materialization is one consumer, one member of its group. A source fails with a <see cref="ClientException"/> when the cluster refuses it, or does not answer in time; wrap it in a
-/// <see cref="RestartSource"/> to try again. A record that cannot be read is an <see cref="UnreadableRecordException"/>, about which the stream's supervision strategy decides: resume leaves it out.
+/// Each materialization is one consumer, one member of its group. A source fails with a <see cref="ClientException"/> when the cluster refuses it, or
+/// does not answer in time; wrap it in a <see cref="RestartSource"/> to try again. A record that cannot be read is an
+/// <see cref="UnreadableRecordException"/>, which goes to the stream's supervision strategy: resuming skips the record.
 /// </remarks>
 public static class MilenaConsumer
 {
-    /// <summary>Records alone. Nothing is committed: the application keeps offsets itself (<see cref="Subscription.OffsetsOnAssign"/>), or begins anew each time, and with partitions that a rebalance brings back.</summary>
-    public static Source<ConsumedRecord<TKey, TValue>, IConsumerControl> PlainSource<TKey, TValue>(ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
-        Source.FromGraph(new RecordSource<TKey, TValue, ConsumedRecord<TKey, TValue>>(settings, subscription, isCommittable: false, static (_, record) => record));
+    /// <summary>
+    /// Emits records without committing. Either the application stores the offsets (<see cref="Subscription.OffsetsOnAssign"/>), or reading starts
+    /// over at each start and whenever a partition is assigned again.
+    /// </summary>
+    public static Source<ConsumedRecord<TKey, TValue>, IConsumerControl> PlainSource<TKey, TValue>(
+        ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
+        Source.FromGraph(
+            new RecordSource<TKey, TValue, ConsumedRecord<TKey, TValue>>(settings, subscription, isCommittable: false, static (_, record) => record));
 
-    /// <summary>Records with what to commit once they are processed: each is processed at least once.</summary>
-    public static Source<CommittableMessage<TKey, TValue>, IConsumerControl> CommittableSource<TKey, TValue>(ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
+    /// <summary>Emits records with offsets to commit after processing, for at-least-once delivery.</summary>
+    public static Source<CommittableMessage<TKey, TValue>, IConsumerControl> CommittableSource<TKey, TValue>(
+        ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
         CommitWithMetadataSource(settings, subscription, static _ => "");
 
-    /// <summary>As <see cref="CommittableSource"/>, with a note that the group keeps with the offset, made of the record.</summary>
+    /// <summary>Like <see cref="CommittableSource"/>, and commits metadata that is derived from the record with each offset.</summary>
     public static Source<CommittableMessage<TKey, TValue>, IConsumerControl> CommitWithMetadataSource<TKey, TValue>(
         ConsumerSettings<TKey, TValue> settings, Subscription subscription, Func<ConsumedRecord<TKey, TValue>, string> metadata) =>
-        Source.FromGraph(new RecordSource<TKey, TValue, CommittableMessage<TKey, TValue>>(settings, subscription, isCommittable: true, Committable(metadata)));
+        Source.FromGraph(
+            new RecordSource<TKey, TValue, CommittableMessage<TKey, TValue>>(settings, subscription, isCommittable: true, Committable(metadata)));
 
     /// <summary>Each record is committed before the stream has it: it is processed once, or not at all. A commit for each record is slow.</summary>
-    public static Source<ConsumedRecord<TKey, TValue>, IConsumerControl> AtMostOnceSource<TKey, TValue>(ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
-        CommittableSource(settings, subscription).Via(AsyncFlow.Of<CommittableMessage<TKey, TValue>, ConsumedRecord<TKey, TValue>>(1, static async message =>
-        {
-            await message.CommittableOffset.CommitAsync().ConfigureAwait(false);
-            return message.Record;
-        }));
-
-    /// <summary>A source for each partition that the group gives to this consumer; it completes when the group takes the partition away. Nothing is committed.</summary>
-    /// <remarks>Each materializes the control of them all, because <c>MergeMany</c> wants sources of one type.</remarks>
-    public static Source<(TopicPartition Partition, Source<ConsumedRecord<TKey, TValue>, IConsumerControl> Records), IConsumerControl> PlainPartitionedSource<TKey, TValue>(
+    public static Source<ConsumedRecord<TKey, TValue>, IConsumerControl> AtMostOnceSource<TKey, TValue>(
         ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
-        Source.FromGraph(new PartitionedSource<TKey, TValue, ConsumedRecord<TKey, TValue>>(settings, subscription, isCommittable: false, static (_, record) => record));
+        CommittableSource(settings, subscription)
+            .Via(AsyncFlow.Of<CommittableMessage<TKey, TValue>, ConsumedRecord<TKey, TValue>>(1, static async message =>
+            {
+                await message.CommittableOffset.CommitAsync().ConfigureAwait(false);
+                return message.Record;
+            }));
+
+    /// <summary>
+    /// A source for each partition that the group gives to this consumer; it completes when the group takes the partition away. Nothing is committed.
+    /// </summary>
+    /// <remarks>Each partition's source materializes the control of the whole consumer, because <c>MergeMany</c> needs sources of one type.</remarks>
+    public static Source<(TopicPartition Partition, Source<ConsumedRecord<TKey, TValue>, IConsumerControl> Records), IConsumerControl>
+        PlainPartitionedSource<TKey, TValue>(
+            ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
+        Source.FromGraph(new PartitionedSource<TKey, TValue, ConsumedRecord<TKey, TValue>>(
+            settings, subscription, isCommittable: false, static (_, record) => record));
 
     /// <summary>As <see cref="PlainPartitionedSource"/>, with offsets that the application keeps.</summary>
-    /// <param name="offsetsOnAssign">Returns where to begin with the partitions that came.</param>
-    /// <param name="onRevoke">Called with the partitions that go, behind their last record.</param>
-    public static Source<(TopicPartition Partition, Source<ConsumedRecord<TKey, TValue>, IConsumerControl> Records), IConsumerControl> PlainPartitionedManualOffsetSource<TKey, TValue>(
-        ConsumerSettings<TKey, TValue> settings,
-        Subscription subscription,
-        Func<IReadOnlyCollection<TopicPartition>, Task<IReadOnlyDictionary<TopicPartition, long>>> offsetsOnAssign,
-        Func<IReadOnlyCollection<TopicPartition>, Task>? onRevoke = null) =>
+    /// <param name="offsetsOnAssign">Returns the start offsets of newly assigned partitions.</param>
+    /// <param name="onRevoke">Called with revoked partitions, after their last record.</param>
+    public static Source<(TopicPartition Partition, Source<ConsumedRecord<TKey, TValue>, IConsumerControl> Records), IConsumerControl>
+        PlainPartitionedManualOffsetSource<TKey, TValue>(
+            ConsumerSettings<TKey, TValue> settings,
+            Subscription subscription,
+            Func<IReadOnlyCollection<TopicPartition>, Task<IReadOnlyDictionary<TopicPartition, long>>> offsetsOnAssign,
+            Func<IReadOnlyCollection<TopicPartition>, Task>? onRevoke = null) =>
         PlainPartitionedSource(settings, subscription with { OffsetsOnAssign = offsetsOnAssign, OnRevoke = onRevoke });
 
     /// <summary>As <see cref="PlainPartitionedSource"/>, with what to commit once a record is processed.</summary>
-    public static Source<(TopicPartition Partition, Source<CommittableMessage<TKey, TValue>, IConsumerControl> Records), IConsumerControl> CommittablePartitionedSource<TKey, TValue>(
-        ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
-        Source.FromGraph(new PartitionedSource<TKey, TValue, CommittableMessage<TKey, TValue>>(settings, subscription, isCommittable: true, Committable<TKey, TValue>(static _ => "")));
+    public static Source<(TopicPartition Partition, Source<CommittableMessage<TKey, TValue>, IConsumerControl> Records), IConsumerControl>
+        CommittablePartitionedSource<TKey, TValue>(
+            ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
+        Source.FromGraph(new PartitionedSource<TKey, TValue, CommittableMessage<TKey, TValue>>(
+            settings, subscription, isCommittable: true, Committable<TKey, TValue>(static _ => "")));
 
-    private static Func<PartitionLease, ConsumedRecord<TKey, TValue>, CommittableMessage<TKey, TValue>> Committable<TKey, TValue>(Func<ConsumedRecord<TKey, TValue>, string> metadata) =>
+    private static Func<PartitionLease, ConsumedRecord<TKey, TValue>, CommittableMessage<TKey, TValue>> Committable<TKey, TValue>(
+        Func<ConsumedRecord<TKey, TValue>, string> metadata) =>
         (lease, record) => new(record, new CommittableOffset(lease, record.Offset, record.LeaderEpoch, metadata(record)));
 }

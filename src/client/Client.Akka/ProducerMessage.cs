@@ -12,23 +12,27 @@ public sealed record ProducerRecord<TKey, TValue>(string Topic, TKey? Key, TValu
     public IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers { get; init; }
 }
 
-/// <summary>Records that one element of a stream becomes, and what goes on with it behind them.</summary>
+/// <summary>The records to send for one stream element, and a value that is passed downstream after they are acknowledged.</summary>
 /// <param name="PassThrough">Such as the <see cref="CommittableOffset"/> of the record that they were made of.</param>
 public sealed record ProducerMessage<TKey, TValue, TPassThrough>(IReadOnlyList<ProducerRecord<TKey, TValue>> Records, TPassThrough PassThrough);
 
 public static class ProducerMessage
 {
-    public static ProducerMessage<TKey, TValue, TPassThrough> Single<TKey, TValue, TPassThrough>(ProducerRecord<TKey, TValue> record, TPassThrough passThrough) => new([record], passThrough);
+    public static ProducerMessage<TKey, TValue, TPassThrough> Single<TKey, TValue, TPassThrough>(
+        ProducerRecord<TKey, TValue> record, TPassThrough passThrough) => new([record], passThrough);
 
-    public static ProducerMessage<TKey, TValue, TPassThrough> Multi<TKey, TValue, TPassThrough>(IReadOnlyList<ProducerRecord<TKey, TValue>> records, TPassThrough passThrough) => new(records, passThrough);
+    public static ProducerMessage<TKey, TValue, TPassThrough> Multi<TKey, TValue, TPassThrough>(
+        IReadOnlyList<ProducerRecord<TKey, TValue>> records, TPassThrough passThrough) => new(records, passThrough);
 
     /// <summary>Sends nothing: the element was filtered out, and is committed all the same.</summary>
-    public static ProducerMessage<TKey, TValue, TPassThrough> PassThrough<TKey, TValue, TPassThrough>(TPassThrough passThrough) => new([], passThrough);
+    public static ProducerMessage<TKey, TValue, TPassThrough> PassThrough<TKey, TValue, TPassThrough>(TPassThrough passThrough) =>
+        new([], passThrough);
 }
 
 /// <summary>What became of a <see cref="ProducerMessage{TKey, TValue, TPassThrough}"/>.</summary>
-/// <param name="Positions">Where its records lie, in their order.</param>
-public sealed record ProducerResult<TKey, TValue, TPassThrough>(ProducerMessage<TKey, TValue, TPassThrough> Message, IReadOnlyList<RecordPosition> Positions)
+/// <param name="Positions">Where its records were written, in their order.</param>
+public sealed record ProducerResult<TKey, TValue, TPassThrough>(
+    ProducerMessage<TKey, TValue, TPassThrough> Message, IReadOnlyList<RecordPosition> Positions)
 {
     public TPassThrough PassThrough => Message.PassThrough;
 }

@@ -10,7 +10,9 @@ public sealed record Subscription
     {
     }
 
-    /// <summary>Called with the partitions that the group gives this source; returns where to begin. A partition that it leaves out begins where the group was.</summary>
+    /// <summary>
+    /// Called with newly assigned partitions, and returns their start offsets. Omitted partitions start at the group's committed offset.
+    /// </summary>
     public Func<IReadOnlyCollection<TopicPartition>, Task<IReadOnlyDictionary<TopicPartition, long>>>? OffsetsOnAssign { get; init; }
 
     /// <summary>Called with the partitions that the group takes away, after the stream has been given their last record.</summary>
@@ -20,7 +22,7 @@ public sealed record Subscription
 
     internal Regex? Pattern { get; init; }
 
-    /// <summary>Partitions that are read whatever the group does, with their first offsets; null for where the group was.</summary>
+    /// <summary>Manually assigned partitions with their start offsets. A null offset means the group's committed offset.</summary>
     internal IReadOnlyDictionary<TopicPartition, long?>? Partitions { get; init; }
 }
 
@@ -30,12 +32,14 @@ public static class Subscriptions
     /// <summary>These topics. The members of the group share their partitions.</summary>
     public static Subscription Topics(params string[] topics) => new() { Names = topics };
 
-    /// <summary>All topics whose names match, those too that come later.</summary>
+    /// <summary>All topics whose names match, including topics created later.</summary>
     public static Subscription TopicPattern(Regex pattern) => new() { Pattern = pattern };
 
-    /// <summary>These partitions, whatever other members of the group read. They begin where the group was.</summary>
-    public static Subscription Assignment(params TopicPartition[] partitions) => new() { Partitions = partitions.ToDictionary(partition => partition, _ => (long?)null) };
+    /// <summary>These partitions, regardless of other members of the group. They start at the group's committed offsets.</summary>
+    public static Subscription Assignment(params TopicPartition[] partitions) =>
+        new() { Partitions = partitions.ToDictionary(partition => partition, _ => (long?)null) };
 
     /// <summary>These partitions from these offsets on.</summary>
-    public static Subscription AssignmentWithOffset(IReadOnlyDictionary<TopicPartition, long> offsets) => new() { Partitions = offsets.ToDictionary(one => one.Key, one => (long?)one.Value) };
+    public static Subscription AssignmentWithOffset(IReadOnlyDictionary<TopicPartition, long> offsets) =>
+        new() { Partitions = offsets.ToDictionary(one => one.Key, one => (long?)one.Value) };
 }

@@ -4,7 +4,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Milena.Client.Hosting;
 
-/// <summary>What a client of the application is made of. Others to the same cluster, such as that of the health check, are made of it too.</summary>
+/// <summary>
+/// The settings of an application's client. Further clients for the same cluster, such as the health check's, are created from them too.
+/// </summary>
 internal sealed class ClientFactory(string addresses, Func<ClientOptions, ClientOptions> configure)
 {
     public string Addresses => addresses;

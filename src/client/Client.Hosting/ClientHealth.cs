@@ -10,20 +10,25 @@ public static class ClientHealth
 
     /// <summary>Healthy when a broker answers; else unhealthy, with the reason.</summary>
     /// <param name="timeout">How long brokers may take; null for 5 s.</param>
-    /// <param name="key">That of the client, as it was given to <c>services.AddMilenaClient</c>.</param>
-    public static IHealthChecksBuilder AddMilenaClient(this IHealthChecksBuilder builder, string name = "milena", TimeSpan? timeout = null, object? key = null, IEnumerable<string>? tags = null)
+    /// <param name="key">The client's key, as passed to <c>services.AddMilenaClient</c>.</param>
+    public static IHealthChecksBuilder AddMilenaClient(
+        this IHealthChecksBuilder builder, string name = "milena", TimeSpan? timeout = null, object? key = null, IEnumerable<string>? tags = null)
     {
         // One instance for each registration, disposed with the host.
         var id = new object();
         builder.Services.AddKeyedSingleton(id, (services, _) => new Check(
             (key is null ? services.GetService<ClientFactory>() : services.GetKeyedService<ClientFactory>(key))
-                ?? throw new InvalidOperationException($"The health check '{name}' needs a client that was added with services.AddMilenaClient{(key is null ? "" : $", with the key '{key}'")}."),
+                ?? throw new InvalidOperationException(
+                    $"The health check '{name}' needs a client that was added with "
+                        + $"services.AddMilenaClient{(key is null ? "" : $", with the key '{key}'")}."),
             services,
             timeout ?? DefaultTimeout));
         return builder.Add(new HealthCheckRegistration(name, services => services.GetRequiredKeyedService<Check>(id), failureStatus: null, tags));
     }
 
-    /// <summary>Asks with a client of its own: that of the application would go on trying for longer than a health check may take, and not say why.</summary>
+    /// <summary>
+    /// Uses its own client, because the application's client would retry for longer than a health check may take, without reporting the cause.
+    /// </summary>
     private sealed class Check(ClientFactory factory, IServiceProvider services, TimeSpan timeout) : IHealthCheck, IAsyncDisposable
     {
         private readonly MilenaClient _client = factory.Connect(services, options => options with
@@ -48,7 +53,8 @@ public static class ClientHealth
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
-                return new HealthCheckResult(context.Registration.FailureStatus, $"No broker has answered at {factory.Addresses} within {timeout.TotalSeconds} s.");
+                return new HealthCheckResult(
+                    context.Registration.FailureStatus, $"No broker has answered at {factory.Addresses} within {timeout.TotalSeconds} s.");
             }
         }
 

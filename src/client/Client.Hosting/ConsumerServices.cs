@@ -9,7 +9,9 @@ public static class ConsumerServices
 {
     /// <summary>Processes the records of a topic, one after the other, while the host runs. Each is processed at least once.</summary>
     /// <remarks>Add it again for another member of the group in the same process. A client has to be among the services.</remarks>
-    /// <param name="handle">Given the record, services of its own scope, and a token that is cancelled when the host stops. When it throws, the record comes again.</param>
+    /// <param name="handle">
+    /// Given the record, services of its own scope, and a token that is cancelled when the host stops. When it throws, the record comes again.
+    /// </param>
     /// <param name="keys">Null for the format of <see cref="Serdes"/>.</param>
     /// <param name="values">As <paramref name="keys"/>.</param>
     public static IServiceCollection AddMilenaConsumer<TKey, TValue>(
@@ -21,18 +23,21 @@ public static class ConsumerServices
         ISerde<TKey>? keys = null,
         ISerde<TValue>? values = null)
     {
-        var registration = new ConsumerRegistration<TKey, TValue>(topic, group, handle, options ?? new HostedConsumerOptions(), keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>());
-        // AddHostedService would take a second consumer of the same types for the first one, and leave it out.
+        var registration = new ConsumerRegistration<TKey, TValue>(
+            topic, group, handle, options ?? new HostedConsumerOptions(), keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>());
+        // AddHostedService would skip a second consumer with the same type arguments as a duplicate.
         return services.AddSingleton<IHostedService>(provider => new HostedConsumer<TKey, TValue>(registration, provider));
     }
 
-    /// <summary>As above, with a class that processes the records. It may ask for scoped services in its constructor.</summary>
+    /// <summary>Adds a hosted consumer whose records a handler class processes. The class may ask for scoped services in its constructor.</summary>
     public static IServiceCollection AddMilenaConsumer<TKey, TValue, THandler>(
-        this IServiceCollection services, string topic, string group, HostedConsumerOptions? options = null, ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
+        this IServiceCollection services, string topic, string group, HostedConsumerOptions? options = null, ISerde<TKey>? keys = null,
+        ISerde<TValue>? values = null)
         where THandler : class, IRecordHandler<TKey, TValue>
     {
         services.TryAddScoped<THandler>();
         return services.AddMilenaConsumer(
-            topic, group, static (record, scope, stopping) => scope.GetRequiredService<THandler>().HandleAsync(record, stopping), options, keys, values);
+            topic, group, static (record, scope, stopping) => scope.GetRequiredService<THandler>().HandleAsync(record, stopping),
+            options, keys, values);
     }
 }

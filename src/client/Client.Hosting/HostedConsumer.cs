@@ -17,10 +17,12 @@ internal sealed record ConsumerRegistration<TKey, TValue>(
 
 /// <summary>Reads a topic while the host runs, and has each record processed in a scope of its own.</summary>
 /// <remarks>
-/// A record that fails is read again: its partition goes back to it and is paused for the back-off, while the consumer goes on with others and keeps its place in the group. An error of
-/// the cluster that does not pass by itself ends this service, and with it the host, unless <c>HostOptions.BackgroundServiceExceptionBehavior</c> says otherwise.
+/// A failed record is read again: its partition seeks back to it and pauses for the backoff, while the consumer continues with other partitions and
+/// stays in its group. A permanent cluster error ends this service, and with it the host, unless
+/// <c>HostOptions.BackgroundServiceExceptionBehavior</c> says otherwise.
 /// </remarks>
-internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<TKey, TValue> registration, IServiceProvider services) : BackgroundService
+internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<TKey, TValue> registration, IServiceProvider services)
+    : BackgroundService
 {
     private const int MostDoublings = 20;
 
@@ -29,12 +31,12 @@ internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<
     private readonly TimeProvider _time = services.GetService<TimeProvider>() ?? TimeProvider.System;
     private readonly ILogger _logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("Milena.Client.Hosting.Consumer");
 
-    /// <summary>The record that has failed last in each partition. Its faults are the attempts that did not fail for a lack of memory.</summary>
+    /// <summary>The last failed record of each partition. Faults counts the attempts that failed for a reason other than a lack of memory.</summary>
     private readonly Dictionary<TopicPartition, (long Offset, int Attempts, int Faults)> _failures = [];
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        // As bytes, so that a record that the serde cannot read gets as far as the dead-letter topic.
+        // Read bytes, so that a record that the serde cannot read can still be sent to the dead-letter topic.
         await using var consumer = _client.CreateConsumer<byte[], byte[]>([registration.Topic], registration.Group, _options.Consumer);
         while (await NextAsync(consumer, stoppingToken).ConfigureAwait(false) is { } record)
         {
@@ -87,8 +89,10 @@ internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<
             record.Partition,
             record.Offset,
             record.Timestamp,
-            record.Key is null ? default : await registration.Keys.ReadAsync(record.Key, new RecordPart(record.Topic, isKey: true, record.Headers), stopping).ConfigureAwait(false),
-            record.Value is null ? default : await registration.Values.ReadAsync(record.Value, new RecordPart(record.Topic, isKey: false, record.Headers), stopping).ConfigureAwait(false),
+            record.Key is null ? default : await registration.Keys.ReadAsync(
+                record.Key, new RecordPart(record.Topic, isKey: true, record.Headers), stopping).ConfigureAwait(false),
+            record.Value is null ? default : await registration.Values.ReadAsync(
+                record.Value, new RecordPart(record.Topic, isKey: false, record.Headers), stopping).ConfigureAwait(false),
             record.Headers)
         {
             LeaderEpoch = record.LeaderEpoch,
@@ -104,7 +108,7 @@ internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<
     }
 
     /// <summary>Sends a record that has failed too often to the dead-letter topic.</summary>
-    /// <returns>Whether it lies there, and the group may go on.</returns>
+    /// <returns>Whether the record was written there, so that the consumer may continue after it.</returns>
     private async Task<bool> TrySetAsideAsync(ConsumedRecord<byte[], byte[]> record, Exception error, CancellationToken stopping)
     {
         var before = _failures.GetValueOrDefault(record.TopicPartition);
@@ -127,7 +131,8 @@ internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<
                 Header("dead-letter.group", registration.Group),
                 Header("dead-letter.error", $"{error.GetType().FullName}: {error.Message}"),
             ];
-            await _client.Producer.SendAsync(topic, record.Key, record.Value, [.. record.Headers, .. reason], cancellation: stopping).ConfigureAwait(false);
+            await _client.Producer.SendAsync(
+                topic, record.Key, record.Value, [.. record.Headers, .. reason], cancellation: stopping).ConfigureAwait(false);
             SetAside(_logger, record.TopicPartition, record.Offset, attempts, topic, error);
             _failures.Remove(record.TopicPartition);
             return true;
@@ -180,13 +185,17 @@ internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<
     [LoggerMessage(Level = LogLevel.Warning, Message = "The topic {Topic} cannot be read for the group {Group}, and is tried again: {Reason}")]
     private static partial void NotRead(ILogger logger, string topic, string group, string reason);
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "{Partition}, offset {Offset}: attempt {Attempts} to process the record has failed. The next one begins in {Wait}")]
+    [LoggerMessage(Level = LogLevel.Error,
+        Message = "{Partition}, offset {Offset}: attempt {Attempts} to process the record has failed. The next one begins in {Wait}")]
     private static partial void Failed(ILogger logger, TopicPartition partition, long offset, int attempts, TimeSpan wait, Exception error);
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "{Partition}, offset {Offset}: attempt {Attempts} to process the record has failed. It is now in the topic {DeadLetterTopic}")]
-    private static partial void SetAside(ILogger logger, TopicPartition partition, long offset, int attempts, string deadLetterTopic, Exception error);
+    [LoggerMessage(Level = LogLevel.Error,
+        Message = "{Partition}, offset {Offset}: attempt {Attempts} to process the record has failed. It is now in the topic {DeadLetterTopic}")]
+    private static partial void SetAside(
+        ILogger logger, TopicPartition partition, long offset, int attempts, string deadLetterTopic, Exception error);
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "{Partition}, offset {Offset}: the record cannot be sent to the topic {DeadLetterTopic}: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Error, Message = "{Partition}, offset {Offset}: the record cannot be sent to the topic {DeadLetterTopic}: {Reason}")]
     private static partial void NotSetAside(ILogger logger, TopicPartition partition, long offset, string deadLetterTopic, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Group {Group}: offsets are not committed, and their records will be read again: {Reason}")]

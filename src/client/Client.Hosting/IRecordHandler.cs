@@ -1,6 +1,6 @@
 namespace Milena.Client.Hosting;
 
-/// <summary>Processes the records of a hosted consumer. Made anew for each record, with its scoped services.</summary>
+/// <summary>Processes the records of a hosted consumer. Made again for each record, with its scoped services.</summary>
 public interface IRecordHandler<TKey, TValue>
 {
     /// <summary>When it returns, the record counts as processed; when it throws, the record comes again.</summary>

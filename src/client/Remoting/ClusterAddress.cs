@@ -3,15 +3,16 @@ using System.Globalization;
 namespace Milena.Remoting;
 
 /// <summary>Where a node listens for Akka remoting, as a user writes it: <c>akka.tcp://SYSTEM@HOST:PORT</c>.</summary>
-/// <param name="System">The name of the nodes' actor system, which is <c>milena</c> unless somebody has changed it.</param>
+/// <param name="System">The name of the nodes' actor system; <c>milena</c> by default.</param>
 public sealed record ClusterAddress(string System, string Host, int Port)
 {
     public const string Scheme = "akka.tcp://";
 
-    /// <summary>Whether the text is meant to be such an address, right or wrong.</summary>
-    public static bool IsMeantBy(string text) => text.StartsWith("akka", StringComparison.OrdinalIgnoreCase) && text.Contains("://", StringComparison.Ordinal);
+    /// <summary>Whether the string looks like an Akka address. It may still be invalid.</summary>
+    public static bool IsMeantBy(string text) =>
+        text.StartsWith("akka", StringComparison.OrdinalIgnoreCase) && text.Contains("://", StringComparison.Ordinal);
 
-    /// <exception cref="FormatException">The text is no such address.</exception>
+    /// <exception cref="FormatException">The string is not a valid address.</exception>
     public static ClusterAddress Parse(string text)
     {
         var (at, colon) = (text.IndexOf('@'), text.LastIndexOf(':'));

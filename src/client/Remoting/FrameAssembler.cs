@@ -4,8 +4,12 @@ using Milena.Wire;
 
 namespace Milena.Remoting;
 
-/// <summary>Takes answers out of the bytes that come, each in a pooled array that grows with what arrives and not with what is announced.</summary>
-/// <param name="completed">Gets an answer without its length, and the array to give back.</param>
+/// <summary>
+/// Splits incoming bytes into responses. Each goes into a pooled array that grows with the bytes that arrive, not with the announced length.
+/// </summary>
+/// <param name="completed">
+/// Receives the pooled array and the length of a response without its length prefix. It must return the array to the pool.
+/// </param>
 internal sealed class FrameAssembler(Action<byte[], int> completed)
 {
     private const int TrustedBytes = 1024 * 1024;
@@ -16,7 +20,7 @@ internal sealed class FrameAssembler(Action<byte[], int> completed)
     private int _length;
     private int _filled;
 
-    /// <exception cref="InvalidDataException">The bytes are no answers.</exception>
+    /// <exception cref="InvalidDataException">The bytes are not valid response frames.</exception>
     public void Add(ReadOnlySpan<byte> bytes)
     {
         while (!bytes.IsEmpty)
@@ -33,7 +37,7 @@ internal sealed class FrameAssembler(Action<byte[], int> completed)
         if (_sizeFilled == sizeof(int))
         {
             _length = BinaryPrimitives.ReadInt32BigEndian(_size);
-            // An answer begins with the number of its request.
+            // A response has at least its correlation id.
             if (_length is < sizeof(int) or > Frames.MaxBytes)
             {
                 throw new InvalidDataException($"The node announces an answer of {_length} bytes.");

@@ -1,6 +1,8 @@
 namespace Milena.Remoting;
 
-/// <summary>One direction of a session as its receiver sees it: checks that no piece is missing, and tells when the sender must hear what was taken.</summary>
+/// <summary>
+/// The receiving side of one direction of a session. Checks that no piece is missing, and decides when to report the consumed bytes to the sender.
+/// </summary>
 public sealed class IncomingCredit(int window)
 {
     private long _arrived;
@@ -10,7 +12,7 @@ public sealed class IncomingCredit(int window)
     /// <summary>What was taken so far.</summary>
     public long TakenBytes => Interlocked.Read(ref _taken);
 
-    /// <returns>Null for the piece that comes next, else why the session must end.</returns>
+    /// <returns>Null if this is the expected piece; otherwise the reason why the session must end.</returns>
     public string? WhyRefused(Piece piece)
     {
         if (piece.Position != _arrived)
@@ -22,8 +24,8 @@ public sealed class IncomingCredit(int window)
         return _arrived - TakenBytes > (long)window + Piece.MaxBytes ? $"more than {window} bytes came without waiting until they were taken" : null;
     }
 
-    /// <summary>So many bytes need no more room here. One caller at a time.</summary>
-    /// <returns>Whether the sender should hear of it now: it may be about to wait.</returns>
+    /// <summary>Marks bytes as consumed. Not thread-safe.</summary>
+    /// <returns>Whether to report the consumed bytes now, because the sender may soon run out of credit.</returns>
     public bool Take(int bytes)
     {
         var taken = Interlocked.Add(ref _taken, bytes);

@@ -1,9 +1,9 @@
 namespace Milena.Remoting;
 
-/// <summary>One direction of a session as its sender sees it: gathers bytes into pieces, and holds them back while the other side has not taken enough of those before.</summary>
+/// <summary>The sending side of one direction of a session. Collects bytes into pieces, and waits while the receiver's window is full.</summary>
 /// <remarks>One writer at a time; <see cref="Taken"/> and <see cref="End"/> may come from any thread.</remarks>
 /// <param name="send">Gives a piece to the transport. Must be quick.</param>
-/// <param name="window">What the other side lets be under way.</param>
+/// <param name="window">How many unconsumed bytes the receiver allows.</param>
 public sealed class OutgoingPieces(Action<Piece> send, int window)
 {
     private readonly Lock _gate = new();
@@ -36,7 +36,7 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
         return _filled == _piece.Length ? FlushAsync() : ValueTask.CompletedTask;
     }
 
-    /// <summary>Completes when all bytes are in pieces, of which the last one may still be here.</summary>
+    /// <summary>Completes when all bytes are in pieces. The last piece may not be sent yet.</summary>
     /// <exception cref="IOException">The session has ended.</exception>
     public async ValueTask WriteAsync(ReadOnlyMemory<byte> bytes)
     {
@@ -83,7 +83,7 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
         }
     }
 
-    /// <summary>Nothing is sent any more, and who waits to send learns why.</summary>
+    /// <summary>Stops sending. A waiting writer fails with this reason.</summary>
     public void End(Exception reason)
     {
         lock (_gate)

@@ -6,9 +6,11 @@ using Milena.Wire;
 
 namespace Milena.Remoting;
 
-/// <summary>Reaches the nodes of a Milena cluster over Akka remoting. All requests to a node share one connection, since answers come when they are ready.</summary>
+/// <summary>
+/// Reaches the nodes of a Milena cluster over Akka remoting. All requests to a node share one connection, since answers come when they are ready.
+/// </summary>
 /// <remarks>
-/// Nodes open a connection of their own to the client, whose address must therefore lead back to it: one in the same network, and no translation of addresses in between.
+/// Nodes open their own connection to the client, so the client's address must be reachable from them: in the same network, without NAT.
 /// </remarks>
 public sealed class RemotingCarrier : ICarrier
 {
@@ -25,15 +27,21 @@ public sealed class RemotingCarrier : ICarrier
 
     /// <summary>Works with an actor system of its own, which is made with the first connection and ends with the carrier.</summary>
     /// <param name="systemName">The name of the nodes' actor system.</param>
-    public RemotingCarrier(string systemName = DefaultSystemName, SessionSettings? settings = null) => (_systemName, _settings) = (systemName, settings ?? new SessionSettings());
+    public RemotingCarrier(string systemName = DefaultSystemName, SessionSettings? settings = null) =>
+        (_systemName, _settings) = (systemName, settings ?? new SessionSettings());
 
-    /// <summary>Works with the application's actor system, which it leaves running. Its configuration needs Akka.Remote and <see cref="SessionSerializer.Settings"/>.</summary>
+    /// <summary>
+    /// Works with the application's actor system, which it leaves running. Its configuration needs Akka.Remote and
+    /// <see cref="SessionSerializer.Settings"/>.
+    /// </summary>
     /// <exception cref="ArgumentException">The actor system lacks one of them.</exception>
     public RemotingCarrier(ActorSystem system, string systemName = DefaultSystemName, SessionSettings? settings = null)
         : this(systemName, settings) => _given = system.Serialization.FindSerializerForType(typeof(Piece)) is not SessionSerializer
-            ? throw new ArgumentException($"The configuration of the actor system lacks {nameof(SessionSerializer)}.{nameof(SessionSerializer.Settings)}.", nameof(system))
+            ? throw new ArgumentException(
+                $"The configuration of the actor system lacks {nameof(SessionSerializer)}.{nameof(SessionSerializer.Settings)}.", nameof(system))
             : ((ExtendedActorSystem)system).Provider.DefaultAddress.HasLocalScope
-                ? throw new ArgumentException("The actor system cannot be reached by others: its configuration needs akka.actor.provider = remote or cluster.", nameof(system))
+                ? throw new ArgumentException(
+                    "The actor system cannot be reached by others: its configuration needs akka.actor.provider = remote or cluster.", nameof(system))
                 : system;
 
     public bool AnswersInOrder => false;
@@ -43,7 +51,7 @@ public sealed class RemotingCarrier : ICarrier
     {
         var addresses = await ResolveAsync(host, cancellation).ConfigureAwait(false);
         var system = _given ?? await OwnSystemAsync(LocalAddress(addresses[0], port)).WaitAsync(timeout, cancellation).ConfigureAwait(false);
-        // A node answers only to the host name that it knows itself by, and hardly one does by "localhost".
+        // A node answers only under the host name that it is configured with, which is rarely "localhost". So try loopback IP addresses first.
         var numbers = addresses.Select(address => address.ToString());
         var names = (IPAddress.IsLoopback(addresses[0]) ? numbers.Append(host) : numbers.Prepend(host)).Distinct(StringComparer.OrdinalIgnoreCase);
         List<Address> candidates = [.. names.Select(name => new Address("akka.tcp", _systemName, name, port))];
@@ -69,7 +77,7 @@ public sealed class RemotingCarrier : ICarrier
             }
             catch (Exception e) when (e is IOException or TimeoutException)
             {
-                // It never began, or ends without anybody waiting: it holds nothing that another one needs.
+                // The system never started, or finishes terminating in the background. It holds nothing that another system needs.
             }
         }
     }
@@ -87,7 +95,7 @@ public sealed class RemotingCarrier : ICarrier
         }
     }
 
-    /// <summary>The address of this machine from which its system would go there. Nothing is sent.</summary>
+    /// <summary>The local address from which this machine would reach the remote one. No packet is sent.</summary>
     private static IPAddress LocalAddress(IPAddress remote, int port)
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
@@ -102,7 +110,10 @@ public sealed class RemotingCarrier : ICarrier
         }
     }
 
-    /// <summary>One for each address of this machine, nearly always a single one: nodes dial the address that the actor system is made with.</summary>
+    /// <summary>
+    /// The actor system for a local address, because nodes connect back to the address that a system was created with. There is
+    /// nearly always only one.
+    /// </summary>
     private Task<ActorSystem> OwnSystemAsync(IPAddress local)
     {
         lock (_lock)
@@ -120,7 +131,8 @@ public sealed class RemotingCarrier : ICarrier
                 .WithFallback(ConfigurationFactory.ParseString(ClientSettings))
                 .WithFallback(ConfigurationFactory.ParseString(SessionSerializer.Settings)));
         }
-        catch (Exception e) when (e is SocketException or Akka.Remote.Transport.InvalidAssociationException or ConfigurationException || e.InnerException is SocketException)
+        catch (Exception e) when (e is SocketException or Akka.Remote.Transport.InvalidAssociationException or ConfigurationException
+            || e.InnerException is SocketException)
         {
             throw new IOException($"This machine accepts no connections on {local}, which nodes need to answer: {e.Message}", e);
         }

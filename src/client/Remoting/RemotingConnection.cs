@@ -7,9 +7,12 @@ using Milena.Wire;
 
 namespace Milena.Remoting;
 
-/// <summary>A client's connection to one node over Akka remoting. Any number of requests may be under way, and each is answered when its answer is ready.</summary>
+/// <summary>
+/// A client's connection to one node over Akka remoting. Any number of requests may be in progress, and each is answered when its answer is ready.
+/// </summary>
 /// <remarks>
-/// Its <see cref="SessionActor"/> moves the bytes. A request whose answer is late, or whose caller has stopped waiting, is given up alone: the answer is thrown away when it comes.
+/// Its <see cref="SessionActor"/> transfers the bytes. A request that times out or is cancelled does not affect the others: its response is
+/// discarded when it arrives.
 /// </remarks>
 internal sealed class RemotingConnection : IBrokerConnection
 {
@@ -32,11 +35,14 @@ internal sealed class RemotingConnection : IBrokerConnection
 
     public bool IsClosed => Volatile.Read(ref _end) is not null;
 
-    /// <param name="candidates">Addresses of one node, of which one is its own: Akka drops what is sent to any other name.</param>
+    /// <param name="candidates">
+    /// The possible addresses of one node. Only its configured address works, because Akka drops messages that are sent to any other name.
+    /// </param>
     /// <exception cref="IOException">No gateway is reached there.</exception>
     /// <exception cref="TimeoutException">No answer came in time.</exception>
     public static async Task<RemotingConnection> OpenAsync(
-        ActorSystem system, IReadOnlyList<Address> candidates, string? clientId, SessionSettings settings, TimeSpan timeout, CancellationToken cancellation)
+        ActorSystem system, IReadOnlyList<Address> candidates, string? clientId, SessionSettings settings, TimeSpan timeout,
+        CancellationToken cancellation)
     {
         var connection = new RemotingConnection(system, candidates, clientId, settings);
         try
@@ -61,7 +67,9 @@ internal sealed class RemotingConnection : IBrokerConnection
 
     /// <inheritdoc/>
     public short VersionOf(ApiKey key) =>
-        _versions.TryFind(key, out var version) ? version : throw new NotSupportedException($"The node does not serve {key} in a version that this client knows.");
+        _versions.TryFind(key, out var version)
+            ? version
+            : throw new NotSupportedException($"The node does not serve {key} in a version that this client knows.");
 
     /// <inheritdoc/>
     public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
@@ -71,7 +79,7 @@ internal sealed class RemotingConnection : IBrokerConnection
     public async Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) =>
         await SendAsync(key, VersionOf(key), request, Interlocked.Increment(ref _correlationId), cancellation).ConfigureAwait(false);
 
-    /// <summary>Closes the connection; requests under way fail.</summary>
+    /// <summary>Closes the connection; requests in progress fail.</summary>
     public ValueTask DisposeAsync()
     {
         End(new ObjectDisposedException(nameof(RemotingConnection), "The connection was closed by this client."));
@@ -79,11 +87,11 @@ internal sealed class RemotingConnection : IBrokerConnection
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>The node has made a session, and takes what is written there.</summary>
+    /// <summary>Call it when the node has opened the session and accepts requests.</summary>
     public void Opened(OutgoingPieces requests)
     {
         _opened.TrySetResult(requests);
-        // It may have been closed meanwhile, and must not wait for credit that never comes.
+        // If the connection was closed meanwhile, end the writer too. Otherwise it would wait for credit forever.
         if (Volatile.Read(ref _end) is { } end)
         {
             requests.End(end);
@@ -91,10 +99,10 @@ internal sealed class RemotingConnection : IBrokerConnection
     }
 
     /// <summary>The next bytes from the node. One caller at a time.</summary>
-    /// <exception cref="InvalidDataException">They are no answers.</exception>
+    /// <exception cref="InvalidDataException">The bytes are not valid response frames.</exception>
     public void Arrived(ReadOnlySpan<byte> bytes) => _answers.Add(bytes);
 
-    /// <summary>Fails all requests under way, and later ones. Only the first reason counts.</summary>
+    /// <summary>Fails all requests in progress, and later ones. Only the first reason counts.</summary>
     public void End(Exception reason)
     {
         if (Interlocked.CompareExchange(ref _end, reason, null) is not null)
@@ -107,7 +115,7 @@ internal sealed class RemotingConnection : IBrokerConnection
             _opened.Task.Result.End(reason);
         }
 
-        // Nobody may have waited for it.
+        // Observe the exception, because nothing may be awaiting this task.
         _ = _opened.Task.Exception;
         FailPending(reason);
     }
@@ -126,8 +134,9 @@ internal sealed class RemotingConnection : IBrokerConnection
         catch (Exception e) when (!exchange.IsCompleted)
         {
             _pending.TryRemove(id, out _);
-            // What becomes of it later is of no interest, and must not count as an exception that nobody has seen.
-            _ = exchange.ContinueWith(static late => _ = late.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+            // Observe a later failure of the abandoned exchange, so that it is not reported as an unobserved exception.
+            _ = exchange.ContinueWith(
+                static late => _ = late.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
             throw e is TimeoutException ? new TimeoutException($"The node did not answer {key} within {timeout}.") : e;
         }
 
@@ -142,7 +151,8 @@ internal sealed class RemotingConnection : IBrokerConnection
         }
     }
 
-    private async Task<(byte[] Buffer, int Length)> ExchangeAsync(ApiKey key, short version, IRequestMessage request, int id, CancellationToken cancellation)
+    private async Task<(byte[] Buffer, int Length)> ExchangeAsync(
+        ApiKey key, short version, IRequestMessage request, int id, CancellationToken cancellation)
     {
         var pending = new TaskCompletionSource<(byte[] Buffer, int Length)>(TaskCreationOptions.RunContinuationsAsynchronously);
         _pending[id] = pending;
@@ -156,7 +166,7 @@ internal sealed class RemotingConnection : IBrokerConnection
             throw;
         }
 
-        // The connection may have ended between the two steps, and looked through those under way before this one was among them.
+        // The connection may have ended, and failed the pending requests, just before this one was added.
         if (Volatile.Read(ref _end) is { } end)
         {
             FailPending(end);
@@ -172,7 +182,7 @@ internal sealed class RemotingConnection : IBrokerConnection
         await _sending.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            // A frame goes out whole once it has begun: what comes next would not be understood.
+            // Do not cancel in the middle of a frame: the node could not parse the following bytes.
             await requests.WriteAsync(frame.Written).ConfigureAwait(false);
             await requests.FlushAsync().ConfigureAwait(false);
         }
@@ -196,7 +206,7 @@ internal sealed class RemotingConnection : IBrokerConnection
         {
             if (_pending.TryRemove(id, out var pending))
             {
-                // Each its own exception: a stack trace is written into it where it is thrown.
+                // Give each request its own exception, because throwing it writes a stack trace into it.
                 pending.TrySetException(new IOException($"The connection to the node is lost: {reason.Message}", reason));
             }
         }

@@ -5,8 +5,8 @@ namespace Milena.Remoting;
 
 /// <summary>The client's end of one session: finds the node's gateway, passes on what comes, and notices when the node is gone.</summary>
 /// <remarks>
-/// It watches the association and the node's signs of life instead of using Akka's death watch: that one takes 10 s, and afterwards neither side talks to the other's actor system
-/// again, so that a client that a debugger has stopped would have to be started anew.
+/// It watches the association and the node's heartbeats instead of using Akka's death watch. Death watch takes 10 s and then quarantines the other
+/// actor system, so a client that was paused in a debugger would have to be restarted.
 /// </remarks>
 internal sealed class SessionActor : ReceiveActor, IWithTimers
 {
@@ -79,11 +79,13 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
             _connection.Opened(requests);
         });
         Receive<SessionEnded>(ended => End(new IOException($"{Sender.Path.Address} accepts no session: {ended.Reason}.")));
-        // The actor system is there, and has no such actor.
-        Receive<ActorIdentity>(identity => identity.Subject is null, identity => Fail((Address)identity.MessageId, "it accepts no clients over Akka remoting now, or its version never does"));
+        // The node's actor system answers, but has no gateway actor.
+        Receive<ActorIdentity>(identity => identity.Subject is null,
+            identity => Fail((Address)identity.MessageId, "it accepts no clients over Akka remoting now, or its version never does"));
         Receive<AssociationErrorEvent>(error => Fail(error.RemoteAddress, error.Cause.InnerException?.Message ?? error.Cause.Message));
         Receive<TimeIsUp>(_ => End(new IOException(
-            $"No node answers at {_candidates[0]} within {_settings.OpenTimeout.TotalSeconds} s. The name before the @ and the host must be those of the node's own address (--cluster-listen), and the node must be able to reach this client at {OwnAddress()}.")));
+            $"No node answers at {_candidates[0]} within {_settings.OpenTimeout.TotalSeconds} s. The name before the @ and the host must be those of "
+                + $"the node's own address (--cluster-listen), and the node must be able to reach this client at {OwnAddress()}.")));
         Receive<Close>(_ => Context.Stop(Self));
         Receive<DisassociatedEvent>(_ => { });
         Receive<ISessionMessage>(_ => { });
@@ -120,10 +122,12 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
             _heard = Now;
             requests.Taken(taken.Bytes);
         });
-        Receive<SessionEnded>(ended => Sender.Equals(session), ended => End(new IOException($"{session.Path.Address} has ended the session: {ended.Reason}.")));
-        // A host name may stand for several nodes; the first one has the client.
+        Receive<SessionEnded>(
+            ended => Sender.Equals(session), ended => End(new IOException($"{session.Path.Address} has ended the session: {ended.Reason}.")));
+        // A host name may resolve to several nodes. Keep the session that was opened first.
         Receive<SessionOpened>(_ => !Sender.Equals(session), _ => Sender.Tell(new SessionEnded("another node was faster"), Self));
-        Receive<AssociationEvent>(lost => lost is DisassociatedEvent or AssociationErrorEvent && lost.RemoteAddress == session.Path.Address, _ => End(Lost(session)));
+        Receive<AssociationEvent>(
+            lost => lost is DisassociatedEvent or AssociationErrorEvent && lost.RemoteAddress == session.Path.Address, _ => End(Lost(session)));
         Receive<Look>(_ =>
         {
             session.Tell(new BytesTaken(_credit.TakenBytes), Self);
@@ -145,7 +149,7 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
 
     private string OwnAddress() => ((ExtendedActorSystem)Context.System).Provider.DefaultAddress.ToString();
 
-    /// <summary>Asks under one name at a time: the node would close the connection that was made under another one.</summary>
+    /// <summary>Tries one address at a time, because the node would close a connection that was made under another name.</summary>
     private void Ask()
     {
         List<Address> left = [.. _candidates.Where(candidate => !_failed.Contains(candidate))];

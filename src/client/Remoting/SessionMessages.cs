@@ -5,13 +5,15 @@ namespace Milena.Remoting;
 /// <summary>What a client and a node's gateway send each other. <see cref="SessionSerializer"/> has the form in bytes.</summary>
 public interface ISessionMessage;
 
-/// <summary>A client asks the gateway for a session. It asks again until it is answered: the gateway answers a client that it knows as it did before.</summary>
+/// <summary>
+/// A client's request for a session. The client repeats it until it is answered, and the gateway gives a known client the same answer again.
+/// </summary>
 /// <param name="MinVersion">The oldest version of these messages that the client understands.</param>
 /// <param name="MaxVersion">The newest one.</param>
-/// <param name="Window">How many bytes the client takes before it has told that it took them.</param>
+/// <param name="Window">How many bytes the gateway may send before the client must report them as consumed.</param>
 public sealed record OpenSession(short MinVersion, short MaxVersion, int Window) : ISessionMessage;
 
-/// <summary>The gateway has made a session. Its sender is where the client's pieces go.</summary>
+/// <summary>The gateway has opened a session. The client sends its pieces to the sender of this message.</summary>
 /// <param name="Version">The newest version that both understand.</param>
 /// <param name="Window">As in <see cref="OpenSession"/>, for the gateway.</param>
 public sealed record SessionOpened(short Version, int Window) : ISessionMessage;
@@ -20,20 +22,23 @@ public sealed record SessionOpened(short Version, int Window) : ISessionMessage;
 /// <param name="Reason">A sentence for the log of the other side, without a full stop.</param>
 public sealed record SessionEnded(string Reason) : ISessionMessage;
 
-/// <summary>So many bytes of the session were taken so far: the other side may send as many again as its window has. Also the sign that the sender is alive.</summary>
+/// <summary>The total bytes consumed in this session. The other side may send one window beyond that. Also serves as a heartbeat.</summary>
 public sealed record BytesTaken(long Bytes) : ISessionMessage;
 
-/// <summary>A message of a later version, which is passed over.</summary>
+/// <summary>A message of a later version, which is ignored.</summary>
 public sealed record UnknownMessage(string Manifest) : ISessionMessage;
 
 /// <summary>The next bytes of one direction of a session, in which Kafka's frames follow each other as on a TCP connection.</summary>
 /// <remarks>
-/// Its header lies in front of the bytes in the same array, which goes to the transport as it is: u8 length of the header, i64 position (big-endian). A later version may add to
-/// the header; what it adds is passed over.
+/// The header is in the same array as the body, so that the array goes to the transport unchanged: u8 header length, i64 position (big-endian). A
+/// later version may extend the header; the extra bytes are skipped.
 /// </remarks>
 public sealed class Piece : ISessionMessage
 {
-    /// <summary>Of a piece with its header. Heartbeats between nodes wait for no more than that, and arrays of this size are no load for the garbage collector.</summary>
+    /// <summary>
+    /// The largest piece, including its header. Heartbeats between nodes wait for at most one piece, and arrays of this size are cheap for
+    /// the garbage collector.
+    /// </summary>
     public const int MaxBytes = 64 * 1024;
 
     public const int HeaderBytes = 1 + sizeof(long);
@@ -55,8 +60,9 @@ public sealed class Piece : ISessionMessage
         return new Piece(bytes);
     }
 
-    /// <returns>Null where the bytes are no piece.</returns>
-    internal static Piece? TryRead(byte[] bytes) => bytes.Length >= HeaderBytes && bytes[0] >= HeaderBytes && bytes[0] <= bytes.Length ? new Piece(bytes) : null;
+    /// <returns>Null if the bytes are not a valid piece.</returns>
+    internal static Piece? TryRead(byte[] bytes) =>
+        bytes.Length >= HeaderBytes && bytes[0] >= HeaderBytes && bytes[0] <= bytes.Length ? new Piece(bytes) : null;
 
     internal byte[] ToBytes() => _bytes;
 }

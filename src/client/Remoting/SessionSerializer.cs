@@ -7,8 +7,8 @@ namespace Milena.Remoting;
 
 /// <summary>The form in which the messages of a session travel: Kafka's primitive types, one after the other.</summary>
 /// <remarks>
-/// Clients and nodes of different versions meet. What a later version adds behind the fields is passed over; a message that is not known becomes an <see cref="UnknownMessage"/>,
-/// because an exception here would be logged for each of them.
+/// Clients and nodes may have different versions. Extra fields of a later version are skipped. An unknown message becomes an
+/// <see cref="UnknownMessage"/>, because an exception here would be logged for each one.
 /// </remarks>
 public sealed class SessionSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
@@ -88,6 +88,8 @@ public sealed class SessionSerializer(ExtendedActorSystem system) : SerializerWi
             Ended => new SessionEnded(reader.ReadString(compact: false)),
             _ => new UnknownMessage(manifest),
         };
-        return reader.Failed || message is null ? throw new SerializationException($"A message '{manifest}' of {bytes.Length} bytes cannot be read.") : message;
+        return reader.Failed || message is null
+            ? throw new SerializationException($"A message '{manifest}' of {bytes.Length} bytes cannot be read.")
+            : message;
     }
 }

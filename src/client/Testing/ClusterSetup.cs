@@ -13,16 +13,17 @@ internal static class ClusterSetup
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Completes when every node has let in every other.</summary>
+    /// <summary>Completes when every node sees all nodes as registered and unfenced.</summary>
     public static async Task WaitForAllAsync(IReadOnlyList<TestNode> nodes, CancellationToken cancellation)
     {
         foreach (var node in nodes)
         {
-            await WaitAsync(node, image => nodes.All(other => image.Brokers.TryGetValue(other.Id, out var broker) && !broker.Fenced), cancellation).ConfigureAwait(false);
+            await WaitAsync(node, image => nodes.All(other => image.Brokers.TryGetValue(other.Id, out var broker)
+                && !broker.Fenced), cancellation).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Completes when a node has all records of the partitions that it is to hold. Those without a leader do not count.</summary>
+    /// <summary>Completes when a node is in the ISR of all its partitions. Partitions without a leader are ignored.</summary>
     public static Task WaitUntilInSyncAsync(TestNode node, CancellationToken cancellation) => WaitAsync(
         node,
         image => image.TopicsById.Values.SelectMany(topic => topic.Partitions)
@@ -53,19 +54,29 @@ internal static class ClusterSetup
         }
 
         await using var carrier = new InProcessCarrier(nodes[0].InProcess!);
-        await using var connection = await carrier.ConnectAsync(nodes[0].InProcess!.Host, nodes[0].Port, "milena-testing", RequestTimeout, cancellation).ConfigureAwait(false);
+        await using var connection = await carrier.ConnectAsync(
+            nodes[0].InProcess!.Host, nodes[0].Port, "milena-testing", RequestTimeout, cancellation).ConfigureAwait(false);
         var missing = topics;
         while (missing.Count > 0)
         {
-            var request = new CreateTopicsRequest { TimeoutMs = (int)RequestTimeout.TotalMilliseconds, Topics = [.. missing.Select(topic => Describe(topic, nodes.Count))] };
-            using var answer = await connection.AskAsync<CreateTopicsResponse>(ApiKey.CreateTopics, request, RequestTimeout, cancellation).ConfigureAwait(false);
+            var request = new CreateTopicsRequest
+            {
+                TimeoutMs = (int)RequestTimeout.TotalMilliseconds,
+                Topics = [.. missing.Select(topic => Describe(topic, nodes.Count))]
+            };
+            using var answer = await connection.AskAsync<CreateTopicsResponse>(
+                ApiKey.CreateTopics, request, RequestTimeout, cancellation).ConfigureAwait(false);
             if (answer.Message.Topics.Find(topic => topic.ErrorCode is not (ErrorCode.None or ErrorCode.NotController)) is { } refused)
             {
-                throw new ArgumentException($"The topic '{refused.Name}' cannot be created: {refused.ErrorMessage ?? refused.ErrorCode.ToString()}", nameof(topics));
+                throw new ArgumentException(
+                    $"The topic '{refused.Name}' cannot be created: {refused.ErrorMessage ?? refused.ErrorCode.ToString()}", nameof(topics));
             }
 
-            // The controller may just have changed, while the nodes of a new cluster find each other.
-            missing = [.. missing.Where(topic => answer.Message.Topics.Exists(one => one.Name == topic.Name && one.ErrorCode == ErrorCode.NotController))];
+            // Retry after NOT_CONTROLLER: the controller may change while the nodes of a new cluster find each other.
+            missing =
+            [
+                .. missing.Where(topic => answer.Message.Topics.Exists(one => one.Name == topic.Name && one.ErrorCode == ErrorCode.NotController))
+            ];
             if (missing.Count > 0)
             {
                 await Task.Delay(Pause, cancellation).ConfigureAwait(false);

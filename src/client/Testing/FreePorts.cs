@@ -3,10 +3,10 @@ using System.Net.Sockets;
 
 namespace Milena.Testing;
 
-/// <summary>Ports for nodes that have to know each other's before any of them runs.</summary>
+/// <summary>Finds free ports for nodes that must know each other's ports before they start.</summary>
 internal static class FreePorts
 {
-    /// <summary>Below those that systems give out by themselves, so that few others come upon them.</summary>
+    /// <summary>Below the operating systems' ephemeral ports, so that other processes rarely take them.</summary>
     private const int Lowest = 21_000;
     private const int Highest = 32_000;
 

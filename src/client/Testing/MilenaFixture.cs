@@ -1,6 +1,8 @@
 namespace Milena.Testing;
 
-/// <summary>A broker that the tests of a class, or of a collection, share. For xunit of version 2 and 3, and any other framework that disposes its fixtures.</summary>
+/// <summary>
+/// A broker that the tests of a class, or of a collection, share. For xunit of version 2 and 3, and any other framework that disposes its fixtures.
+/// </summary>
 /// <example>
 /// <code>
 /// public sealed class OrderTests(MilenaFixture milena) : IClassFixture&lt;MilenaFixture&gt;
@@ -12,8 +14,8 @@ namespace Milena.Testing;
 /// Options are given by a class of the test's own: <c>public sealed class Cluster() : MilenaFixture(new TestBrokerOptions { Nodes = 3 });</c>
 /// </example>
 /// <remarks>
-/// The two versions of xunit have different interfaces for fixtures that start asynchronously, so this one starts in its constructor, which both understand, on threads
-/// of its own.
+/// The two versions of xunit have different interfaces for fixtures that start asynchronously, so this one starts in its constructor, which both
+/// understand, on threads of its own.
 /// </remarks>
 public class MilenaFixture : IDisposable, IAsyncDisposable
 {

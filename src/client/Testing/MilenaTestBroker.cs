@@ -6,7 +6,9 @@ using Milena.Node.Configuration;
 
 namespace Milena.Testing;
 
-/// <summary>A real broker, or a cluster of them, within the test's own process: on free ports of the loopback and in a temporary folder that goes with it.</summary>
+/// <summary>
+/// A real broker, or a cluster, in the test's own process. It uses free loopback ports, and a temporary folder that is deleted with it.
+/// </summary>
 /// <example>
 /// <code>
 /// await using var broker = await MilenaTestBroker.StartAsync();
@@ -28,7 +30,8 @@ public sealed class MilenaTestBroker : IAsyncDisposable
         _folder = new TestFolder();
         // A sole node needs no address that others know before it runs, and takes whatever port the system gives it.
         int[] founders = options.Nodes == 1 ? [0] : [.. Enumerable.Range(0, options.Nodes).Select(_ => FreePorts.Pair())];
-        _nodes = [.. founders.Select((port, index) => new TestNode(index + 1, Path.Combine(_folder.Path, $"node-{index + 1}"), port, founders, options, Clock, id => NodeOf(id).Link))];
+        _nodes = [.. founders.Select((port, index) => new TestNode(
+            index + 1, Path.Combine(_folder.Path, $"node-{index + 1}"), port, founders, options, Clock, id => NodeOf(id).Link))];
         _client = new Lazy<MilenaClient>(() => CreateClient());
     }
 
@@ -36,9 +39,12 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     public string BootstrapServers => string.Join(',', _nodes.Select(node => $"127.0.0.1:{node.Port}"));
 
     /// <summary>Where <see cref="MilenaClient.Connect(string, ClientOptions?)"/> finds the nodes that run over Akka remoting.</summary>
-    public string AkkaAddresses => string.Join(',', _nodes.Select(node => node.Running?.System).OfType<ExtendedActorSystem>().Select(system => system.Provider.DefaultAddress));
+    public string AkkaAddresses =>
+        string.Join(',', _nodes.Select(node => node.Running?.System).OfType<ExtendedActorSystem>().Select(system => system.Provider.DefaultAddress));
 
-    /// <summary>Where clients and serializers find the schema registry: the URL of each node, with commas in between, as Confluent's clients take them.</summary>
+    /// <summary>
+    /// Where clients and serializers find the schema registry: the URL of each node, separated by commas, as Confluent's clients take them.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The broker was started without <see cref="TestBrokerOptions.SchemaRegistry"/>.</exception>
     public string SchemaRegistryUrl => string.Join(',', _nodes.Select(node => UrlOf(node.RegistryPort, nameof(TestBrokerOptions.SchemaRegistry))));
 
@@ -46,10 +52,10 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The broker was started without <see cref="TestBrokerOptions.Rest"/>.</exception>
     public string RestUrl => UrlOf((_nodes.Find(node => node.Running is not null) ?? _nodes[0]).RestPort, nameof(TestBrokerOptions.Rest));
 
-    /// <summary>A client that talks to the nodes without sockets. It goes with the broker.</summary>
+    /// <summary>A client that talks to the nodes without sockets. It is disposed with the broker.</summary>
     public MilenaClient Client => _client.Value;
 
-    /// <summary>The clock by which records and groups grow old.</summary>
+    /// <summary>The clock that drives record retention and group timeouts.</summary>
     public TestClock Clock { get; } = new();
 
     /// <summary>Starts a broker and waits until it takes clients, all nodes know each other, and the topics are there.</summary>
@@ -85,7 +91,7 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     }
 
     /// <summary>A further client that talks to the nodes without sockets. The test disposes it.</summary>
-    /// <param name="options">Null for the defaults and the test's clock, so that the client's records are no older than the broker takes them for.</param>
+    /// <param name="options">Null for the defaults with the test's clock, so that record timestamps match the broker's time.</param>
     public MilenaClient CreateClient(ClientOptions? options = null) =>
         MilenaClient.Connect(new InProcessCarrier(Find), BootstrapServers, options ?? new ClientOptions { Time = Clock });
 
@@ -93,13 +99,16 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     /// <param name="node">Its id, 1 or more.</param>
     public Task KillAsync(int node = 1) => NodeOf(node).KillAsync();
 
-    /// <summary>Stops a node in order: others lead what it led, and its logs are closed.</summary>
+    /// <summary>Stops a node gracefully: its leaderships move to other nodes, and its logs are closed.</summary>
     /// <param name="node">Its id, 1 or more.</param>
     public Task StopAsync(int node = 1) => NodeOf(node).StopAsync();
 
-    /// <summary>Starts a node that was stopped or killed, at its old address and with its data. Completes when its replicas are in sync, so that another node may fail.</summary>
+    /// <summary>
+    /// Starts a node that was stopped or killed, at its old address and with its data. Completes when its replicas are in sync, so that
+    /// another node may fail.
+    /// </summary>
     /// <param name="node">Its id, 1 or more.</param>
-    /// <exception cref="InvalidOperationException">It runs.</exception>
+    /// <exception cref="InvalidOperationException">The node is already running.</exception>
     public async Task RestartAsync(int node = 1, CancellationToken cancellation = default)
     {
         await NodeOf(node).StartAsync(cancellation).ConfigureAwait(false);
@@ -110,7 +119,7 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     /// <param name="node">Its id, 1 or more.</param>
     public void CutOff(int node) => NodeOf(node).Link.CutOff();
 
-    /// <summary>Ends <see cref="CutOff"/>. A node that the others have gone on without starts anew by itself, and takes part again.</summary>
+    /// <summary>Ends <see cref="CutOff"/>. If the other nodes have removed the node meanwhile, it restarts by itself and joins again.</summary>
     /// <param name="node">Its id, 1 or more.</param>
     public void Heal(int node) => NodeOf(node).Link.Heal();
 
@@ -122,13 +131,13 @@ public sealed class MilenaTestBroker : IAsyncDisposable
             await _client.Value.DisposeAsync().ConfigureAwait(false);
         }
 
-        // Nobody will read what the nodes have written, so nothing is gained by closing it in order.
+        // Kill the nodes: their data is deleted next, so a clean shutdown would gain nothing.
         await Task.WhenAll(_nodes.Select(node => node.KillAsync())).ConfigureAwait(false);
         _nodes.ForEach(node => node.Dispose());
         _folder.Dispose();
     }
 
-    /// <summary>For tests that look whether it ends.</summary>
+    /// <summary>The node's actor system, for tests that check that it terminates.</summary>
     internal object? SystemOf(int node) => NodeOf(node).Running?.System;
 
     /// <summary>What a node knows of its cluster. A Kafka client would not say which node it has asked.</summary>
@@ -138,7 +147,9 @@ public sealed class MilenaTestBroker : IAsyncDisposable
         ? $"http://127.0.0.1:{port}"
         : throw new InvalidOperationException($"This broker was started without it. Set {nameof(TestBrokerOptions)}.{option} to true.");
 
-    private TestNode NodeOf(int id) => id >= 1 && id <= _nodes.Count ? _nodes[id - 1] : throw new ArgumentOutOfRangeException(nameof(id), id, $"The nodes have the ids from 1 to {_nodes.Count}.");
+    private TestNode NodeOf(int id) => id >= 1 && id <= _nodes.Count
+        ? _nodes[id - 1]
+        : throw new ArgumentOutOfRangeException(nameof(id), id, $"The nodes have the ids from 1 to {_nodes.Count}.");
 
     private InProcessListener? Find(string host, int port) => _nodes.Find(node => node.Port == port)?.InProcess;
 }

@@ -3,14 +3,16 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Testing;
 
-/// <summary>How a test broker is to be. The defaults are one node without topics.</summary>
+/// <summary>The options of a test broker. The defaults are one node without topics.</summary>
 public sealed record TestBrokerOptions
 {
     /// <summary>How many nodes make up the cluster. Their ids begin at 1.</summary>
     public int Nodes { get; init; } = 1;
 
-    /// <summary>Settings of the nodes by Kafka's names, such as <c>auto.create.topics.enable</c>; also those that begin with <c>milena.</c> or <c>akka.</c></summary>
-    /// <remarks>Where a test says nothing, groups do not wait for more members at their first start, and committed offsets lie in one partition: both save time.</remarks>
+    /// <summary>
+    /// Settings of the nodes by Kafka's names, such as <c>auto.create.topics.enable</c>; also those that begin with <c>milena.</c> or <c>akka.</c>
+    /// </summary>
+    /// <remarks>By default, a new group does not wait for more members, and the offsets topic has one partition. Both save time.</remarks>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
     /// <summary>Topics that are there when the broker has started. Others are created at their first use.</summary>

@@ -1,9 +1,11 @@
 namespace Milena.Testing;
 
-/// <summary>The clock by which records and groups of a test broker grow old. It runs as the machine's does, and a test moves it forward.</summary>
+/// <summary>
+/// The clock that drives record retention and group timeouts in a test broker. It runs like the machine's clock, and a test can move it forward.
+/// </summary>
 /// <remarks>
-/// It runs so that clients which wait, as for a fetch or a heartbeat, go on without the test's help. Connections, the metadata quorum and replication use the machine's
-/// own clock: no node is taken for dead because a test lets a week pass.
+/// It keeps running so that waits, such as for a fetch or a heartbeat, end without the test's help. Connections, the metadata quorum and replication
+/// use the machine's clock, so that no node is considered dead when a test skips a week.
 /// </remarks>
 public sealed class TestClock : TimeProvider
 {
@@ -21,8 +23,10 @@ public sealed class TestClock : TimeProvider
     /// <inheritdoc/>
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    /// <summary>Lets time pass at once. All that was to happen until then happens now: records expire, sessions of members that were not heard of end, waits are over.</summary>
-    /// <param name="time">Positive. What repeats within it happens once, as after the sleep of a machine.</param>
+    /// <summary>
+    /// Moves the clock forward. Everything that becomes due happens now: records expire, sessions of silent members end, and waits complete.
+    /// </summary>
+    /// <param name="time">Not negative. A periodic timer fires only once for the whole span, as after a machine's sleep.</param>
     public void Advance(TimeSpan time)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(time.Ticks, nameof(time));
@@ -53,7 +57,7 @@ public sealed class TestClock : TimeProvider
         return timer;
     }
 
-    /// <summary>A timer of the machine that is set anew whenever the clock is moved.</summary>
+    /// <summary>A timer of the machine that is set again whenever the clock is moved.</summary>
     private sealed class ClockTimer : ITimer
     {
         private readonly TestClock _clock;
@@ -112,7 +116,7 @@ public sealed class TestClock : TimeProvider
             return ValueTask.CompletedTask;
         }
 
-        /// <returns>Whether it is due: it may have been set anew while the machine's timer came.</returns>
+        /// <returns>Whether the timer is due. It may have been changed while the machine's timer fired.</returns>
         private bool TryTake()
         {
             lock (_lock)

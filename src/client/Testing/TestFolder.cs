@@ -1,6 +1,6 @@
 namespace Milena.Testing;
 
-/// <summary>A folder below the system's temporary one that goes with the broker, with its process, or else with the next process that starts a broker.</summary>
+/// <summary>A temporary folder that is deleted with the broker, at process exit, or else by the next process that starts a broker.</summary>
 internal sealed class TestFolder : IDisposable
 {
     private const string LockSuffix = ".lock";
@@ -10,7 +10,7 @@ internal sealed class TestFolder : IDisposable
     private static readonly HashSet<TestFolder> Held = [];
     private static readonly Lazy<bool> Tidied = new(Begin);
 
-    /// <summary>Held open as long as the folder is used: the system lets go of it even where the process is killed.</summary>
+    /// <summary>Held open while the folder is in use. The operating system releases it even if the process is killed.</summary>
     private readonly FileStream _lock;
 
     public TestFolder()
@@ -51,7 +51,7 @@ internal sealed class TestFolder : IDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // Its process lives, or is another user's.
+                // The folder's process is still running, or belongs to another user.
             }
         }
     }
@@ -70,7 +70,8 @@ internal sealed class TestFolder : IDisposable
         return true;
     }
 
-    private static FileStream Take(string path, FileMode mode) => new(path, mode, FileAccess.ReadWrite, FileShare.None, bufferSize: 1, FileOptions.DeleteOnClose);
+    private static FileStream Take(string path, FileMode mode) =>
+        new(path, mode, FileAccess.ReadWrite, FileShare.None, bufferSize: 1, FileOptions.DeleteOnClose);
 
     private static void Delete(string path)
     {

@@ -22,7 +22,7 @@ internal sealed class TestLogs(Action<string> write, LogLevel least, int node) :
         }
         catch (InvalidOperationException)
         {
-            // The test is over, and its framework takes no more output of it.
+            // The test has ended, and its framework accepts no more output.
         }
     }
 

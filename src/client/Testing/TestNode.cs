@@ -8,8 +8,10 @@ using Milena.Node.Configuration;
 namespace Milena.Testing;
 
 /// <summary>One node of a test broker: its addresses and folder stay the same from one start to the next.</summary>
-/// <remarks>Starts and ends come one after the other. As in the program, a node that the cluster has gone on without starts anew by itself.</remarks>
-internal sealed class TestNode(int id, string folder, int clusterPort, IReadOnlyList<int> founders, TestBrokerOptions options, TestClock clock, Func<int, NodeLink> linkOf) : IDisposable
+/// <remarks>Starts and stops are serialized. As in the real program, a node that the cluster has removed restarts by itself.</remarks>
+internal sealed class TestNode(
+    int id, string folder, int clusterPort, IReadOnlyList<int> founders, TestBrokerOptions options, TestClock clock, Func<int, NodeLink> linkOf)
+    : IDisposable
 {
     private static readonly string[] Defaults = ["group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", $"{NodeKeys.DiskReserve}=0"];
 
@@ -26,10 +28,10 @@ internal sealed class TestNode(int id, string folder, int clusterPort, IReadOnly
     /// <summary>Where clients reach it; 0 before its first start.</summary>
     public int Port { get; private set; }
 
-    /// <summary>Of its schema registry; 0 before its first start, and without one.</summary>
+    /// <summary>The port of its schema registry; 0 before its first start, or if it has none.</summary>
     public int RegistryPort { get; private set; }
 
-    /// <summary>Of its REST proxy; 0 before its first start, and without one.</summary>
+    /// <summary>The port of its REST proxy; 0 before its first start, or if it has none.</summary>
     public int RestPort { get; private set; }
 
     /// <summary>Null while it does not run.</summary>
@@ -38,7 +40,7 @@ internal sealed class TestNode(int id, string folder, int clusterPort, IReadOnly
     /// <summary>Null while it takes no clients.</summary>
     public InProcessListener? InProcess => _node is { Bound.Count: > 0 } node ? node.InProcess : null;
 
-    /// <exception cref="InvalidOperationException">It runs.</exception>
+    /// <exception cref="InvalidOperationException">The node is already running.</exception>
     /// <exception cref="StartupException">A port is taken, or a setting is wrong.</exception>
     public Task StartAsync(CancellationToken cancellation) => ChangeAsync(async () =>
     {
@@ -50,13 +52,13 @@ internal sealed class TestNode(int id, string folder, int clusterPort, IReadOnly
         await StartAnewAsync(cancellation).ConfigureAwait(false);
     });
 
-    /// <summary>Stops it in order; does nothing where it does not run.</summary>
+    /// <summary>Stops the node gracefully. Does nothing if it is not running.</summary>
     public Task StopAsync() => EndAsync(node => node.DisposeAsync().AsTask());
 
-    /// <summary>Ends it as <c>kill -9</c> would; does nothing where it does not run.</summary>
+    /// <summary>Ends the node as <c>kill -9</c> would. Does nothing if it is not running.</summary>
     public Task KillAsync() => EndAsync(node => node.KillAsync());
 
-    /// <summary>It does not start again.</summary>
+    /// <summary>Call it when the node will not start again.</summary>
     public void Dispose() => AkkaLink.Forget(_linkName);
 
     private Task EndAsync(Func<MilenaNode, Task> end) => ChangeAsync(async () =>
@@ -127,7 +129,8 @@ internal sealed class TestNode(int id, string folder, int clusterPort, IReadOnly
     {
         List<string> arguments =
         [
-            "start", "--node-id", Id.ToString(CultureInfo.InvariantCulture), "--data", folder, "--listen", $"127.0.0.1:{Port}", "--cluster-listen", $"127.0.0.1:{clusterPort}",
+            "start", "--node-id", Id.ToString(CultureInfo.InvariantCulture), "--data", folder, "--listen", $"127.0.0.1:{Port}", "--cluster-listen",
+            $"127.0.0.1:{clusterPort}",
             "--registry-listen", AddressOf(options.SchemaRegistry, RegistryPort), "--rest-listen", AddressOf(options.Rest, RestPort),
             "--connect-listen", ServiceAddress.None, "--sql-listen", ServiceAddress.None, "--console-listen", ServiceAddress.None,
         ];

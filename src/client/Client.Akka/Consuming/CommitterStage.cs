@@ -62,7 +62,7 @@ internal sealed class CommitterStage(CommitterSettings settings) : GraphStage<Fl
             PullMore();
         }
 
-        /// <summary>Commits if it is time, and nothing else is under way.</summary>
+        /// <summary>Commits if a commit is due, and the previous batch was committed and emitted.</summary>
         private void Commit()
         {
             if (_isCommitting || _done is not null)

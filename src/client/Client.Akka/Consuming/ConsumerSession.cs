@@ -8,12 +8,12 @@ namespace Milena.Client.Akka;
 
 /// <summary>The consumer of one running source: it fills inboxes, follows its group, commits, and leaves.</summary>
 /// <remarks>
-/// Ends in this order: the source gives no record any more; what it gave is processed, for as long as <see cref="ConsumerSettings{TKey, TValue}.StopTimeout"/> permits; that is
-/// committed; the consumer leaves its group. After a failure the second step is left out.
+/// Shutdown order: the source stops emitting; the emitted records are processed, within <see cref="ConsumerSettings{TKey, TValue}.StopTimeout"/>;
+/// they are committed; the consumer leaves its group. After a failure, the second step is skipped.
 /// </remarks>
 internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumerControl
 {
-    /// <summary>How long the group may have to wait for a source that is busy, before partitions are paused.</summary>
+    /// <summary>How long reading waits for room in the inbox before it pauses the partitions. Rebalances are delayed meanwhile.</summary>
     private static readonly TimeSpan BusyTime = TimeSpan.FromMilliseconds(200);
 
     private readonly ConsumerSettings<TKey, TValue> _settings;
@@ -36,23 +36,25 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
     private bool _isStopped;
     private volatile bool _isEnding;
 
-    /// <param name="isCommittable">Whether the stream says what it has processed.</param>
+    /// <param name="isCommittable">Whether the stream commits the records that it has processed.</param>
     /// <param name="isPartitioned">Whether each partition has an inbox of its own.</param>
     public ConsumerSession(ConsumerSettings<TKey, TValue> settings, Subscription subscription, bool isCommittable, bool isPartitioned)
     {
         if (isCommittable && settings.Group is null)
         {
-            throw new ArgumentException("A source without a group has nowhere to commit to: give the settings a group, or use a plain source.", nameof(settings));
+            throw new ArgumentException(
+                "A source without a group has nowhere to commit to: give the settings a group, or use a plain source.", nameof(settings));
         }
 
         (_settings, _subscription, _isCommittable) = (settings, subscription, isCommittable);
         _shared = isPartitioned ? null : NewInbox();
-        _consumer = settings.Client.CreateConsumer(settings.Group, settings.Options with { AutoCommitInterval = TimeSpan.Zero }, settings.Keys, settings.Values);
+        _consumer = settings.Client.CreateConsumer(
+            settings.Group, settings.Options with { AutoCommitInterval = TimeSpan.Zero }, settings.Keys, settings.Values);
     }
 
     public Task IsShutdown => _closed.Task;
 
-    /// <summary>Of all partitions.</summary>
+    /// <summary>The inbox that all partitions share.</summary>
     public RecordInbox<TKey, TValue> Inbox => _shared ?? throw new InvalidOperationException("Each partition has an inbox of its own.");
 
     /// <param name="attributes">Their supervision strategy decides about records that cannot be read.</param>
@@ -71,8 +73,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         }
     }
 
-    /// <summary>The source gives no record any more.</summary>
-    /// <param name="failure">Why; null when it has ended in order.</param>
+    /// <summary>Call it when the source emits no more records.</summary>
+    /// <param name="failure">The error that ended the source; null after a normal end.</param>
     public void End(Exception? failure)
     {
         _isEnding = true;
@@ -116,7 +118,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         }
         catch (CommitFailedException e)
         {
-            // No failure of the stream: the member that has the partitions now reads the records again.
+            // Do not fail the stream: the member that now owns the partitions reads the records again.
             _log.Warning("Group {0}: {1}", _settings.Group, e.Message);
         }
         finally
@@ -147,7 +149,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
 
     private void Fail(Exception error)
     {
-        // Otherwise the source has ended.
+        // Ignore errors during the shutdown, because the source has already ended.
         if (!_stopping.IsCancellationRequested)
         {
             _stop(error);
@@ -156,7 +158,12 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
 
     private async Task SubscribeAsync()
     {
-        var callbacks = new RebalanceCallbacks { Assigned = AssignedAsync, Revoked = partitions => RevokedAsync(partitions, isLost: false), Lost = partitions => RevokedAsync(partitions, isLost: true) };
+        var callbacks = new RebalanceCallbacks
+        {
+            Assigned = AssignedAsync,
+            Revoked = partitions => RevokedAsync(partitions, isLost: false),
+            Lost = partitions => RevokedAsync(partitions, isLost: true)
+        };
         if (_subscription.Partitions is { } partitions)
         {
             _consumer.Assign(partitions.Keys);
@@ -196,7 +203,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
                 holder.Inbox.Add(holder.Lease, new ArraySegment<ConsumedRecord<TKey, TValue>>(records, start, end - start));
                 if (_shared is null)
                 {
-                    // The other partitions go on.
+                    // Pause only this partition; the others continue.
                     holder.Inbox.PauseIfFull();
                 }
             }
@@ -284,7 +291,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
                     await WaitAsync(Task.WhenAny(settled, _hurry.Task), _settings.StopTimeout).ConfigureAwait(false);
                 }
 
-                // Partitions that were assigned by hand are not revoked when the consumer leaves.
+                // Commit here, because manually assigned partitions are not revoked when the consumer leaves.
                 await CommitQuietlyAsync([.. _leases.Values.Select(holder => holder.Lease)]).ConfigureAwait(false);
             }
 
@@ -335,7 +342,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
             }
             catch (InvalidOperationException)
             {
-                // The group has just taken it away.
+                // The partition has just been revoked.
             }
         }
     }

@@ -3,12 +3,13 @@ using Akka.Streams.Stage;
 
 namespace Milena.Client.Akka;
 
-/// <summary>Gives the records of an inbox to a stream, one for each time that the stream asks.</summary>
+/// <summary>Emits the records of an inbox to a stream, one per pull.</summary>
 /// <param name="inbox">Read by nothing else meanwhile.</param>
 /// <param name="convert">Makes the element of a record.</param>
-/// <param name="ended">Called at the end, with its reason: null when the records were at their end, or the stream wanted no more.</param>
+/// <param name="ended">Called at the end with the error; null if there are no more records, or the stream was cancelled normally.</param>
 internal class InboxLogic<TKey, TValue, TOut>(
-    SourceShape<TOut> shape, RecordInbox<TKey, TValue> inbox, Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert, Action<Exception?> ended) : SourceLogic<TOut>(shape, ended)
+    SourceShape<TOut> shape, RecordInbox<TKey, TValue> inbox, Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert,
+    Action<Exception?> ended) : SourceLogic<TOut>(shape, ended)
 {
     public override void PreStart()
     {
@@ -36,18 +37,18 @@ internal class InboxLogic<TKey, TValue, TOut>(
         }
         else if (inbox.IsDropped)
         {
-            // The stream hears of it without asking.
+            // Complete the stream without waiting for a pull.
             End(null);
         }
     }
 }
 
-/// <summary>A source that tells how it has ended.</summary>
+/// <summary>A source that reports how it has ended.</summary>
 internal abstract class SourceLogic<TOut> : OutGraphStageLogic
 {
     private readonly Action<Exception?> _ended;
 
-    // Until another reason is known: the actor system ends, or a stage has thrown.
+    // The default reason, which remains if the actor system terminates or a stage throws.
     private Exception? _failure = new OperationCanceledException("The stream was ended from outside.");
 
     protected SourceLogic(SourceShape<TOut> shape, Action<Exception?> ended)

@@ -2,15 +2,16 @@ using Milena.Model;
 
 namespace Milena.Client.Akka;
 
-/// <summary>Commits what leases say is processed.</summary>
+/// <summary>Commits the processed offsets of leases.</summary>
 internal interface ILeaseCommitter
 {
     Task CommitAsync(IReadOnlyCollection<PartitionLease> leases, CancellationToken cancellation);
 }
 
-/// <summary>A partition for as long as a source holds it: which of its records the stream was given, and which it has processed.</summary>
+/// <summary>A source's ownership of one partition. Tracks which records were emitted to the stream, and which of them were processed.</summary>
 /// <remarks>
-/// A partition that comes back is another lease. So an offset that the stream processes late cannot take back what others have committed in between.
+/// A partition that is assigned again gets a new lease. So an offset that is processed late cannot overwrite commits that other
+/// members made in between.
 /// </remarks>
 internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter committer)
 {
@@ -25,7 +26,7 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
 
     public ILeaseCommitter Committer => committer;
 
-    /// <summary>Whether the stream is given no more of it.</summary>
+    /// <summary>Whether no more records of the partition are emitted.</summary>
     public bool IsEnding
     {
         get
@@ -84,8 +85,8 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
         }
     }
 
-    /// <summary>Gives no record any more.</summary>
-    /// <returns>Completes when the last one that was given is processed.</returns>
+    /// <summary>Stops emitting the partition's records.</summary>
+    /// <returns>Completes when the last emitted record is processed.</returns>
     public Task End()
     {
         lock (_lock)

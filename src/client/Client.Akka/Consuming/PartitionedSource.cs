@@ -7,13 +7,14 @@ namespace Milena.Client.Akka;
 
 /// <summary>One source for each partition, which completes when the group takes the partition away.</summary>
 /// <remarks>
-/// A stream that wants no more of a partition, without having failed, is given another source of it that goes on behind. When a stream fails, all do: another source would leave out the
-/// record that it failed at.
+/// If a partition's stream is cancelled without an error, a new source is emitted that continues after it. If one stream fails, all fail, because a
+/// new source would skip the record that failed.
 /// </remarks>
-/// <param name="isCommittable">Whether the streams say what they have processed.</param>
+/// <param name="isCommittable">Whether the streams commit the records that they have processed.</param>
 /// <param name="convert">Makes the element of a record.</param>
 internal sealed class PartitionedSource<TKey, TValue, TOut>(
-    ConsumerSettings<TKey, TValue> settings, Subscription subscription, bool isCommittable, Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert)
+    ConsumerSettings<TKey, TValue> settings, Subscription subscription, bool isCommittable,
+    Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert)
     : GraphStageWithMaterializedValue<SourceShape<(TopicPartition Partition, Source<TOut, IConsumerControl> Records)>, IConsumerControl>
 {
     public override SourceShape<(TopicPartition Partition, Source<TOut, IConsumerControl> Records)> Shape { get; } =
@@ -80,7 +81,8 @@ internal sealed class PartitionedSource<TKey, TValue, TOut>(
     }
 
     private sealed class OnePartition(
-        RecordInbox<TKey, TValue> inbox, Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert, Action<Exception?> ended, IConsumerControl control)
+        RecordInbox<TKey, TValue> inbox, Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert, Action<Exception?> ended,
+        IConsumerControl control)
         : GraphStageWithMaterializedValue<SourceShape<TOut>, IConsumerControl>
     {
         public override SourceShape<TOut> Shape { get; } = new(new Outlet<TOut>("OnePartition.out"));

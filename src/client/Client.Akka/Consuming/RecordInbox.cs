@@ -2,13 +2,13 @@ using Milena.Model;
 
 namespace Milena.Client.Akka;
 
-/// <summary>Records between the consumer that reads them and the source that gives them to its stream; of one partition or of all.</summary>
+/// <summary>Buffers records between the consumer and the source that emits them, for one partition or for all.</summary>
 /// <remarks>
-/// Back-pressure: partitions are paused while the inbox is full. The consumer is asked for records all the same, because it takes part in its group only then; a stream that stands
-/// still for an hour keeps its place.
+/// For back-pressure, partitions are paused while the inbox is full. The consumer is still polled, because only then does it take part in its group.
+/// So a stream that stalls for an hour remains a member.
 /// </remarks>
-/// <param name="room">How many records may wait, but for the last batch.</param>
-/// <param name="pause">Pauses partitions, or lets them go on.</param>
+/// <param name="room">How many records may wait. The last batch may exceed this.</param>
+/// <param name="pause">Pauses or resumes partitions.</param>
 internal sealed class RecordInbox<TKey, TValue>(int room, Action<IEnumerable<TopicPartition>, bool> pause)
 {
     private readonly Lock _lock = new();
@@ -22,17 +22,17 @@ internal sealed class RecordInbox<TKey, TValue>(int room, Action<IEnumerable<Top
     private volatile bool _isDropped;
     private volatile Action? _news;
 
-    // The reader's place: one source reads at a time.
+    // The read position. It needs no lock, because only one source reads at a time.
     private PartitionLease? _lease;
     private ArraySegment<ConsumedRecord<TKey, TValue>> _current = [];
     private int _next;
 
-    /// <summary>Whether it has ended, and what is here is left out.</summary>
+    /// <summary>Whether the inbox has ended and its remaining records are discarded.</summary>
     public bool IsDropped => _isDropped;
 
     private bool IsFull => _waiting >= room || _isEnded;
 
-    /// <summary>Tells a source when there is something for it, in place of the one before.</summary>
+    /// <summary>Sets the callback that notifies the source of new records. Replaces the previous callback.</summary>
     public void Listen(Action? news) => _news = news;
 
     /// <summary>Takes records of this partition too.</summary>
@@ -77,7 +77,7 @@ internal sealed class RecordInbox<TKey, TValue>(int room, Action<IEnumerable<Top
     {
         while (IsFull && !_isPaused && await _roomCame.WaitAsync(patience, cancellation).ConfigureAwait(false))
         {
-            // Another look: the room may be that of an earlier batch.
+            // Check again, because the signal may be left over from an earlier batch.
         }
     }
 
@@ -93,8 +93,10 @@ internal sealed class RecordInbox<TKey, TValue>(int room, Action<IEnumerable<Top
         }
     }
 
-    /// <summary>Takes nothing more.</summary>
-    /// <param name="error">What the source fails with, after it has given what is here; null drops that, and completes the source.</param>
+    /// <summary>Accepts no more records.</summary>
+    /// <param name="error">
+    /// The error that fails the source after it has emitted the remaining records. Null discards these records, and completes the source.
+    /// </param>
     public void End(Exception? error)
     {
         lock (_lock)
@@ -125,7 +127,7 @@ internal sealed class RecordInbox<TKey, TValue>(int room, Action<IEnumerable<Top
                     return true;
                 }
 
-                // The group has taken the partition away: the rest is for its next reader.
+                // The partition was revoked. Skip the remaining records; its next reader gets them.
                 _next = _current.Count;
             }
             else if (!TryTakeRun())
@@ -138,7 +140,7 @@ internal sealed class RecordInbox<TKey, TValue>(int room, Action<IEnumerable<Top
         return false;
     }
 
-    /// <summary>Whether all is given, and nothing comes any more.</summary>
+    /// <summary>Whether all records were emitted, and no more will arrive.</summary>
     public bool IsAtEnd(out Exception? error)
     {
         lock (_lock)

@@ -4,10 +4,11 @@ using Akka.Streams.Stage;
 namespace Milena.Client.Akka;
 
 /// <summary>One source for all partitions.</summary>
-/// <param name="isCommittable">Whether the stream says what it has processed.</param>
+/// <param name="isCommittable">Whether the stream commits the records that it has processed.</param>
 /// <param name="convert">Makes the element of a record.</param>
 internal sealed class RecordSource<TKey, TValue, TOut>(
-    ConsumerSettings<TKey, TValue> settings, Subscription subscription, bool isCommittable, Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert)
+    ConsumerSettings<TKey, TValue> settings, Subscription subscription, bool isCommittable,
+    Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert)
     : GraphStageWithMaterializedValue<SourceShape<TOut>, IConsumerControl>
 {
     public override SourceShape<TOut> Shape { get; } = new(new Outlet<TOut>("RecordSource.out"));
@@ -18,7 +19,9 @@ internal sealed class RecordSource<TKey, TValue, TOut>(
         return new LogicAndMaterializedValue<IConsumerControl>(new Logic(Shape, session, convert, inheritedAttributes), session);
     }
 
-    private sealed class Logic(SourceShape<TOut> shape, ConsumerSession<TKey, TValue> session, Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert, Attributes attributes)
+    private sealed class Logic(
+        SourceShape<TOut> shape, ConsumerSession<TKey, TValue> session, Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert,
+        Attributes attributes)
         : InboxLogic<TKey, TValue, TOut>(shape, session.Inbox, convert, session.End)
     {
         public override void PreStart()

@@ -4,10 +4,13 @@ using Akka.Streams;
 
 namespace Milena.Client.Akka;
 
-/// <summary>The sources that run in an actor system. They leave their groups in order before it ends, so that the next reader need not wait until they are missed.</summary>
+/// <summary>
+/// The running sources of an actor system. They leave their groups before the system terminates, so that the next reader need not wait
+/// for a session timeout.
+/// </summary>
 internal sealed class RunningSources : IExtension
 {
-    // A phase of the shutdown takes 5 s at the most unless it is configured.
+    // Shorter than the 5 s that a shutdown phase may take by default.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     private readonly HashSet<IConsumerControl> _running = [];

@@ -4,12 +4,12 @@ using Akka.Streams.Supervision;
 
 namespace Milena.Client.Akka;
 
-/// <summary>Sends the records of each message, and gives the messages on in their order.</summary>
+/// <summary>Sends the records of each message, and emits the messages in their order.</summary>
 /// <remarks>
-/// Only the oldest message is waited for. Records are acknowledged by the batch, and so those behind it are mostly done when it is: a <c>SelectAsync</c> would wake the stream for each, at
-/// three times the CPU time.
+/// Only the oldest message is awaited. Records are acknowledged in batches, so the following messages are usually complete too. <c>SelectAsync</c>
+/// would wake the stream for each one, at three times the CPU time.
 /// </remarks>
-/// <param name="parallelism">How many messages are under way.</param>
+/// <param name="parallelism">How many messages are in progress.</param>
 internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Func<ProducerRecord<TKey, TValue>, ValueTask<RecordPosition>> send)
     : GraphStage<FlowShape<ProducerMessage<TKey, TValue, TPassThrough>, ProducerResult<TKey, TValue, TPassThrough>>>
 {
@@ -18,7 +18,8 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
 
     public override FlowShape<ProducerMessage<TKey, TValue, TPassThrough>, ProducerResult<TKey, TValue, TPassThrough>> Shape => new(_in, _out);
 
-    protected override GraphStageLogic CreateLogic(Attributes inheritedAttributes) => new Logic(this, parallelism, send, inheritedAttributes.GetDecider());
+    protected override GraphStageLogic CreateLogic(Attributes inheritedAttributes) =>
+        new Logic(this, parallelism, send, inheritedAttributes.GetDecider());
 
     private sealed class Logic : GraphStageLogic
     {
@@ -30,7 +31,9 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
         private Action _wake = static () => { };
         private bool _isWaiting;
 
-        public Logic(SendStage<TKey, TValue, TPassThrough> stage, int parallelism, Func<ProducerRecord<TKey, TValue>, ValueTask<RecordPosition>> send, Decider decider)
+        public Logic(
+            SendStage<TKey, TValue, TPassThrough> stage, int parallelism,
+            Func<ProducerRecord<TKey, TValue>, ValueTask<RecordPosition>> send, Decider decider)
             : base(stage.Shape)
         {
             (_stage, _parallelism, _send, _decider) = (stage, parallelism, send, decider);
@@ -100,7 +103,8 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
 
         public Sending(ProducerMessage<TKey, TValue, TPassThrough> message, Func<ProducerRecord<TKey, TValue>, ValueTask<RecordPosition>> send)
         {
-            (_message, _records, _positions) = (message, new ValueTask<RecordPosition>[message.Records.Count], new RecordPosition[message.Records.Count]);
+            (_message, _records, _positions) =
+                (message, new ValueTask<RecordPosition>[message.Records.Count], new RecordPosition[message.Records.Count]);
             for (var i = 0; i < _records.Length; i++)
             {
                 try
@@ -109,7 +113,7 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
                 }
                 catch (Exception e)
                 {
-                    // Refused by the producer itself: it counts in its turn, as those that brokers refuse.
+                    // The producer itself refused the record. Report the error in order, like a broker's refusal.
                     _records[i] = ValueTask.FromException<RecordPosition>(e);
                 }
             }
@@ -120,7 +124,7 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
 
         public ProducerResult<TKey, TValue, TPassThrough> Result => new(_message, _positions);
 
-        /// <param name="wake">Called once when the answer is true, and it is time to ask again.</param>
+        /// <param name="wake">If the result is true, this is called once when the method should be called again.</param>
         public bool IsUnderWay(Action wake)
         {
             for (; _done < _records.Length && Error is null; _done++)

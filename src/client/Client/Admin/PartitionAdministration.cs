@@ -115,7 +115,7 @@ public static class PartitionAdministration
 
         /// <inheritdoc cref="ReassignPartitionAsync"/>
         /// <param name="replicas">
-        /// The brokers that are to hold each partition, the preferred leader first; null cancels a move that is under way.
+        /// The brokers that are to hold each partition, the preferred leader first; null cancels a move that is in progress.
         /// </param>
         public async Task<Results<TopicPartition>> ReassignPartitionsAsync(
             IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>?> replicas, CancellationToken cancellation = default) =>
@@ -158,7 +158,7 @@ public static class PartitionAdministration
                 cancellation,
                 changes: true).ConfigureAwait(false);
 
-        /// <summary>The moves of partitions that are under way.</summary>
+        /// <summary>The moves of partitions that are in progress.</summary>
         /// <param name="partitions">Those of interest, null for all.</param>
         public Task<IReadOnlyDictionary<TopicPartition, Reassignment>> ListReassignmentsAsync(
             IReadOnlyCollection<TopicPartition>? partitions = null, CancellationToken cancellation = default) =>

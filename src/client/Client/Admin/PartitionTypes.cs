@@ -46,7 +46,7 @@ public enum ElectionType : sbyte
     Unclean = 1,
 }
 
-/// <summary>A move of a partition to other brokers that is under way.</summary>
+/// <summary>A move of a partition to other brokers that is in progress.</summary>
 /// <param name="Replicas">All current replicas, including those that are being added or removed.</param>
 public sealed record Reassignment(IReadOnlyList<int> Replicas, IReadOnlyList<int> Adding, IReadOnlyList<int> Removing);
 

@@ -26,8 +26,11 @@ public static class TokenAdministration
                         OwnerPrincipalType = null,
                         OwnerPrincipalName = null,
                         MaxLifetimeMs = (long?)maxLifetime?.TotalMilliseconds ?? -1,
-                        Renewers = [.. (renewers ?? []).Select(NameOf).Select(
-                            name => new CreateDelegationTokenRequest.CreatableRenewers { PrincipalType = name.Type, PrincipalName = name.Name })],
+                        Renewers = [.. (renewers ?? []).Select(NameOf).Select(name => new CreateDelegationTokenRequest.CreatableRenewers
+                        {
+                            PrincipalType = name.Type,
+                            PrincipalName = name.Name
+                        })],
                     }).ConfigureAwait(false);
                     request.Settle("", answer.ErrorCode, null, new DelegationToken(
                         answer.TokenId,

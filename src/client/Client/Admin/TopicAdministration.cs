@@ -136,8 +136,8 @@ public static class TopicAdministration
                 {
                     var answer = await request.AskAsync<MetadataResponse>(
                         ApiKey.Metadata, new MetadataRequest { Topics = null, AllowAutoTopicCreation = false }).ConfigureAwait(false);
-                    var topics = answer.Topics.Where(topic => topic.Name is not null && (includeInternal || !topic.IsInternal)).OrderBy(
-                        topic => topic.Name, StringComparer.Ordinal);
+                    var topics = answer.Topics.Where(topic => topic.Name is not null
+                        && (includeInternal || !topic.IsInternal)).OrderBy(topic => topic.Name, StringComparer.Ordinal);
                     request.Settle(
                         "", answer.ErrorCode, null, [.. topics.Select(topic => new TopicListing(topic.Name!, topic.TopicId, topic.IsInternal))]);
                 },
@@ -229,10 +229,16 @@ public static class TopicAdministration
         // With a manual replica assignment, Kafka requires both numbers to be -1.
         NumPartitions = topic.Replicas is null ? topic.Partitions ?? -1 : -1,
         ReplicationFactor = topic.Replicas is null ? checked((short)(topic.ReplicationFactor ?? -1)) : (short)-1,
-        Assignments = [.. (topic.Replicas ?? []).Select(
-            (brokers, partition) => new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = partition, BrokerIds = [.. brokers] })],
-        Configs = [.. (topic.Configs ?? new Dictionary<string, string>()).Select(
-            config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })],
+        Assignments = [.. (topic.Replicas ?? []).Select((brokers, partition) => new CreateTopicsRequest.CreatableReplicaAssignment
+        {
+            PartitionIndex = partition,
+            BrokerIds = [.. brokers]
+        })],
+        Configs = [.. (topic.Configs ?? new Dictionary<string, string>()).Select(config => new CreateTopicsRequest.CreatableTopicConfig
+        {
+            Name = config.Key,
+            Value = config.Value
+        })],
     };
 
     /// <summary>Uses the paginated API of Kafka 3.8 and later, which also reports the eligible leader replicas.</summary>

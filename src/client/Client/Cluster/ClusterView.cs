@@ -34,8 +34,8 @@ internal sealed record ClusterView(
     public static ClusterView Of(MetadataResponse response) => new(
         response.Brokers.ToFrozenDictionary(broker => broker.NodeId, broker => new BrokerView(broker.NodeId, broker.Host, broker.Port, broker.Rack)),
         response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None && topic.Name is not null).ToFrozenDictionary(topic => topic.Name!, TopicOf),
-        response.Topics.Where(topic => topic.ErrorCode != ErrorCode.None && topic.Name is not null).ToFrozenDictionary(
-            topic => topic.Name!, topic => topic.ErrorCode),
+        response.Topics.Where(topic => topic.ErrorCode != ErrorCode.None
+            && topic.Name is not null).ToFrozenDictionary(topic => topic.Name!, topic => topic.ErrorCode),
         response.ControllerId);
 
     /// <summary>

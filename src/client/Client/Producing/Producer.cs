@@ -89,7 +89,8 @@ public sealed class Producer : IAsyncDisposable
     /// Sends one record without waiting until it is acknowledged; <see cref="FlushAsync"/> reports whether all were. For many records in a row.
     /// </summary>
     /// <returns>Completes when the buffer has room for the record. Awaiting it slows the caller down to the speed of the cluster.</returns>
-    /// <inheritdoc cref="SendAsync(string, byte[], byte[], IReadOnlyList{KeyValuePair{string, byte[]}}, int?, DateTimeOffset?, CancellationToken)" path="/param"/>
+    /// <inheritdoc cref="SendAsync(string, byte[], byte[], IReadOnlyList{KeyValuePair{string, byte[]}}, int?, DateTimeOffset?, CancellationToken)"
+    ///     path="/param"/>
     public ValueTask PostAsync(
         string topic,
         byte[]? key,

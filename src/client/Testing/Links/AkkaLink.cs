@@ -6,7 +6,7 @@ using Akka.Remote.Transport;
 
 namespace Milena.Testing;
 
-/// <summary>Akka's own transport over TCP, for a node that may be cut off: its connections end then, and no new ones come about.</summary>
+/// <summary>Wraps Akka's TCP transport so that a node can be cut off. Its connections are then closed, and new ones are refused.</summary>
 /// <remarks>Akka makes it by name, from the node's settings (<see cref="SettingsFor"/>).</remarks>
 internal sealed class AkkaLink : Transport
 {
@@ -21,7 +21,7 @@ internal sealed class AkkaLink : Transport
     private readonly ILoggingAdapter _log;
     private readonly ConcurrentDictionary<AssociationHandle, bool> _open = new();
 
-    /// <summary>For Akka.</summary>
+    /// <summary>Called by Akka, by reflection.</summary>
     public AkkaLink(ActorSystem system, Config config)
     {
         var inner = Type.GetType("Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote", throwOnError: true)!;
@@ -45,7 +45,7 @@ internal sealed class AkkaLink : Transport
         return [$"{Section}.transport-class={typeof(AkkaLink).FullName}, {typeof(AkkaLink).Assembly.GetName().Name}", $"{Section}.{LinkKey}={name}"];
     }
 
-    /// <summary>The node does not start again.</summary>
+    /// <summary>Removes the link of a node that will not start again.</summary>
     internal static void Forget(string name) => Links.TryRemove(name, out _);
 
     /// <inheritdoc/>
@@ -90,7 +90,7 @@ internal sealed class AkkaLink : Transport
         }
     }
 
-    /// <returns>False where the node was cut off meanwhile.</returns>
+    /// <returns>False if the node was cut off meanwhile.</returns>
     private bool TryKeep(AssociationHandle handle)
     {
         _open[handle] = true;

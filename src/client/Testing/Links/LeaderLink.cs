@@ -4,7 +4,10 @@ using Milena.Replication;
 
 namespace Milena.Testing;
 
-/// <summary>The connections by which a node follows partitions, where it or the leader may be cut off: questions and answers arrive when the network is healed, as TCP sends them again.</summary>
+/// <summary>
+/// Wraps a node's replication connections. While the node or the leader is cut off, requests and responses wait until the network is healed, as
+/// with TCP retransmission.
+/// </summary>
 /// <param name="linkOf">The link of the node with that id.</param>
 internal sealed class LeaderLink(ILeaderConnector inner, int follower, Func<int, NodeLink> linkOf) : ILeaderConnector
 {

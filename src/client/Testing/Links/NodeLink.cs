@@ -6,7 +6,7 @@ internal sealed class NodeLink
     private readonly Lock _lock = new();
     private TaskCompletionSource _healed = Completed();
 
-    /// <summary>Called with each cut, to end the connections that there are.</summary>
+    /// <summary>Raised at each cut, to close the existing connections.</summary>
     public event Action? Cut;
 
     public bool IsCut => !WhenHealed.IsCompleted;

@@ -3,7 +3,7 @@ using Milena.Protocol;
 
 namespace Milena.Testing;
 
-/// <summary>The metadata quorum's connections of a node that may be cut off: what is sent then is lost, and nobody hears why.</summary>
+/// <summary>Wraps a node's metadata quorum connections. While the node is cut off, their messages are lost without an error.</summary>
 internal sealed class QuorumLink(IQuorumTransport inner, NodeLink link) : IQuorumTransport
 {
     private readonly CancellationTokenSource _stopping = new();
@@ -18,7 +18,7 @@ internal sealed class QuorumLink(IQuorumTransport inner, NodeLink link) : IQuoru
     {
         if (link.IsCut)
         {
-            // Who asked waits for as long as it likes.
+            // Do not answer while the node is cut off, so that the sender runs into its own timeout.
             await link.WhenHealed.WaitAsync(stopping);
             return null;
         }

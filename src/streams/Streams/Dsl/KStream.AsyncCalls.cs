@@ -30,7 +30,8 @@ public sealed partial class KStream<TKey, TValue>
             _isRekeyed);
 
     /// <summary>Maps each key and value with an asynchronous call. Records that had equal keys before the call keep their order.</summary>
-    /// <inheritdoc cref="MapValuesAsync{TNewValue}(Func{TValue, CancellationToken, Task{TNewValue}}, AsyncCalls, string)" path="/*[not(self::summary)]"/>
+    /// <inheritdoc cref="MapValuesAsync{TNewValue}(Func{TValue, CancellationToken, Task{TNewValue}}, AsyncCalls, string)"
+    ///     path="/*[not(self::summary)]"/>
     public KStream<TNewKey, TNewValue> SelectAsync<TNewKey, TNewValue>(
         Func<TKey, TValue, CancellationToken, Task<(TNewKey Key, TNewValue Value)>> map, AsyncCalls? calls = null, string? name = null)
     {

@@ -16,7 +16,8 @@ public sealed partial class KStream<TKey, TValue>
         JoinTable(table, (_, value, other) => join(value, other), isLeft: false, name, grace);
 
     /// <summary>All records, with the table's value or its type's default.</summary>
-    /// <inheritdoc cref="Join{TOther, TResult}(KTable{TKey, TOther}, Func{TValue, TOther, TResult}, string, TimeSpan?)" path="/*[not(self::summary)]"/>
+    /// <inheritdoc cref="Join{TOther, TResult}(KTable{TKey, TOther}, Func{TValue, TOther, TResult}, string, TimeSpan?)"
+    ///     path="/*[not(self::summary)]"/>
     public KStream<TKey, TResult> LeftJoin<TOther, TResult>(
         KTable<TKey, TOther> table, Func<TValue, TOther?, TResult> join, string? name = null, TimeSpan? grace = null) =>
         JoinTable(table, (_, value, other) => join(value, other), isLeft: true, name, grace);

@@ -194,6 +194,6 @@ public sealed partial class KStream<TKey, TValue>
     }
 
     /// <summary>Whether a name has the form <c>KSTREAM-…-0000000001</c>.</summary>
-    private static bool IsMadeUp(string name) => name.StartsWith("KSTREAM", StringComparison.Ordinal) && name.Length > 17 && name[^11] == '-'
-        && name.AsSpan(name.Length - 10).IndexOfAnyExceptInRange('0', '9') < 0;
+    private static bool IsMadeUp(string name) => name.StartsWith("KSTREAM",
+        StringComparison.Ordinal) && name.Length > 17 && name[^11] == '-' && name.AsSpan(name.Length - 10).IndexOfAnyExceptInRange('0', '9') < 0;
 }

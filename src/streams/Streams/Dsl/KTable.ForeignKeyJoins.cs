@@ -21,7 +21,8 @@ public sealed partial class KTable<TKey, TValue>
         JoinForeign(other, foreignKey, join, isLeft: false, store, name);
 
     /// <summary>All entries, with the value of the entry of another table that they refer to, or its type's default.</summary>
-    /// <inheritdoc cref="Join{TOtherKey, TOther, TResult}(KTable{TOtherKey, TOther}, Func{TValue, TOtherKey}, Func{TValue, TOther, TResult}, Materialized{TKey, TResult}, string)" path="/param"/>
+    /// <inheritdoc cref="Join{TOtherKey, TOther, TResult}(KTable{TOtherKey, TOther}, Func{TValue, TOtherKey}, Func{TValue, TOther, TResult}, Materialized{TKey, TResult}, string)"
+    ///     path="/param"/>
     public KTable<TKey, TResult> LeftJoin<TOtherKey, TOther, TResult>(
         KTable<TOtherKey, TOther> other, Func<TValue, TOtherKey?> foreignKey, Func<TValue, TOther?, TResult> join,
         Materialized<TKey, TResult>? store = null, string? name = null) =>

@@ -21,11 +21,11 @@ public sealed partial class KTable<TKey, TValue>
         _builder.Topology.AddStore(
             new StoreDefinition<SuppressBuffer<TKey, TValue>>(
                 store, (buffer, context, changelog) => new SuppressBuffer<TKey, TValue>(buffer, new MemoryBuffer(), keys, values, context, changelog))
-                {
-                    IsLogged = config.IsLogged,
-                    AwaitsWindows = suppressed.UntilClose,
-                    TopicSettings = config.TopicSettings,
-                },
+            {
+                IsLogged = config.IsLogged,
+                AwaitsWindows = suppressed.UntilClose,
+                TopicSettings = config.TopicSettings,
+            },
             node);
         return new KTable<TKey, TValue>(_builder, node, new SuppressedView<TKey, TValue>(View, store), _keys, _values, _sources);
     }

@@ -44,7 +44,10 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
         keys ??= store?.Keys ?? Serdes.For<TKey>();
         values ??= store?.Values ?? Serdes.For<TValue>();
         var source = Topology.Add(new SourceDefinition<TKey, TValue>(NameOf(name is null ? null : name + "-source", "KSTREAM-SOURCE-"),
-            [topic], null, keys, values, timestamps) { OffsetReset = offsetReset });
+            [topic], null, keys, values, timestamps)
+        {
+            OffsetReset = offsetReset
+        });
         return AddTable(NameOf(name, "KTABLE-SOURCE-"), source, storeName, store, keys, values, [source.Name]);
     }
 
@@ -56,7 +59,10 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
         keys ??= store?.Keys ?? Serdes.For<TKey>();
         values ??= store?.Values ?? Serdes.For<TValue>();
         var source = Topology.Add(new SourceDefinition<TKey, TValue>(NameOf(name is null ? null : name + "-source", "KSTREAM-SOURCE-"),
-            [topic], null, keys, values, null) { IsGlobal = true });
+            [topic], null, keys, values, null)
+        {
+            IsGlobal = true
+        });
         var table = Topology.Add(
             new GlobalTableDefinition(NameOf(name, "KTABLE-SOURCE-"), () => new GlobalTableSource<TKey, TValue>(storeName)), source);
         Topology.AddStore(Stores.KeyValue(storeName, keys, values, new Materialized<TKey, TValue> { IsLogged = false }, isGlobal: true), table);
@@ -108,7 +114,10 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
     {
         var source = Topology.AddShared(new SourceDefinition<TKey, TValue>(
             NameOf(name, "KSTREAM-SOURCE-"), topics, pattern, keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>(), timestamps)
-        { OffsetReset = offsetReset, IsShared = true });
+        {
+            OffsetReset = offsetReset,
+            IsShared = true
+        });
         return new KStream<TKey, TValue>(this, source, keys, values, [source.Name], isRekeyed: false);
     }
 }

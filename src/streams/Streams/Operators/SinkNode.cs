@@ -24,8 +24,9 @@ internal sealed class SinkNode<TKey, TValue>(
     public override void Receive(in Record<TKey, TValue> record)
     {
         var topic = topicOf(record);
-        var partition = _windowed is not null
-            && record.HasKey ? PartitionOf(topic, record.Key) : partitioner?.Invoke(topic, record.Key, record.Value, _output.PartitionsOf(topic));
+        var partition = _windowed is not null && record.HasKey
+            ? PartitionOf(topic, record.Key)
+            : partitioner?.Invoke(topic, record.Key, record.Value, _output.PartitionsOf(topic));
         _output.Send(topic, partition, _origin is null ? record : record.WithHeaders(_origin.AddTo(record.Headers)), keys, values);
     }
 

@@ -150,8 +150,8 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
                where position is not null && lag is not null
                select new RestoreProgress(one.Value.Store.Name, one.Key.Partition, 0, position.Value, position.Value + lag.Value),
         ];
-        _ready = [.. _copies.Where(copy =>
-            copy.Value.LoggedStores(setup).Keys.All(partition => consumer.Lag(partition) <= setup.Options.AcceptableLag)).Select(copy => copy.Key)];
+        _ready = [.. _copies.Where(copy => copy.Value.LoggedStores(setup)
+            .Keys.All(partition => consumer.Lag(partition) <= setup.Options.AcceptableLag)).Select(copy => copy.Key)];
     }
 
     private async Task PlanAsync(CancellationToken stopping)

@@ -53,8 +53,8 @@ public static class StoreQueries
 
     private static IEnumerable<T> Stores<T>(StreamsApplication application, string name, bool withCopies)
         where T : class =>
-        application.StoresOf(name, withCopies).Select(
-            store => store as T ?? throw new StreamsException($"The state store '{name}' is a {store.GetType().Name}, and not a {typeof(T).Name}."));
+        application.StoresOf(name, withCopies).Select(store => store as T
+            ?? throw new StreamsException($"The state store '{name}' is a {store.GetType().Name}, and not a {typeof(T).Name}."));
 
     /// <summary>Takes a snapshot of the stores, and checks at the same time that none is missing.</summary>
     private static List<T> AllStores<T>(StreamsApplication application, string name, bool withCopies)

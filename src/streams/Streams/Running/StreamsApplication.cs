@@ -156,8 +156,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                 StreamsState.Restoring);
         }
 
-        if (withCopies && CopiesOf(name).Where(copy => !_standbys!.IsReady(copy.Id)).Select(copy =>
-            copy.Id.Partition).Order().ToList() is { Count: > 0 } copying)
+        if (withCopies && CopiesOf(name).Where(copy => !_standbys!.IsReady(copy.Id)).Select(copy => copy.Id.Partition)
+            .Order().ToList() is { Count: > 0 } copying)
         {
             throw new StateNotReadyException(
                 $"The application {ApplicationId} still copies the partitions {string.Join(", ", copying)} of the state store '{name}'.",
@@ -175,8 +175,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
     /// <summary>Copies of tasks that this instance does not run itself.</summary>
     private IEnumerable<StreamTask> CopiesOf(string name) =>
-        (_standbys?.Planned ?? []).Where(
-            copy => copy.Stores.ContainsKey(name) && !_threads.Any(thread => thread.Tasks.Any(task => task.Task.Id == copy.Id)));
+        (_standbys?.Planned
+            ?? []).Where(copy => copy.Stores.ContainsKey(name) && !_threads.Any(thread => thread.Tasks.Any(task => task.Task.Id == copy.Id)));
 
     private async Task RunAsync()
     {

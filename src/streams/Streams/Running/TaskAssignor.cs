@@ -99,8 +99,9 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics ownTop
         foreach (var (task, chosen) in free.OrderBy(
             one => copied.Values.Count(tasks => tasks.Contains(one.Task)) is > 0 and var count ? count : int.MaxValue))
         {
-            var member = places.Where(one => one.Value > 0).OrderByDescending(one => ready[one.Key].Contains(task)).ThenByDescending(one =>
-                copied[one.Key].Contains(task)).ThenByDescending(one => one.Key == chosen).ThenByDescending(one => one.Value).First().Key;
+            var member = places.Where(one => one.Value > 0).OrderByDescending(one => ready[one.Key].Contains(task))
+                .ThenByDescending(one => copied[one.Key].Contains(task))
+                .ThenByDescending(one => one.Key == chosen).ThenByDescending(one => one.Value).First().Key;
             shares[member].Add(task);
             places[member]--;
         }

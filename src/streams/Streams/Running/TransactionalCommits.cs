@@ -104,8 +104,8 @@ internal sealed class TransactionalCommits(
     /// </summary>
     private async Task EndCallsAsync(IReadOnlyCollection<RunningTask> tasks)
     {
-        for (var since = _options.Time.GetTimestamp(); tasks.Any(running =>
-            running.Task.Context.Calls.HoldAny); await Task.Delay(Look, _options.Time))
+        for (var since = _options.Time.GetTimestamp(); tasks.Any(
+            running => running.Task.Context.Calls.HoldAny); await Task.Delay(Look, _options.Time))
         {
             foreach (var running in tasks.Where(running => running.IsAnnounced))
             {

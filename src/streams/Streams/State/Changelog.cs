@@ -14,7 +14,8 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
 {
     private const string LimitHeader = "milena.limit";
 
-    private readonly Dictionary<byte[], (ReadOnlyMemory<byte>? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)> _waiting = new(ByteKeys.Instance);
+    private readonly Dictionary<byte[], (ReadOnlyMemory<byte>? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)>
+        _waiting = new(ByteKeys.Instance);
     private long _bytes;
 
     /// <summary>The cached headers for a limit. They are created again only when the limit changes.</summary>

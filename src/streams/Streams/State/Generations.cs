@@ -34,8 +34,8 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         {
             lock (_lock)
             {
-                return _disk is null ? _young.Entries.Concat(_old.Entries.Where(entry => !_young.Entries.ContainsKey(entry.Key))).LongCount(entry =>
-                    entry.Value.Value is not null) : Math.Max(_disk.Count, _young.Entries.Count + _old.Entries.Count);
+                return _disk is null ? _young.Entries.Concat(_old.Entries.Where(entry => !_young.Entries.ContainsKey(entry.Key)))
+                    .LongCount(entry => entry.Value.Value is not null) : Math.Max(_disk.Count, _young.Entries.Count + _old.Entries.Count);
             }
         }
     }

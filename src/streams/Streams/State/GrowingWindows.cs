@@ -186,8 +186,8 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     }
 
     private List<Generations<WindowPage, WindowPage>> Between(long fromMs, long toMs) =>
-        fromMs > toMs ? [] : [.. _segments.Where(segment => segment.Key >= fromMs / _segmentMs && segment.Key <= toMs / _segmentMs).Select(
-            segment => segment.Value)];
+        fromMs > toMs ? [] : [.. _segments.Where(segment => segment.Key >= fromMs / _segmentMs && segment.Key <= toMs / _segmentMs)
+            .Select(segment => segment.Value)];
 
     /// <summary>Moves other segments to disk first, because most records belong to the newest segment.</summary>
     private void MakeRoom(Generations<WindowPage, WindowPage> inUse)

@@ -108,8 +108,9 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
     {
         lock (Lock)
         {
-            return startMs >= FirstMs && Find(key) is { } windows
-                && windows.IndexOfWindow(startMs) is >= 0 and var index ? windows[index].Value : null;
+            return startMs >= FirstMs && Find(key) is { } windows && windows.IndexOfWindow(startMs) is >= 0 and var index
+                ? windows[index].Value
+                : null;
         }
     }
 
@@ -194,8 +195,8 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
                     .Select(window => (window.Key!, window.StartMs, ValueOf(window.Key!, window.StartMs)))];
             }
 
-            found = [.. _byKey.SelectMany(entry => entry.Value.Where(window => window.StartMs >= first && window.StartMs <= toMs).Select(
-                window => (entry.Key, window.StartMs, window.Value)))];
+            found = [.. _byKey.SelectMany(entry => entry.Value.Where(window => window.StartMs >= first
+                && window.StartMs <= toMs).Select(window => (entry.Key, window.StartMs, window.Value)))];
         }
 
         found.Sort(static (one, other) => one.StartMs != other.StartMs

@@ -18,7 +18,8 @@ public sealed partial class Topology
         AddSource(name, [topic], keys, values, timestamps, offsetReset);
 
     /// <summary>Adds a source of the records of several topics.</summary>
-    /// <inheritdoc cref="AddSource{TKey, TValue}(string, string, ISerde{TKey}, ISerde{TValue}, TimestampExtractor{TKey, TValue}, OffsetReset?)" path="/*[not(self::summary)]"/>
+    /// <inheritdoc cref="AddSource{TKey, TValue}(string, string, ISerde{TKey}, ISerde{TValue}, TimestampExtractor{TKey, TValue}, OffsetReset?)"
+    ///     path="/*[not(self::summary)]"/>
     public Topology AddSource<TKey, TValue>(
         string name, IReadOnlyList<string> topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null,
         TimestampExtractor<TKey, TValue>? timestamps = null, OffsetReset? offsetReset = null) =>
@@ -26,7 +27,8 @@ public sealed partial class Topology
             values, timestamps, offsetReset);
 
     /// <summary>Adds a source of the records of all topics whose names match, including topics created later.</summary>
-    /// <inheritdoc cref="AddSource{TKey, TValue}(string, string, ISerde{TKey}, ISerde{TValue}, TimestampExtractor{TKey, TValue}, OffsetReset?)" path="/*[not(self::summary)]"/>
+    /// <inheritdoc cref="AddSource{TKey, TValue}(string, string, ISerde{TKey}, ISerde{TValue}, TimestampExtractor{TKey, TValue}, OffsetReset?)"
+    ///     path="/*[not(self::summary)]"/>
     public Topology AddSource<TKey, TValue>(
         string name, Regex topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null,
         OffsetReset? offsetReset = null) =>
@@ -100,7 +102,10 @@ public sealed partial class Topology
         TimestampExtractor<TKey, TValue>? timestamps, OffsetReset? offsetReset)
     {
         Add(new SourceDefinition<TKey, TValue>(name, topics, pattern, keys ?? SerdeSource.Default.For<TKey>(),
-            values ?? SerdeSource.Default.For<TValue>(), timestamps) { OffsetReset = offsetReset });
+            values ?? SerdeSource.Default.For<TValue>(), timestamps)
+        {
+            OffsetReset = offsetReset
+        });
         _gives[name] = (typeof(TKey), typeof(TValue));
         return this;
     }

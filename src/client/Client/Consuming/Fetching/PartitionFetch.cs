@@ -125,7 +125,7 @@ internal sealed partial class PartitionFetch(
                 }
                 else if (answer.Offset >= 0)
                 {
-                    // Ignore the reported epoch: it is that of the record at the offset, but a position holds the epoch of the preceding record.
+                    // Do not use the reported epoch for truncation checks: it belongs to the record at the offset, not to the preceding record.
                     fetcher.Locked(() => position.Found(answer.Offset, -1));
                 }
                 else

@@ -176,8 +176,9 @@ internal sealed partial class ConsumerGroupMember(
             SubscribedTopicNames = ReferenceEquals(now.Topics, before.Topics) ? null : [.. now.Topics!],
             TopicPartitions = ReferenceEquals(now.Owned, before.Owned)
                 ? null
-                : [.. (epoch == Joining ? [] : now.Owned!).GroupBy(partition => partition.Topic).Select(
-                    topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsStruct
+                : [.. (epoch == Joining
+                    ? []
+                    : now.Owned!).GroupBy(partition => partition.Topic).Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsStruct
                     {
                         TopicId = cluster.View.Topics.GetValueOrDefault(topic.Key)?.Id ?? Guid.Empty,
                         Partitions = [.. topic.Select(partition => partition.Partition)],

@@ -284,9 +284,9 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
 
     private static TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic TopicOf(
         IGrouping<string, KeyValuePair<TopicPartition, CommittedOffset>> topic) => new()
-    {
-        Name = topic.Key,
-        Partitions =
+        {
+            Name = topic.Key,
+            Partitions =
         [
             .. topic.Select(one => new TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition
             {
@@ -296,7 +296,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                 CommittedMetadata = one.Value.Metadata,
             }),
         ],
-    };
+        };
 
     /// <summary>Another producer has the transactional id now, or the coordinator has forgotten it.</summary>
     private static bool IsTakenOver(ErrorCode code) =>
@@ -305,16 +305,16 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
 
     private TxnOffsetCommitRequest RequestOf(
         ConsumerGroupMetadata group, (long Id, short Epoch) identity, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets) => new()
-    {
-        TransactionalId = name,
-        GroupId = group.Group,
-        ProducerId = identity.Id,
-        ProducerEpoch = identity.Epoch,
-        GenerationId = group.Generation,
-        MemberId = group.MemberId,
-        GroupInstanceId = group.InstanceId,
-        Topics = [.. offsets.GroupBy(one => one.Key.Topic).Select(TopicOf)],
-    };
+        {
+            TransactionalId = name,
+            GroupId = group.Group,
+            ProducerId = identity.Id,
+            ProducerEpoch = identity.Epoch,
+            GenerationId = group.Generation,
+            MemberId = group.MemberId,
+            GroupInstanceId = group.InstanceId,
+            Topics = [.. offsets.GroupBy(one => one.Key.Topic).Select(TopicOf)],
+        };
 
     private async Task<(long Id, short Epoch)> TakeOverAsync(CancellationToken cancellation)
     {
