@@ -35,7 +35,7 @@ public sealed partial class Migrating : IAsyncLifetime
         await WriteAsync("make widgets", "CREATE STREAM ${name};");
         await WriteAsync("more, and \"better\"", "CREATE STREAM b; -- last\n");
         Assert.Equal(["V000001__make_widgets.sql", "V000002__more_and_better_.sql"], Files().Select(Path.GetFileName));
-        Assert.Equal(ExitCodes.Success, await RunAsync("apply", "--next", "--define", "name=a"));
+        Assert.Equal(ExitCodes.Success, await RunAsync("apply", "--next", "--define", "other=b", "--define", "name=a"));
         Assert.Equal(["CREATE STREAM a;"], _statements);
         Assert.Equal(ExitCodes.Success, await RunAsync("apply"));
         Assert.Equal(ExitCodes.Success, await RunAsync("apply", "--all"));

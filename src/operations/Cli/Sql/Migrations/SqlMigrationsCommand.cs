@@ -33,7 +33,8 @@ public sealed class SqlMigrationsCommand : ICommand
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
         var flags = arguments.Where(Flags.Contains).ToArray();
-        var read = new Arguments([.. arguments.Except(flags)], "--config-file", "-c", "--version", "-v", "--until", "-u", "--define", "-d");
+        var read = new Arguments(
+            [.. arguments.Where(argument => !flags.Contains(argument))], "--config-file", "-c", "--version", "-v", "--until", "-u", "--define", "-d");
         using var screen = new Screen(terminal, Console.IsOutputRedirected ? null : () => Console.WindowWidth);
         if (read.Words is ["new-project", var folder, var server])
         {
