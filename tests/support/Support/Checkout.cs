@@ -5,6 +5,9 @@ public static class Checkout
 {
     private const string Solution = "Cluster.sln";
 
+    private static readonly Lazy<Dictionary<string, string>> Projects =
+        new(() => ProjectsIn("src").Concat(ProjectsIn("tests")).ToDictionary(folder => Path.GetFileName(folder)));
+
     public static string Root { get; } = FindRoot();
 
     /// <summary>Debug or Release, as the tests were built: what they start was built beside them.</summary>
@@ -16,8 +19,7 @@ public static class Checkout
     public static IEnumerable<string> ProjectsIn(string top) => ProjectsBelow(PathOf(top));
 
     /// <summary>A path in the folder of the project with that name, such as <c>Storage</c> or <c>Storage.Tests</c>.</summary>
-    public static string InProject(string name, params string[] parts) =>
-        Path.Combine([ProjectsIn("src").Concat(ProjectsIn("tests")).Single(folder => Path.GetFileName(folder) == name), .. parts]);
+    public static string InProject(string name, params string[] parts) => Path.Combine([Projects.Value[name], .. parts]);
 
     private static IEnumerable<string> ProjectsBelow(string folder) => Directory.EnumerateFiles(folder, "*.csproj").Any()
         ? [folder]
