@@ -16,6 +16,7 @@ public sealed class RunningNode : IDisposable
 }
 
 /// <summary>The program as a user starts it, against a real node.</summary>
+[Trait("Set", "Full")]
 public sealed class BenchProgramTests(RunningNode running) : IClassFixture<RunningNode>
 {
     private const int HeaderLines = 2;

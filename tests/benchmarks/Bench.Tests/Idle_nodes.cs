@@ -5,6 +5,7 @@ using Milena.Bench.Idle;
 namespace Milena.Bench.Tests;
 
 /// <summary>What nodes cost that nobody uses.</summary>
+[Trait("Set", "Full")]
 public sealed class Idle_nodes
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);

@@ -1,5 +1,6 @@
 namespace Milena.Bench.Tests;
 
+[Trait("Set", "Full")]
 public sealed class InFlightTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);

@@ -2,6 +2,7 @@ using System.IO.Compression;
 
 namespace Milena.Bench.Tests;
 
+[Trait("Set", "Full")]
 public sealed class PayloadsTests
 {
     [Theory]

@@ -4,6 +4,7 @@ using Milena.Support;
 namespace Milena.Bench.Tests;
 
 /// <summary>How the system shares its processors between a node's threads, and others.</summary>
+[Trait("Set", "Full")]
 public sealed class Scheduling_of_threads
 {
     private const string Batch = "3";

@@ -7,6 +7,7 @@ using Milena.Wire;
 
 namespace Milena.Network.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Tls : IDisposable
 {
     private const short MetadataVersion = 12;

@@ -10,6 +10,7 @@ using Milena.Support;
 namespace Milena.Replication.Tests;
 
 /// <summary>What a coordinator tells whose broker has just come to lead.</summary>
+[Trait("Set", "Full")]
 public sealed class Coordinators_of_a_new_leader : IAsyncDisposable
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);

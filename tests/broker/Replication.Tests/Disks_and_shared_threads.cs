@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.Replication.Tests;
 
 /// <summary>The threads that everything in a node runs on do not wait for its disks when partitions are made and deleted: others would take the node for gone.</summary>
+[Trait("Set", "Full")]
 public sealed class Disks_and_shared_threads
 {
     private const int Partitions = 5;

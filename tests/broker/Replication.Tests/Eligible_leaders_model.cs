@@ -8,6 +8,7 @@ namespace Milena.Replication.Tests;
 /// The controller's decisions and the leaders' arithmetic together, by seed: four brokers that hear of the metadata late, crash with and
 /// without loss, close their logs in order, and are moved to, while the number that has to be in sync changes.
 /// </summary>
+[Trait("Set", "Full")]
 public sealed class Eligible_leaders_model
 {
     private const int Steps = 1000;

@@ -10,6 +10,7 @@ using Milena.Support;
 namespace Milena.Replication.Tests;
 
 /// <summary>A follower's fetch session at the leader: what is looked at, and what is answered, when a request names next to nothing.</summary>
+[Trait("Set", "Full")]
 public sealed class Follower_sessions
 {
     private const int Follower = 2;

@@ -7,6 +7,7 @@ using Milena.Support;
 namespace Milena.Replication.Tests;
 
 /// <summary>Replicas that move from one log directory of their broker to another while everything goes on.</summary>
+[Trait("Set", "Full")]
 public sealed class Moving_between_directories
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);

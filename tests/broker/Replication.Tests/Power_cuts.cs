@@ -10,6 +10,7 @@ namespace Milena.Replication.Tests;
 
 /// <summary>Brokers lose power, and with it a part of what they had not flushed, while cleaners and coordinators shorten their logs.</summary>
 /// <remarks>The steps follow from the seed; how the threads interleave does not.</remarks>
+[Trait("Set", "Full")]
 public sealed class Power_cuts
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);

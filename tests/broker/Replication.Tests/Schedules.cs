@@ -6,6 +6,7 @@ namespace Milena.Replication.Tests;
 
 /// <summary>Three brokers through appends, elections, cuts, late metadata, crashes and power losses of one node at a time, by seed.</summary>
 /// <remarks>The steps follow from the seed; how the threads interleave does not, so a seed that failed may have to be tried some times.</remarks>
+[Trait("Set", "Full")]
 public sealed class Schedules
 {
     private const int Steps = 80;

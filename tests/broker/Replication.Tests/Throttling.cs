@@ -4,6 +4,7 @@ using Milena.Model;
 namespace Milena.Replication.Tests;
 
 /// <summary>Replication that is to go no faster than a limit (KIP-73).</summary>
+[Trait("Set", "Full")]
 public sealed class Throttling
 {
     private const int BytesPerSecond = 1000;

@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.Replication.Tests;
 
 /// <summary>Topics that are deleted and made again under their names, at moments when a broker is busy with something else.</summary>
+[Trait("Set", "Full")]
 public sealed class Topics_made_again
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);

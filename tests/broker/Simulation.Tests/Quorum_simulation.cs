@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace Milena.Simulation.Tests;
 
 /// <summary>Seeded runs of whole quorums under faults. PROFILE=nightly runs thousands; SEED=n runs one, with its trace.</summary>
+[Trait("Set", "Full")]
 public sealed class Quorum_simulation(ITestOutputHelper output)
 {
     private const int FaultsEndMs = 8_000;

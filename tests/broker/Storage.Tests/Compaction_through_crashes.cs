@@ -4,6 +4,7 @@ using Milena.Support;
 namespace Milena.Storage.Tests;
 
 /// <summary>Seeded histories of a compacted log, in which the machine loses power at every single file operation of a pass.</summary>
+[Trait("Set", "Full")]
 public sealed class Compaction_through_crashes
 {
     private const int Steps = 40;

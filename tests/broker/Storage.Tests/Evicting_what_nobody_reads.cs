@@ -3,6 +3,7 @@ using Milena.Support;
 
 namespace Milena.Storage.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Evicting_what_nobody_reads
 {
     private const int MiB = 1 << 20;

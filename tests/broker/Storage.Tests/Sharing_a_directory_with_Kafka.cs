@@ -4,6 +4,7 @@ using Milena.Support;
 namespace Milena.Storage.Tests;
 
 /// <summary>A Java program takes the lock that Kafka takes on each of its log directories.</summary>
+[Trait("Set", "Full")]
 public sealed class Sharing_a_directory_with_Kafka : IDiskErrorSink, IDisposable
 {
     private const string Cluster = "AAAAAAAAAAAAAAAAAAAAAQ";

@@ -7,6 +7,7 @@ using Milena.Support;
 namespace Milena.Client.Akka.Tests;
 
 /// <summary>The examples of the room's page, each with what it must do.</summary>
+[Trait("Set", "Full")]
 public sealed class Examples(NodeFixture node) : StreamTest(node)
 {
     private readonly TaskCompletionSource _billed = new();

@@ -6,6 +6,7 @@ using Milena.Model;
 
 namespace Milena.Client.Akka.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Writing_with_streams(NodeFixture node) : StreamTest(node)
 {
     private ProducerSettings<string, int> Writing => new(Client);

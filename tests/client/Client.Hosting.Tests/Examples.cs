@@ -6,6 +6,7 @@ using Milena.Support;
 namespace Milena.Client.Hosting.Tests;
 
 /// <summary>The examples of the room's page, each with what it must do.</summary>
+[Trait("Set", "Full")]
 public sealed class Examples(NodeFixture node) : HostTest(node)
 {
     private static readonly TaskCompletionSource<string?> Billed = new();

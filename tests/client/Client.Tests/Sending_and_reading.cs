@@ -12,6 +12,7 @@ public sealed class NodeFixture : IDisposable
     public void Dispose() => Node.Dispose();
 }
 
+[Trait("Set", "Full")]
 public sealed class Sending_and_reading(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
 {
     private readonly MilenaClient _client = MilenaClient.Connect(node.Address);

@@ -6,6 +6,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.Remoting.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Killed_nodes
 {
     private static readonly TimeSpan Patience = InProcessCluster.Patience;

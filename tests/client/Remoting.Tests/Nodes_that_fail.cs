@@ -6,6 +6,7 @@ using Milena.Support;
 namespace Milena.Remoting.Tests;
 
 /// <summary>Each way in which a node may be missing, wrong or broken is an exception with a reason, and never a wait without end.</summary>
+[Trait("Set", "Full")]
 public sealed class Nodes_that_fail
 {
     private static readonly SessionSettings Hasty = new() { OpenTimeout = TimeSpan.FromSeconds(2) };

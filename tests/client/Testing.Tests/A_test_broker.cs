@@ -4,6 +4,7 @@ using Milena.Metadata.Image;
 
 namespace Milena.Testing.Tests;
 
+[Trait("Set", "Full")]
 public sealed class A_test_broker
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);

@@ -8,6 +8,7 @@ namespace Milena.Testing.Tests;
 public sealed class AloneCollection;
 
 [Collection(nameof(Fifty_brokers))]
+[Trait("Set", "Full")]
 public sealed class Fifty_brokers
 {
     private const int Brokers = 50;

@@ -3,6 +3,7 @@ using System.Net;
 namespace Milena.Testing.Tests;
 
 /// <summary>For tests of applications that use schemas, or HTTP.</summary>
+[Trait("Set", "Full")]
 public sealed class Services_over_http
 {
     [Fact]

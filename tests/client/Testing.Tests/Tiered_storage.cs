@@ -10,6 +10,7 @@ using Milena.Support;
 namespace Milena.Testing.Tests;
 
 /// <summary>A topic of which only the newest records are on the brokers' disks, as its users see it.</summary>
+[Trait("Set", "Full")]
 public sealed class Tiered_storage(ObjectServer server) : IClassFixture<ObjectServer>
 {
     private const string Topic = "orders";

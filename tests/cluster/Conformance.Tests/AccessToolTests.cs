@@ -3,6 +3,7 @@ using Milena.Support;
 namespace Milena.Conformance.Tests;
 
 /// <summary>Kafka's own tools for users, access rules and quotas, as their manuals use them.</summary>
+[Trait("Set", "Full")]
 public sealed class AccessToolTests : IDisposable
 {
     private const string Acls = "org.apache.kafka.tools.AclCommand";

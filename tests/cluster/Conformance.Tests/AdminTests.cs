@@ -4,6 +4,7 @@ using Milena.Support;
 
 namespace Milena.Conformance.Tests;
 
+[Trait("Set", "Full")]
 public sealed class AdminTests
 {
     [SkippableFact]

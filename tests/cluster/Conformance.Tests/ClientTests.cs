@@ -46,6 +46,7 @@ public sealed class WrittenByEveryClient : IDisposable
     }
 }
 
+[Trait("Set", "Full")]
 public sealed class ClientTests(WrittenByEveryClient written) : IClassFixture<WrittenByEveryClient>
 {
     public static TheoryData<string> Clients => [.. ClientPrograms.All];

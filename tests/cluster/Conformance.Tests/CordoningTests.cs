@@ -6,6 +6,7 @@ using Milena.Support;
 namespace Milena.Conformance.Tests;
 
 /// <summary>Log directories of a running node that are to take no new replica (KIP-1066), as clients ask for it and see it.</summary>
+[Trait("Set", "Full")]
 public sealed class CordoningTests : IDisposable
 {
     private const string Setting = "cordoned.log.dirs";

@@ -3,6 +3,7 @@ using Milena.Support;
 
 namespace Milena.Conformance.Tests;
 
+[Trait("Set", "Full")]
 public sealed class DirectoryTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-directories-");

@@ -3,6 +3,7 @@ using Milena.Support;
 
 namespace Milena.Conformance.Tests;
 
+[Trait("Set", "Full")]
 public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
 {
     private const int Partitions = 6;

@@ -3,6 +3,7 @@ using Milena.Support;
 
 namespace Milena.Conformance.Tests;
 
+[Trait("Set", "Full")]
 public sealed class KcatTests(SharedNode started) : IClassFixture<SharedNode>
 {
     private readonly NodeProcess _node = started.Node;

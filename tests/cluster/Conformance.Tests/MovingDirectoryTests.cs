@@ -6,6 +6,7 @@ using Milena.Support;
 namespace Milena.Conformance.Tests;
 
 /// <summary>Partitions that move between the log directories of a running node, as clients and Kafka's tools ask for it.</summary>
+[Trait("Set", "Full")]
 public sealed class MovingDirectoryTests : IDisposable
 {
     private const string Topic = "moved";

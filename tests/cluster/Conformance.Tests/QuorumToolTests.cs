@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.Conformance.Tests;
 
 /// <summary>Kafka's own tools for the metadata's quorum and for features, against three nodes and a fourth that only follows.</summary>
+[Trait("Set", "Full")]
 public sealed partial class QuorumToolTests : IDisposable
 {
     private const string Quorum = "org.apache.kafka.tools.MetadataQuorumCommand";

@@ -30,6 +30,7 @@ public sealed class OrdersOfEveryClient : IDisposable
 }
 
 /// <summary>Clients of the schema registry in several languages, with schemas that evolve.</summary>
+[Trait("Set", "Full")]
 public sealed class SchemaClientTests(OrdersOfEveryClient orders) : IClassFixture<OrdersOfEveryClient>
 {
     public static TheoryData<string> Clients => [.. ClientPrograms.WithSchemas];

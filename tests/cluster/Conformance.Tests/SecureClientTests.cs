@@ -41,6 +41,7 @@ public sealed class SecureNode : IDisposable
 }
 
 /// <summary>Outside clients over TLS, and with a login.</summary>
+[Trait("Set", "Full")]
 public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNode>
 {
     /// <summary>The program's exit code where no broker takes it.</summary>

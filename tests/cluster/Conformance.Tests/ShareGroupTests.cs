@@ -7,6 +7,7 @@ using Milena.Support;
 namespace Milena.Conformance.Tests;
 
 /// <summary>Java's consumer of share groups (KIP-932), on a node.</summary>
+[Trait("Set", "Full")]
 public sealed class ShareGroupTests : IDisposable
 {
     private const int Records = 30;

@@ -4,6 +4,7 @@ using Milena.Support;
 namespace Milena.Conformance.Tests;
 
 /// <summary>The two Go programs of the talk that this project comes from, but for the import path where the installed package is older, and the port.</summary>
+[Trait("Set", "Full")]
 public sealed class TalkTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);

@@ -8,6 +8,7 @@ using Milena.Support;
 namespace Milena.Conformance.Tests;
 
 /// <summary>A partition that Kafka's own tool moves between nodes, and between the log directories of one, within a limit (KIP-73, KIP-113).</summary>
+[Trait("Set", "Full")]
 public sealed class ThrottledMoveTests : IDisposable
 {
     private const string Topic = "moved";

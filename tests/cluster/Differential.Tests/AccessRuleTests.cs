@@ -35,6 +35,7 @@ internal static class Rules
         new() { ResourceTypeFilter = type, ResourceNameFilter = name, PatternTypeFilter = pattern, PrincipalFilter = null, HostFilter = null, Operation = 1, PermissionType = 1 };
 }
 
+[Trait("Set", "Full")]
 public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedPeers>
 {
     private const short Rule = 3;

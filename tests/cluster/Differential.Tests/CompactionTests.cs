@@ -9,6 +9,7 @@ using Milena.Support;
 namespace Milena.Differential.Tests;
 
 /// <summary>A compacted partition that both were sent the same batches for.</summary>
+[Trait("Set", "Full")]
 public sealed class CompactionTests : IDiskErrorSink
 {
     private const string Topic = "state";

@@ -2,6 +2,7 @@ using Milena.Protocol;
 
 namespace Milena.Differential.Tests;
 
+[Trait("Set", "Full")]
 public sealed class DifferentialTests(Peers peers) : IClassFixture<Peers>
 {
     /// <summary>Kafka closes the connection upon version 6 unless it is told to serve unstable ones.</summary>

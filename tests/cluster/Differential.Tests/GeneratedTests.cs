@@ -1,5 +1,6 @@
 namespace Milena.Differential.Tests;
 
+[Trait("Set", "Full")]
 public sealed class GeneratedTests(Peers peers) : IClassFixture<Peers>
 {
     private const int Requests = 80;

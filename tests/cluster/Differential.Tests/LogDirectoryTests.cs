@@ -7,6 +7,7 @@ using Milena.Support;
 namespace Milena.Differential.Tests;
 
 /// <summary>The files of a partition that both were sent the same batches for.</summary>
+[Trait("Set", "Full")]
 public sealed class LogDirectoryTests
 {
     private const string Topic = "kept";

@@ -6,6 +6,7 @@ using Milena.Support;
 namespace Milena.Faults.Tests;
 
 /// <summary>A node of two log directories, one of which lies on a disk that fills up.</summary>
+[Trait("Set", "Full")]
 public sealed class Full_disks
 {
     private const string Topic = "kept";

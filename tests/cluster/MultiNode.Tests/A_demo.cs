@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>What a newcomer sees first: <c>milena demo</c>.</summary>
+[Trait("Set", "Full")]
 public sealed class A_demo
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);

@@ -16,6 +16,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>A node whose Akka cluster is not that of the quorum's leader, and what it can tell that by.</summary>
+[Trait("Set", "Full")]
 public sealed class Apart : IAsyncDisposable
 {
     private const int Leader = 1, Follower = 2, Third = 3;

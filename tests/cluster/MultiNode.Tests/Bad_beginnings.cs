@@ -9,6 +9,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>Nodes that are told what cannot be: each says so in one line, and the others go on.</summary>
+[Trait("Set", "Full")]
 public sealed class Bad_beginnings
 {
     [Fact]

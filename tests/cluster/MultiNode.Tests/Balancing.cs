@@ -9,6 +9,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>How a node that joins takes its share, and one that is to leave gives up all it has.</summary>
+[Trait("Set", "Full")]
 public sealed class Balancing
 {
     private const string Topic = "shared";

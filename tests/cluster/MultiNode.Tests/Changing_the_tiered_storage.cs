@@ -8,6 +8,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>Records that were copied to one store, when the settings name another one.</summary>
+[Trait("Set", "Full")]
 public sealed class Changing_the_tiered_storage : IDisposable
 {
     private const string Topic = "orders";

@@ -4,6 +4,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>A node that is to be given no more replicas, among others that are.</summary>
+[Trait("Set", "Full")]
 public sealed class Cordoning
 {
     private const string Setting = "cordoned.log.dirs";

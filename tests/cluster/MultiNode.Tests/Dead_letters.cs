@@ -6,6 +6,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>A record that a share group gives up is archived only when its dead-letter topic has it.</summary>
+[Trait("Set", "Full")]
 public sealed class Dead_letters : IAsyncLifetime
 {
     private const string Jobs = "jobs";

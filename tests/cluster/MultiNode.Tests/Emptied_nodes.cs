@@ -9,6 +9,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>A node that comes back without its data, and held the only copy of a partition.</summary>
+[Trait("Set", "Full")]
 public sealed class Emptied_nodes
 {
     private const string Topic = "alone";

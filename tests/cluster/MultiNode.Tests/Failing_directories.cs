@@ -6,6 +6,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>Nodes whose metadata lies in one directory, and their records in others, which fail.</summary>
+[Trait("Set", "Full")]
 public sealed class Failing_directories
 {
     private const string Topic = "kept";

@@ -3,6 +3,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Following_at_once
 {
     /// <summary>Followers wait for a minute at a leader that has nothing new: whoever followed a new partition only afterwards would be too late for its first record.</summary>

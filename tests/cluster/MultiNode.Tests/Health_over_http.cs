@@ -14,6 +14,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>What those who run nodes ask them.</summary>
+[Trait("Set", "Full")]
 public sealed class Health_over_http
 {
     private const string Topic = "kept";

@@ -5,6 +5,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>Who may lead a partition that asks for two in sync, when both of its brokers were away (KIP-966).</summary>
+[Trait("Set", "Full")]
 public sealed class Leading_without_loss
 {
     private const string Topic = "kept";

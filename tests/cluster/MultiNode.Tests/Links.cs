@@ -6,6 +6,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>Akka's connections between two nodes, on a machine that has too much to do.</summary>
+[Trait("Set", "Full")]
 public sealed class Links
 {
     private const int Pairs = 40;

@@ -12,6 +12,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>Clients of a node's HTTP services log in, and may do what the cluster's rules say.</summary>
+[Trait("Set", "Full")]
 public sealed class Logins_over_http
 {
     /// <summary>A reading and a changing request to each service, the one right that it needs, and the status that a client with it gets.</summary>

@@ -10,6 +10,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>How nodes become a cluster, and stay one.</summary>
+[Trait("Set", "Full")]
 public sealed class Meeting
 {
     [Fact]

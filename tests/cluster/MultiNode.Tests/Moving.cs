@@ -4,6 +4,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>How partitions move to other nodes.</summary>
+[Trait("Set", "Full")]
 public sealed class Moving
 {
     private const string Topic = "moved";

@@ -5,6 +5,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>A coordinator whose broker has not heard yet that a name belongs to another topic.</summary>
+[Trait("Set", "Full")]
 public sealed class Offsets_of_a_topic_made_again
 {
     private const string Topic = "orders";

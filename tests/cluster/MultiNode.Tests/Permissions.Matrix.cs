@@ -9,6 +9,7 @@ using Milena.Security.Rules;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>Every API, asked by an anonymous client, a user without rights, one with just the right ones, one of whose rights is denied, and an administrator.</summary>
+[Trait("Set", "Full")]
 public sealed partial class Permissions
 {
     /// <summary>

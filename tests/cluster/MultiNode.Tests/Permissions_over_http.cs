@@ -10,6 +10,7 @@ namespace Milena.MultiNode.Tests;
 
 /// <summary>What each route of each service over HTTP asks of its users. A route without a row in the table fails.</summary>
 /// <remarks>The pages of the console have one right in common: see <see cref="Logins_over_http"/>.</remarks>
+[Trait("Set", "Full")]
 public sealed partial class Permissions_over_http
 {
     /// <summary>

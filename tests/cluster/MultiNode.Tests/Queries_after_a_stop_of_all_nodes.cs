@@ -6,6 +6,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>Nodes that stop together find no coordinator that could note that they have left the groups of their queries.</summary>
+[Trait("Set", "Full")]
 public sealed class Queries_after_a_stop_of_all_nodes
 {
     private const string Group = "_confluent-ksql-default_query_CTAS_COUNTS_1";

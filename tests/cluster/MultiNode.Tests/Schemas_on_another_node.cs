@@ -8,6 +8,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>Node 1 serves the registry, node 2 leads a topic that demands schemas, and node 3 holds the registry's topic.</summary>
+[Trait("Set", "Full")]
 public sealed class Schemas_on_another_node
 {
     private const string Topic = "orders";

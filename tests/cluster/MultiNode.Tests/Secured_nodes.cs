@@ -7,6 +7,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>Nodes that show certificates to each other, and log in on each other's listeners.</summary>
+[Trait("Set", "Full")]
 public sealed class Secured_nodes : IDisposable
 {
     private const string Login = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"among brokers\" user_broker=\"among brokers\" user_alice=\"secret\";";

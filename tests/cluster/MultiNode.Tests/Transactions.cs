@@ -4,6 +4,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>Transactions as producers on librdkafka use them, on a cluster of three whose partitions lead on different nodes.</summary>
+[Trait("Set", "Full")]
 public sealed class Transactions(Transactions.Nodes nodes) : IClassFixture<Transactions.Nodes>
 {
     private static readonly TimeSpan Patience = InProcessCluster.Patience;

@@ -4,6 +4,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>Transactions go on, and stay whole, while the nodes of their coordinator and partitions are killed.</summary>
+[Trait("Set", "Full")]
 public sealed class Transactions_through_failures
 {
     private const string Topic = "orders";

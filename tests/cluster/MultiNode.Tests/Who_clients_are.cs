@@ -10,6 +10,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>Clients are taken for who they are, from wherever they ask, and the audit keeps it.</summary>
+[Trait("Set", "Full")]
 public sealed class Who_clients_are : IDisposable
 {
     private readonly TestCertificates _clients = new();

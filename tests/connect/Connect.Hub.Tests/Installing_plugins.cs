@@ -3,6 +3,7 @@ using Milena.Connect.Runtime;
 
 namespace Milena.Connect.Hub.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Installing_plugins : IDisposable
 {
     private const string Api = "Milena.Connect.Api";

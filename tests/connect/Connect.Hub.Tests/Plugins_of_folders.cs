@@ -4,6 +4,7 @@ using Milena.Support;
 
 namespace Milena.Connect.Hub.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Plugins_of_folders : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("milena-plugins-").FullName;

@@ -8,6 +8,7 @@ using Milena.Support;
 namespace Milena.Connect.Hub.Tests;
 
 /// <summary>Does what <c>src/connect/Connect.Api/Package.md</c> tells its reader to do: outside of the repository, with the package and the program.</summary>
+[Trait("Set", "Full")]
 public sealed partial class The_way_of_a_connector : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);

@@ -4,6 +4,7 @@ using Milena.Connect.Runtime.Tests.Plugins;
 
 namespace Milena.Connect.Runtime.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Broker_failures
 {
     [Fact]

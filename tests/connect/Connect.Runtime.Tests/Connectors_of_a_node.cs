@@ -3,6 +3,7 @@ using Milena.Support;
 
 namespace Milena.Connect.Runtime.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Connectors_of_a_node : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

@@ -5,6 +5,7 @@ using Milena.Support;
 
 namespace Milena.Connect.Runtime.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Failures_of_the_worker_itself(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);

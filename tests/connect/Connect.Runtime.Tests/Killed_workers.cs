@@ -6,6 +6,7 @@ namespace Milena.Connect.Runtime.Tests;
 
 /// <summary>Three nodes share the tasks of a source and of a sink, and are killed again and again while lines come.</summary>
 /// <remarks>The table has no key that would hide a line that was read or written twice.</remarks>
+[Trait("Set", "Full")]
 public sealed class Killed_workers : IDisposable
 {
     private const int Lines = 200;

@@ -5,6 +5,7 @@ using Milena.Client;
 
 namespace Milena.Connect.Runtime.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Several_workers
 {
     [Fact]

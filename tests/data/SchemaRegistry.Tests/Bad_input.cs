@@ -6,6 +6,7 @@ using static Milena.SchemaRegistry.Tests.RegistryInTest;
 
 namespace Milena.SchemaRegistry.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Bad_input(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private static readonly string User = Record("User", "id:int");

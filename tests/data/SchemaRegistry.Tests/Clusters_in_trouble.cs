@@ -7,6 +7,7 @@ using static Milena.SchemaRegistry.Tests.RegistryInTest;
 namespace Milena.SchemaRegistry.Tests;
 
 /// <summary>What clients hear when the cluster cannot do what the registry needs.</summary>
+[Trait("Set", "Full")]
 public sealed class Clusters_in_trouble(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Theory]

@@ -10,6 +10,7 @@ using static Milena.SchemaRegistry.Tests.RegistryInTest;
 namespace Milena.SchemaRegistry.Tests;
 
 /// <summary>Records in other topics carry the ids of schemas, so a topic that is deleted while a registry runs must not take them along.</summary>
+[Trait("Set", "Full")]
 public sealed class Deleted_topics(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private static readonly Dictionary<string, string> Compacted = new() { ["cleanup.policy"] = "compact" };

@@ -5,6 +5,7 @@ using Milena.Support;
 
 namespace Milena.SchemaRegistry.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Full_disks
 {
     private const int MaxTries = 1000;

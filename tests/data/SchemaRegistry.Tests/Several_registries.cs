@@ -4,6 +4,7 @@ using static Milena.SchemaRegistry.Tests.RegistryInTest;
 
 namespace Milena.SchemaRegistry.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Several_registries(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private const int Schemas = 25;

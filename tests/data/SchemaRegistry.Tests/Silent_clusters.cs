@@ -4,6 +4,7 @@ using static Milena.SchemaRegistry.Tests.RegistryInTest;
 
 namespace Milena.SchemaRegistry.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Silent_clusters
 {
     /// <summary>Consumers take 404 for final, and skip the record or stop. Any other registry may have given the id.</summary>

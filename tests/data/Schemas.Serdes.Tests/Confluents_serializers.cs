@@ -10,6 +10,7 @@ using Milena.Testing;
 namespace Milena.Schemas.Serdes.Tests;
 
 /// <summary>What Confluent's serializers write is read here, and the other way round.</summary>
+[Trait("Set", "Full")]
 public sealed class Confluents_serializers(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
     private static readonly SerializationContext Value = new(MessageComponentType.Value, "users", []);

@@ -4,6 +4,7 @@ using Milena.Schemas.Rules;
 namespace Milena.Schemas.Serdes.Tests;
 
 /// <summary>The two languages of rules, each with the traits that rules are written with.</summary>
+[Trait("Set", "Full")]
 public sealed class Expressions_of_rules
 {
     private const string Message = """{"name":"Zoë 🌍","age":30,"score":1.5,"note":null,"tags":["a","b"],"address":{"city":"Rome"}}""";

@@ -7,6 +7,7 @@ using Avro.IO;
 namespace Milena.Schemas.Tests;
 
 /// <summary>The promise of a compatibility check, with Apache.Avro as the judge: what it allows, a reader can read.</summary>
+[Trait("Set", "Full")]
 public sealed class Avro_evolution
 {
     public static TheoryData<int> Seeds() => new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));

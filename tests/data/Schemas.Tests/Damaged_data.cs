@@ -3,6 +3,7 @@ using System.Text;
 namespace Milena.Schemas.Tests;
 
 /// <summary>Damaged data is refused with a <see cref="FormatException"/> and nothing else, by the check as by the reader.</summary>
+[Trait("Set", "Full")]
 public sealed class Damaged_data
 {
     private const string AvroText = """

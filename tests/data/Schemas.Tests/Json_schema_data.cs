@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace Milena.Schemas.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Json_schema_data
 {
     public static TheoryData<string, string, string, string> Refused() => new()

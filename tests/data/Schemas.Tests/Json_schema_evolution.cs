@@ -3,6 +3,7 @@ using System.Text.Json;
 namespace Milena.Schemas.Tests;
 
 /// <summary>The promise of a compatibility check, with JsonSchema.Net as the judge: what is valid by the old schema is valid by the new one.</summary>
+[Trait("Set", "Full")]
 public sealed class Json_schema_evolution
 {
     public static TheoryData<int> Seeds() => new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));

@@ -4,6 +4,7 @@ using System.Globalization;
 namespace Milena.Schemas.Tests;
 
 /// <summary>Schemas whose parts multiply. Without bounds each would take minutes or all memory; the limit is far above what a busy machine needs.</summary>
+[Trait("Set", "Full")]
 public sealed class Malicious_schemas
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);

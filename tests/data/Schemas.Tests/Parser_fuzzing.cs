@@ -1,6 +1,7 @@
 namespace Milena.Schemas.Tests;
 
 /// <summary>Damaged schemas: a parser returns a schema or throws <see cref="InvalidSchemaException"/>, and nothing else.</summary>
+[Trait("Set", "Full")]
 public sealed class Parser_fuzzing
 {
     private const string Odd = "\"\\{}[]:,;0-.\0\uD800eu\n";

@@ -1,6 +1,7 @@
 namespace Milena.Schemas.Tests;
 
 /// <summary>The promise of a compatibility check: data of one schema is read with the other, and what was read is data again.</summary>
+[Trait("Set", "Full")]
 public sealed class Protobuf_evolution
 {
     public static TheoryData<int> Seeds() => new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));

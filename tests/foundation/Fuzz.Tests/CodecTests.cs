@@ -4,6 +4,7 @@ using Milena.Support;
 namespace Milena.Fuzz.Tests;
 
 /// <summary>Every decoder of every request, response and record in every version, against valid and hostile bytes.</summary>
+[Trait("Set", "Full")]
 public sealed class CodecTests(Xunit.Abstractions.ITestOutputHelper output)
 {
     // A message object and its lists cost something even when it says nothing; beyond that, each byte that came may cost as much as

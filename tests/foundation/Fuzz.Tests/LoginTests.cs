@@ -7,6 +7,7 @@ using Milena.Support;
 namespace Milena.Fuzz.Tests;
 
 /// <summary>What a client sends before it is known, in every mechanism: valid, damaged and random messages.</summary>
+[Trait("Set", "Full")]
 public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
 {
     private const int CasesPerRun = 100;

@@ -5,6 +5,7 @@ using Milena.Protocol;
 namespace Milena.Fuzz.Tests;
 
 /// <summary>Whole requests, header and body, as a connection hands them to the decoder.</summary>
+[Trait("Set", "Full")]
 public sealed class RequestTests(Xunit.Abstractions.ITestOutputHelper output)
 {
     private const int CasesPerRun = 200;

@@ -7,6 +7,7 @@ using Milena.Testing;
 
 namespace Milena.Cli.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Backups(Backups.Source milena) : CommandTest(milena), IClassFixture<Backups.Source>, IDisposable
 {
     private static readonly DateTimeOffset Noon = new(2026, 5, 1, 12, 0, 0, TimeSpan.Zero);

@@ -6,6 +6,7 @@ using Milena.Testing;
 
 namespace Milena.Cli.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Backups_in_buckets : CommandTest, IClassFixture<MilenaFixture>, IClassFixture<ObjectServer>
 {
     private readonly ObjectServer _server;

@@ -6,6 +6,7 @@ using Milena.Testing;
 
 namespace Milena.Cli.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Backups_of_clusters_in_use(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>, IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-backup-").FullName;

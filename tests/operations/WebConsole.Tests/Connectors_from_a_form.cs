@@ -5,6 +5,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Milena.WebConsole.Tests;
 
 [Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
 public sealed class Connectors_from_a_form(ConsoleFixture console) : IDisposable
 {
     private readonly string _file = Path.GetTempFileName();

@@ -6,6 +6,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Milena.WebConsole.Tests;
 
 [Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
 public sealed class Groups_that_lag(ConsoleFixture console)
 {
     [SkippableFact]

@@ -3,6 +3,7 @@ using System.Net;
 namespace Milena.WebConsole.Tests;
 
 /// <summary>Pages of other sites run in the same browser, and could send requests to the console.</summary>
+[Trait("Set", "Full")]
 public sealed class Other_sites_in_the_browser : IAsyncLifetime
 {
     private readonly HttpClient _http = new();

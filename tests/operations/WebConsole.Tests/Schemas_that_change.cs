@@ -4,6 +4,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Milena.WebConsole.Tests;
 
 [Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
 public sealed class Schemas_that_change(ConsoleFixture console)
 {
     private const string First = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}""";

@@ -5,6 +5,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Milena.WebConsole.Tests;
 
 [Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
 public sealed class Seeing_what_flows(ConsoleFixture console)
 {
     [SkippableFact]

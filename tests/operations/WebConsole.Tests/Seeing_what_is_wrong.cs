@@ -6,6 +6,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Milena.WebConsole.Tests;
 
 [Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
 public sealed class Seeing_what_is_wrong(ConsoleFixture console)
 {
     [SkippableFact]

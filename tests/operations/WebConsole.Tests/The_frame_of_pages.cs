@@ -7,6 +7,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Milena.WebConsole.Tests;
 
 [Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
 public sealed class The_frame_of_pages(ConsoleFixture console)
 {
     [SkippableFact]

@@ -4,6 +4,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Milena.WebConsole.Tests;
 
 [Collection(ConsoleFixture.Name)]
+[Trait("Set", "Full")]
 public sealed class Topics_and_their_settings(ConsoleFixture console)
 {
     [SkippableFact]

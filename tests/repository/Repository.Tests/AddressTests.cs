@@ -4,6 +4,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>What a node makes of a listener without a host, on a machine of its own: a namespace with a host name and nothing but a loopback interface.</summary>
+[Trait("Set", "Full")]
 public sealed class AddressTests : IDisposable
 {
     private const int Port = 9092;

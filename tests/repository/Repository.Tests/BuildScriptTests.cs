@@ -2,6 +2,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
+[Trait("Set", "Full")]
 public sealed class BuildScriptTests
 {
     private static readonly string[] Targets = ["build", "test", "bench", "publish", "pack", "clean", "help"];

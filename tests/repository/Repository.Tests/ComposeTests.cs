@@ -6,6 +6,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>The compose file's commands, run without containers: each name and port of theirs is a port of this machine.</summary>
+[Trait("Set", "Full")]
 public sealed partial class ComposeTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-compose-");

@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>The configurations and the unit that users copy.</summary>
+[Trait("Set", "Full")]
 public sealed partial class ExampleTests
 {
     private static string Configurations => Path.Combine(AppContext.BaseDirectory, "config");

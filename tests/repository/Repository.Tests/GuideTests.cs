@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>Does what the guides in <c>deploy</c> tell their reader to do.</summary>
+[Trait("Set", "Full")]
 public sealed class GuideTests
 {
     private static readonly Page Start = Page.Guide("start");

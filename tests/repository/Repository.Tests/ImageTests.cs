@@ -4,6 +4,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>The start script of the container image, run without a container.</summary>
+[Trait("Set", "Full")]
 public sealed class ImageTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);

@@ -8,6 +8,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>What a node tells an operator who did not write it: enough when something is wrong, and little when all is well.</summary>
+[Trait("Set", "Full")]
 public sealed partial class LogTests
 {
     private const string Topic = "kept";

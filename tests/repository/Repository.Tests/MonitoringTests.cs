@@ -8,6 +8,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>The alerts and the dashboard in <c>deploy/monitoring</c>, with a real Prometheus that collects the metrics of a real node.</summary>
+[Trait("Set", "Full")]
 public sealed partial class MonitoringTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);

@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>What a node measures of its certificates and its HTTP services.</summary>
+[Trait("Set", "Full")]
 public sealed class NodeMetricsTests
 {
     [Fact]

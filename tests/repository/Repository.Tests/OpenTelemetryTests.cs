@@ -6,6 +6,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>What a node sends to a collector of OpenTelemetry.</summary>
+[Trait("Set", "Full")]
 public sealed class OpenTelemetryTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);

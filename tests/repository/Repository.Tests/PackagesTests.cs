@@ -7,6 +7,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>Packs the packages and uses them as a stranger does: outside of the repository, with a package cache of its own, so that no older package is taken for the new one.</summary>
+[Trait("Set", "Full")]
 public sealed partial class PackagesTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(8);

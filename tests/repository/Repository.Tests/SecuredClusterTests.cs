@@ -9,6 +9,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>What <c>milena secure</c> writes, as its reader uses it: three nodes, and clients that log in.</summary>
+[Trait("Set", "Full")]
 public sealed class SecuredClusterTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);

@@ -7,6 +7,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>The script that starts a cluster, and with it the configuration of its nodes.</summary>
+[Trait("Set", "Full")]
 public sealed class ThreeNodesTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);

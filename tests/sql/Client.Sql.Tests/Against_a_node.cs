@@ -6,6 +6,7 @@ using Milena.Support;
 namespace Milena.Client.Sql.Tests;
 
 /// <summary>The whole way, to a node that runs as a program.</summary>
+[Trait("Set", "Full")]
 public sealed class Against_a_node : IDisposable
 {
     private readonly NodeProcess _node = new();

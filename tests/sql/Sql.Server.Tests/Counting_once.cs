@@ -4,6 +4,7 @@ using Milena.Testing;
 namespace Milena.Sql.Server.Tests;
 
 /// <summary>Queries that commit results, state and positions in transactions.</summary>
+[Trait("Set", "Full")]
 public sealed class Counting_once(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Theory]

@@ -6,6 +6,7 @@ using Milena.Testing;
 namespace Milena.Sql.Server.Tests;
 
 /// <summary>Does what <c>src/sql/Sql.Api/Package.md</c> tells its reader to do, with a server in place of the program.</summary>
+[Trait("Set", "Full")]
 public sealed partial class Functions_of_users(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]

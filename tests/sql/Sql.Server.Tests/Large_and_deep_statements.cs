@@ -6,6 +6,7 @@ using Milena.Testing;
 
 namespace Milena.Sql.Server.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Large_and_deep_statements(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private const string Answers = "SHOW STREAMS EXTENDED; DESCRIBE deep; SHOW QUERIES EXTENDED; SHOW TYPES;";

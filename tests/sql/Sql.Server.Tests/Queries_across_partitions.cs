@@ -3,6 +3,7 @@ using Milena.Testing;
 namespace Milena.Sql.Server.Tests;
 
 /// <summary>Records with equal keys have to meet, whatever partitions they lie in.</summary>
+[Trait("Set", "Full")]
 public sealed class Queries_across_partitions(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private const int Count = 20;

@@ -7,6 +7,7 @@ using Milena.Testing;
 namespace Milena.Sql.Server.Tests;
 
 /// <summary>Queries with EMIT CHANGES, which go on for their reader alone.</summary>
+[Trait("Set", "Full")]
 public sealed class Queries_for_readers(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

@@ -3,6 +3,7 @@ using Milena.Testing;
 
 namespace Milena.Sql.Server.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Several_nodes(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]

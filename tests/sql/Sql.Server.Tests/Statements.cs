@@ -7,6 +7,7 @@ using Milena.Testing;
 namespace Milena.Sql.Server.Tests;
 
 /// <summary>Statements that come over HTTP, and the queries that they begin.</summary>
+[Trait("Set", "Full")]
 public sealed class Statements(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]

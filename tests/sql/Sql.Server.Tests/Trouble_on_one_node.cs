@@ -11,6 +11,7 @@ using Milena.Testing;
 namespace Milena.Sql.Server.Tests;
 
 /// <summary>A node that lacks memory, a registry or a function, or that is slow, neither leaves anything out nor does anything twice.</summary>
+[Trait("Set", "Full")]
 public sealed class Trouble_on_one_node(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private static readonly SqlOptions Eager = SqlInTest.Patient with { FirstRetryPause = TimeSpan.FromMilliseconds(50) };

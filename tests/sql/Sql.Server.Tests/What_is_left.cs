@@ -10,6 +10,7 @@ using Milena.Testing;
 namespace Milena.Sql.Server.Tests;
 
 /// <summary>Queries and topics that are gone leave nothing in the cluster.</summary>
+[Trait("Set", "Full")]
 public sealed class What_is_left(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]

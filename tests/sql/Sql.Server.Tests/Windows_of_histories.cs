@@ -5,6 +5,7 @@ using Milena.Testing;
 namespace Milena.Sql.Server.Tests;
 
 /// <summary>GROUP BY with windows over events of long ago.</summary>
+[Trait("Set", "Full")]
 public sealed class Windows_of_histories(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private const string Service = "history_";

@@ -8,6 +8,7 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Tests;
 
 /// <summary>What other programs read in the bytes that SQL writes, and what SQL makes of bytes that are no data.</summary>
+[Trait("Set", "Full")]
 public sealed class Data_for_other_programs
 {
     private static readonly Column[] Columns =

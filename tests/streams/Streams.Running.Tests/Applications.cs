@@ -7,6 +7,7 @@ namespace Milena.Streams.Running.Tests;
 public sealed class BrokerFixture : MilenaFixture;
 
 /// <summary>Applications on a real broker, each test with topics and an application of its own.</summary>
+[Trait("Set", "Full")]
 public sealed class Applications(BrokerFixture milena) : IClassFixture<BrokerFixture>, IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);

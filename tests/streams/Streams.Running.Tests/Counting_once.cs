@@ -7,6 +7,7 @@ using Milena.Testing;
 namespace Milena.Streams.Running.Tests;
 
 /// <summary>Instances in processes of their own, which are killed and stopped while they count. Each record is to count once.</summary>
+[Trait("Set", "Full")]
 public sealed class Counting_once : IDisposable
 {
     private const string Application = "once";

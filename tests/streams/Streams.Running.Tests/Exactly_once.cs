@@ -4,6 +4,7 @@ using Milena.Streams.Disk;
 namespace Milena.Streams.Running.Tests;
 
 /// <summary>Applications that have each record count once, while their transactions are aborted, taken over by others and cut short by rebalances.</summary>
+[Trait("Set", "Full")]
 public sealed class Exactly_once(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
     private const int Words = 20;

@@ -5,6 +5,7 @@ using Milena.Testing;
 namespace Milena.Streams.Running.Tests;
 
 /// <summary>An application whose state has no room on its disk, which is a small one of its own.</summary>
+[Trait("Set", "Full")]
 public sealed class Full_disks
 {
     private const int Keys = 24_000;

@@ -7,6 +7,7 @@ using Milena.Testing;
 namespace Milena.Streams.Running.Tests;
 
 /// <summary>Instances in processes of their own, which are killed while records come.</summary>
+[Trait("Set", "Full")]
 public sealed class Kills : IDisposable
 {
     private const int Records = 20_000;

@@ -7,6 +7,7 @@ using Milena.Testing;
 namespace Milena.Streams.Running.Tests;
 
 /// <summary>The web application on the package's page, which <c>tests/streams/Streams.Sample</c> is, started twice.</summary>
+[Trait("Set", "Full")]
 public sealed class Sample_shop
 {
     [Fact]

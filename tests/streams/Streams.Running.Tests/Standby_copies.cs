@@ -6,6 +6,7 @@ using Milena.Testing;
 namespace Milena.Streams.Running.Tests;
 
 /// <summary>An instance in a process of its own is killed, and another one has copies of its tasks.</summary>
+[Trait("Set", "Full")]
 public sealed class Standby_copies
 {
     private const int Keys = 5000;

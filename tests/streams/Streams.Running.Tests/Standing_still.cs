@@ -6,6 +6,7 @@ using Milena.Testing;
 namespace Milena.Streams.Running.Tests;
 
 /// <summary>An instance in a process of its own stands still, while another one goes on with its tasks.</summary>
+[Trait("Set", "Full")]
 public sealed class Standing_still
 {
     private const int Keys = 500;

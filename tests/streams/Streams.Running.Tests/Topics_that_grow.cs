@@ -5,6 +5,7 @@ using Milena.Testing;
 namespace Milena.Streams.Running.Tests;
 
 /// <summary>Topics that get more partitions while an application reads them.</summary>
+[Trait("Set", "Full")]
 public sealed class Topics_that_grow(BrokerFixture milena) : IClassFixture<BrokerFixture>, IAsyncLifetime
 {
     private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));

@@ -9,6 +9,7 @@ namespace Milena.Streams.Running.Tests;
 /// A history in four partitions: one with many records, one with few over the same time, which is read much faster, one that ends early, and an
 /// empty one. The results are compared with those of the same records in the order of their times.
 /// </summary>
+[Trait("Set", "Full")]
 public sealed class Uneven_histories(BrokerFixture milena) : IClassFixture<BrokerFixture>, IDisposable
 {
     private const int Many = 9000;

@@ -3,6 +3,7 @@ using Milena.Streams.Disk;
 namespace Milena.Streams.Tests;
 
 /// <summary>A map that has to write to the disk, beside a dictionary.</summary>
+[Trait("Set", "Full")]
 public sealed class State_on_disk
 {
     [Theory]

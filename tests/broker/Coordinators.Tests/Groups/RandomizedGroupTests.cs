@@ -4,6 +4,7 @@ using Milena.Support;
 namespace Milena.Coordinators.Tests.Groups;
 
 /// <summary>Clients that come, go and crash by chance, on a seed that a failure names; coordinators that fail over.</summary>
+[Trait("Set", "Full")]
 public sealed class RandomizedGroupTests
 {
     private const int Steps = 4_000;

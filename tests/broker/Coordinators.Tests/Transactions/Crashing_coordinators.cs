@@ -4,6 +4,7 @@ using Milena.Support;
 namespace Milena.Coordinators.Tests.Transactions;
 
 /// <summary>Transactions are whole whenever their coordinator dies.</summary>
+[Trait("Set", "Full")]
 public sealed class Crashing_coordinators
 {
     private const string Topic = "orders";

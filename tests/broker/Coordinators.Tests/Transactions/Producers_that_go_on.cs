@@ -3,6 +3,7 @@ using Milena.Model;
 namespace Milena.Coordinators.Tests.Transactions;
 
 /// <summary>The latest producer of a transactional id is never taken for an earlier one.</summary>
+[Trait("Set", "Full")]
 public sealed class Producers_that_go_on
 {
     private const short LastEpoch = short.MaxValue - 1;

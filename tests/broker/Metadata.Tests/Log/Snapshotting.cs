@@ -7,6 +7,7 @@ using Milena.Support;
 
 namespace Milena.Metadata.Tests.Log;
 
+[Trait("Set", "Full")]
 public sealed class Snapshotting
 {
     private readonly MetadataLogFixture _fixture = new();

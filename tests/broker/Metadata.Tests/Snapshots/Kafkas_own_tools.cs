@@ -9,6 +9,7 @@ using Milena.Support;
 namespace Milena.Metadata.Tests.Snapshots;
 
 /// <summary>Kafka's DumpLogSegments reads the metadata log and its snapshots. KAFKA_LIBS names the folder of its jars.</summary>
+[Trait("Set", "Full")]
 public sealed partial class Kafkas_own_tools : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);

@@ -6,6 +6,7 @@ using Milena.Support;
 namespace Milena.Replication.Tests.Sharing;
 
 /// <summary>Whatever consumers and leaders do, each record of a share group has one fate.</summary>
+[Trait("Set", "Full")]
 public sealed class Share_partition_model
 {
     private const int Members = 4;

@@ -6,6 +6,7 @@ using Milena.Tier;
 namespace Milena.Storage.Tests.Tiering;
 
 /// <summary>A log of which only the newest segments are on the disk holds the same records as one that keeps them all.</summary>
+[Trait("Set", "Full")]
 public sealed class Copying_to_a_store
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

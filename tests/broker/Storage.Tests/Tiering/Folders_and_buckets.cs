@@ -7,6 +7,7 @@ using Milena.Tier;
 namespace Milena.Storage.Tests.Tiering;
 
 /// <summary>What copying relies on, of folders and of buckets alike.</summary>
+[Trait("Set", "Full")]
 public sealed class Folders_and_buckets : IClassFixture<ObjectServer>, IDisposable
 {
     private const string Folder = "folder";

@@ -14,6 +14,7 @@ public sealed class Cluster_of_Milena(MilenaServer server) : Cluster_itself(serv
 }
 
 [Collection(KafkaServer.Collection)]
+[Trait("Set", "Full")]
 public sealed class Cluster_of_Kafka(KafkaServer server) : Cluster_itself(server);
 
 public abstract class Cluster_itself(IServer server) : AdministrationTest(server)

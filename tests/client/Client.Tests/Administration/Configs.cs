@@ -6,6 +6,7 @@ namespace Milena.Client.Tests.Administration;
 public sealed class Configs_of_Milena(MilenaServer server) : Configs(server);
 
 [Collection(KafkaServer.Collection)]
+[Trait("Set", "Full")]
 public sealed class Configs_of_Kafka(KafkaServer server) : Configs(server)
 {
     [SkippableFact]

@@ -6,6 +6,7 @@ namespace Milena.Client.Tests.Administration;
 public sealed class Groups_of_Milena(MilenaServer server) : Groups(server);
 
 [Collection(KafkaServer.Collection)]
+[Trait("Set", "Full")]
 public sealed class Groups_of_Kafka(KafkaServer server) : Groups(server);
 
 public abstract class Groups(IServer server) : AdministrationTest(server)

@@ -9,6 +9,7 @@ namespace Milena.Client.Tests.Administration;
 public sealed class Older_brokers_of_Milena(MilenaServer server) : Older_brokers(server);
 
 [Collection(KafkaServer.Collection)]
+[Trait("Set", "Full")]
 public sealed class Older_brokers_of_Kafka(KafkaServer server) : Older_brokers(server);
 
 /// <summary>Has a broker of today answer in the versions of older ones.</summary>

@@ -3,9 +3,11 @@ using Milena.Model;
 namespace Milena.Client.Tests.Administration;
 
 [Collection(MilenaServer.Collection)]
+[Trait("Set", "Full")]
 public sealed class Partitions_of_Milena(MilenaServer server) : Partitions(server);
 
 [Collection(KafkaServer.Collection)]
+[Trait("Set", "Full")]
 public sealed class Partitions_of_Kafka(KafkaServer server) : Partitions(server);
 
 public abstract class Partitions(IServer server) : AdministrationTest(server)

@@ -4,6 +4,7 @@ namespace Milena.Client.Tests.Administration;
 
 /// <summary>What Milena does not serve yet.</summary>
 [Collection(KafkaServer.Collection)]
+[Trait("Set", "Full")]
 public sealed class Security_of_Kafka(KafkaServer server) : AdministrationTest(server)
 {
     [SkippableFact]

@@ -6,6 +6,7 @@ namespace Milena.Client.Tests.Administration;
 public sealed class Topics_of_Milena(MilenaServer server) : Topics(server);
 
 [Collection(KafkaServer.Collection)]
+[Trait("Set", "Full")]
 public sealed class Topics_of_Kafka(KafkaServer server) : Topics(server);
 
 public abstract class Topics(IServer server) : AdministrationTest(server)

@@ -44,6 +44,7 @@ public sealed class ClustersFixture : IAsyncLifetime, IDisposable
 }
 
 /// <summary>What a client does is the same over each carrier, with Apache Kafka, and with Confluent.Kafka.</summary>
+[Trait("Set", "Full")]
 public sealed class Same_behaviour_everywhere(ClustersFixture clusters) : IClassFixture<ClustersFixture>, IDisposable
 {
     private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));

@@ -5,8 +5,10 @@ using Milena.Support;
 
 namespace Milena.Client.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Finding_positions_on_a_node(ShortSessionsFixture node) : Finding_positions(node.Port), IClassFixture<ShortSessionsFixture>;
 
+[Trait("Set", "Full")]
 public sealed class Finding_positions_on_Kafka(KafkaFixture kafka) : Finding_positions(kafka.Port), IClassFixture<KafkaFixture>;
 
 public abstract class Finding_positions(int port) : ConsumerTest(port)

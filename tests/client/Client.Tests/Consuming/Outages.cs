@@ -2,6 +2,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Outages
 {
     [Fact]

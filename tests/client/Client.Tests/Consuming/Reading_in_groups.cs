@@ -4,8 +4,10 @@ using Milena.Model;
 
 namespace Milena.Client.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Reading_in_groups_of_a_node(ShortSessionsFixture node) : Reading_in_groups(node.Port), IClassFixture<ShortSessionsFixture>;
 
+[Trait("Set", "Full")]
 public sealed class Reading_in_groups_of_Kafka(KafkaFixture kafka) : Reading_in_groups(kafka.Port), IClassFixture<KafkaFixture>;
 
 public abstract class Reading_in_groups(int port) : ConsumerTest(port)

@@ -4,6 +4,7 @@ namespace Milena.Client.Tests;
 
 public sealed class Reading_in_newer_groups_of_a_node(ShortSessionsFixture node) : Reading_in_newer_groups(node.Port), IClassFixture<ShortSessionsFixture>;
 
+[Trait("Set", "Full")]
 public sealed class Reading_in_newer_groups_of_Kafka(KafkaFixture kafka) : Reading_in_newer_groups(kafka.Port), IClassFixture<KafkaFixture>;
 
 /// <summary>Groups whose partitions the coordinator shares out (KIP-848).</summary>

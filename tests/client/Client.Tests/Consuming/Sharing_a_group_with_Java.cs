@@ -4,6 +4,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Sharing_a_group_with_Java(ShortSessionsFixture node) : ConsumerTest(node.Port), IClassFixture<ShortSessionsFixture>
 {
     [SkippableTheory]

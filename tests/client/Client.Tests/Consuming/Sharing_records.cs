@@ -86,6 +86,7 @@ public abstract class Sharing_records(int port) : ConsumerTest(port)
 }
 
 /// <summary>And what only Milena has, or Kafka from 4.4 on.</summary>
+[Trait("Set", "Full")]
 public sealed class Sharing_records_on_a_node(ShortSessionsFixture node) : Sharing_records(node.Port), IClassFixture<ShortSessionsFixture>
 {
     [SkippableFact]
@@ -133,4 +134,5 @@ public sealed class Sharing_records_on_a_node(ShortSessionsFixture node) : Shari
     }
 }
 
+[Trait("Set", "Full")]
 public sealed class Sharing_records_on_Kafka(KafkaFixture kafka) : Sharing_records(kafka.Port), IClassFixture<KafkaFixture>;

@@ -5,6 +5,7 @@ using Librdkafka = Confluent.Kafka.Partitioner;
 
 namespace Milena.Client.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Choosing_partitions(NodeFixture node) : IClassFixture<NodeFixture>
 {
     private const int Partitions = 7;

@@ -6,6 +6,7 @@ using Milena.Wire;
 
 namespace Milena.Client.Tests;
 
+[Trait("Set", "Full")]
 public sealed class Sending_through_trouble : IDisposable
 {
     private const string Topic = "trouble";

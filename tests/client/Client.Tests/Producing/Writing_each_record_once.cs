@@ -4,6 +4,7 @@ using Xunit.Abstractions;
 namespace Milena.Client.Tests.Producing;
 
 /// <summary>A producer on a network that loses requests and answers, with brokers that check sequences.</summary>
+[Trait("Set", "Full")]
 public sealed class Writing_each_record_once(ITestOutputHelper output) : IDisposable
 {
     private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(3));

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Milena.Connect.Runtime.Tests.Beside_Kafka;
 
+[Trait("Set", "Full")]
 public sealed class The_same_answers(TwoWorkers workers) : IClassFixture<TwoWorkers>
 {
     /// <summary>They belong to the worker and not to its interface.</summary>

@@ -4,6 +4,7 @@ using Milena.Client;
 
 namespace Milena.Connect.Runtime.Tests.Beside_Kafka;
 
+[Trait("Set", "Full")]
 public sealed class The_same_records(TwoWorkers workers) : IClassFixture<TwoWorkers>
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

@@ -10,6 +10,7 @@ public sealed class ExactWorker : ConnectInTest
     protected override IReadOnlyDictionary<string, string?> MoreSettings { get; } = new Dictionary<string, string?> { ["exactly.once.source.support"] = "enabled" };
 }
 
+[Trait("Set", "Full")]
 public sealed class Exactly_once_sources(ExactWorker connect) : IClassFixture<ExactWorker>
 {
     private const string Counting = "CountingSource";

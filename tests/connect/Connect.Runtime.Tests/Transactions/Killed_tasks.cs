@@ -6,6 +6,7 @@ using Milena.Testing;
 namespace Milena.Connect.Runtime.Tests.Transactions;
 
 /// <summary>A source's task is killed at each request that its transactions are made of, before the broker has it and after. Another one goes on each time.</summary>
+[Trait("Set", "Full")]
 public sealed class Killed_tasks : IAsyncLifetime
 {
     private const string Connector = "numbers";

@@ -3,6 +3,7 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Tests.Jdbc;
 
 [Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
 public class Reading_tables(DatabaseServers servers)
 {
     [SkippableFact]

@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.Connectors.Tests.Jdbc;
 
 [Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
 public class Tables_that_are_made_again(DatabaseServers servers)
 {
     public static TheoryData<string> Kinds() => ["mariadb", "postgresql", "sqlite"];

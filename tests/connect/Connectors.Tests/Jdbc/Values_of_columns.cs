@@ -3,6 +3,7 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Tests.Jdbc;
 
 [Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
 public class Values_of_columns(DatabaseServers servers)
 {
     private const string Long = "1234567890123456789012345678.901234567891";

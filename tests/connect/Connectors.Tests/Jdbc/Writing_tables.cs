@@ -3,6 +3,7 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Tests.Jdbc;
 
 [Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
 public class Writing_tables(DatabaseServers servers)
 {
     private static readonly Schema Sale = Schema.OfStruct("sale", new Field("id", Schema.Int64), new Field("name", Schema.String.Optional()));

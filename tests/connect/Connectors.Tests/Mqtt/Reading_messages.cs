@@ -8,6 +8,7 @@ using MQTTnet.Protocol;
 
 namespace Milena.Connectors.Tests.Mqtt;
 
+[Trait("Set", "Full")]
 public class Reading_messages
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);

@@ -7,6 +7,7 @@ using Milena.Support;
 namespace Milena.Connectors.Tests.Postgres;
 
 [Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
 public sealed class Capturing_changes(DatabaseServers servers)
 {
     [SkippableFact]

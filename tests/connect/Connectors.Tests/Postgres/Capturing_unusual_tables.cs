@@ -4,6 +4,7 @@ using Milena.Connectors.Tests.Jdbc;
 namespace Milena.Connectors.Tests.Postgres;
 
 [Collection(DatabaseServers.Name)]
+[Trait("Set", "Full")]
 public sealed class Capturing_unusual_tables(DatabaseServers servers)
 {
     [SkippableFact]

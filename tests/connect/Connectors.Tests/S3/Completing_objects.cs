@@ -2,6 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.S3;
 
+[Trait("Set", "Full")]
 public sealed class Completing_objects(ObjectServer server) : IClassFixture<ObjectServer>
 {
     private const string ByTime = "io.confluent.connect.storage.partitioner.TimeBasedPartitioner";

@@ -11,6 +11,7 @@ using Snappier;
 namespace Milena.Connectors.Tests.S3;
 
 /// <summary>Objects are read back with other programs' eyes: Apache's Avro, Parquet.Net's own reader, and JSON.</summary>
+[Trait("Set", "Full")]
 public sealed class Formats_of_objects(ObjectServer server) : IClassFixture<ObjectServer>
 {
     private const string Avro = "io.confluent.connect.s3.format.avro.AvroFormat";

@@ -6,6 +6,7 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.S3;
 
+[Trait("Set", "Full")]
 public sealed class Trouble_with_the_store(ObjectServer server) : IClassFixture<ObjectServer>
 {
     [SkippableFact]

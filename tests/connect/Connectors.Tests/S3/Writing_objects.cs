@@ -3,6 +3,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.S3;
 
+[Trait("Set", "Full")]
 public sealed class Writing_objects(ObjectServer server) : IClassFixture<ObjectServer>
 {
     [SkippableFact]

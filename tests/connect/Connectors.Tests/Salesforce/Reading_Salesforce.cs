@@ -5,6 +5,7 @@ using Milena.Connectors.Tests.Http;
 
 namespace Milena.Connectors.Tests.Salesforce;
 
+[Trait("Set", "Full")]
 public class Reading_Salesforce
 {
     private const string Change = """{"ChangeEventHeader": {"entityName": "Lead", "recordIds": [IDS], "changeType": "TYPE", "commitTimestamp": 1767225600000}, "LastName": "NAME"}""";

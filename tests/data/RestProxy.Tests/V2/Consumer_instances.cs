@@ -4,6 +4,7 @@ using Milena.Testing;
 namespace Milena.RestProxy.Tests.V2;
 
 /// <summary>What users of consumer instances have met elsewhere, and must not meet here.</summary>
+[Trait("Set", "Full")]
 public sealed class Consumer_instances(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Theory]

@@ -6,6 +6,7 @@ using Milena.Testing;
 
 namespace Milena.RestProxy.Tests.V3;
 
+[Trait("Set", "Full")]
 public sealed class Streaming_records(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]

@@ -4,6 +4,7 @@ using Milena.Testing;
 
 namespace Milena.RestProxy.Tests.V3;
 
+[Trait("Set", "Full")]
 public sealed partial class The_document_of_the_api(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     /// <summary>The operations of version 3 that Confluent documents, below the cluster.</summary>

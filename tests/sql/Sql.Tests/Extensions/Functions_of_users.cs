@@ -6,6 +6,7 @@ using Milena.Sql.Testing;
 
 namespace Milena.Sql.Tests.Extensions;
 
+[Trait("Set", "Full")]
 public sealed class Functions_of_users : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-functions-").FullName;

@@ -7,6 +7,7 @@ using Milena.Sql.Testing;
 namespace Milena.Sql.Tests.PullQueries;
 
 /// <summary>SQLite answers the same random queries on the same random tables.</summary>
+[Trait("Set", "Full")]
 public sealed class Answers_beside_SQLite
 {
     private const int Queries = 60;

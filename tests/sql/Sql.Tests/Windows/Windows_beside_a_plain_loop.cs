@@ -5,6 +5,7 @@ using Milena.Sql.Testing;
 namespace Milena.Sql.Tests.Windows;
 
 /// <summary>A plain loop over the same random records tells what groups with windows have to be.</summary>
+[Trait("Set", "Full")]
 public sealed class Windows_beside_a_plain_loop
 {
     private const int Seeds = 60;

@@ -3,6 +3,7 @@ using Milena.Streams.Tests.Joins_beside_Kafka;
 
 namespace Milena.Streams.Tests.Windows;
 
+[Trait("Set", "Full")]
 public sealed class Tasks_that_move
 {
     /// <summary>All but one whose buffer is not to survive, and those of several tasks.</summary>

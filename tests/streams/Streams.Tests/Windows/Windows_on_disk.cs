@@ -6,6 +6,7 @@ using Milena.Streams.Tests.Joins_beside_Kafka;
 namespace Milena.Streams.Tests.Windows;
 
 /// <summary>Windows that have to go to the disk, beside those in memory.</summary>
+[Trait("Set", "Full")]
 public sealed class Windows_on_disk : IDisposable
 {
     private const long RetentionMs = 400_000;

@@ -6,6 +6,7 @@ namespace Milena.Coordinators.Tests.Groups.Consumer;
 
 /// <summary>Consumers that come, go, crash and miss answers by chance, on a seed that a failure names; topics that grow; coordinators that fail over.</summary>
 /// <remarks>The harness replays each record into a second coordinator, which must agree with the first after each step.</remarks>
+[Trait("Set", "Full")]
 public sealed class RandomizedConsumerGroupTests
 {
     private const int Steps = 1_500;

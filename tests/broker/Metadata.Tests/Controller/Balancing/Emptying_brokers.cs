@@ -7,6 +7,7 @@ using Milena.Settings;
 
 namespace Milena.Metadata.Tests.Controller.Balancing;
 
+[Trait("Set", "Full")]
 public sealed class Emptying_brokers
 {
     [Fact]
