@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Milena.Schemas;
 
 internal enum AvroKind
@@ -107,6 +109,18 @@ internal sealed class AvroType(AvroKind kind, AvroName? name = null)
     public string BranchName { get; } = name?.Full ?? KindNames[(int)kind];
 
     public string KindName => KindNames[(int)Kind];
+
+    /// <summary>Null for none.</summary>
+    public string? LogicalType => TextOf("logicalType");
+
+    /// <summary>A property that is a string; null if there is no such.</summary>
+    public string? TextOf(string property) => Properties.GetValueOrDefault(property) is { Kind: JsonKind.Text } value ? value.Text : null;
+
+    /// <summary>A property that is an integer; null if there is no such.</summary>
+    public int? NumberOf(string property) =>
+        Properties.GetValueOrDefault(property) is { Kind: JsonKind.Number } value && int.TryParse(value.Text, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : null;
 
     public bool HasSymbol(string symbol) => _symbols.ContainsKey(symbol);
 

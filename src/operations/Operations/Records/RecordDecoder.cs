@@ -253,7 +253,9 @@ public sealed class RecordDecoder(ISchemaRegistry? registry)
 
         public IJsonReader ReaderOf(IReadOnlyList<int> messageIndexes) => _readers.GetOrAdd(
             string.Join(',', messageIndexes),
-            (_, schema) => schema is AvroSchema avro ? new AvroPlainReader(avro.Type) : schema.CreateJsonCodec(messageIndexes),
+            (_, schema) => schema is AvroSchema avro
+                ? new AvroJsonReader(AvroResolver.Resolve(avro.Type, avro.Type), isPlain: true)
+                : schema.CreateJsonCodec(messageIndexes),
             Schema!.Schema);
     }
 }

@@ -1,4 +1,3 @@
-using System.Buffers;
 using Milena.Connect.Api;
 using Milena.Schemas;
 
@@ -25,6 +24,8 @@ public sealed class AvroConverter() : SchemaConverter(
 
     private protected override SchemaFormat Format => SchemaFormat.Avro;
 
+    private TypeRules Rules => ConnectForm.Connect with { UsesFullNames = _isEnhanced };
+
     public override void Start(ConfigValues config, bool isKey)
     {
         base.Start(config, isKey);
@@ -33,26 +34,8 @@ public sealed class AvroConverter() : SchemaConverter(
 
     private protected override string Define(Schema schema) => new AvroDefinition(_isEnhanced, _hasMetaData).Write(schema);
 
-    private protected override WriteData CreateWriter(Schema schema, ParsedSchema target)
-    {
-        var type = ((AvroSchema)target).Type;
-        return (value, destination) =>
-        {
-            var encoder = new AvroEncoder(destination);
-            AvroValueWriter.Write(ref encoder, type, value);
-            encoder.Flush();
-        };
-    }
+    private protected override WriteData CreateWriter(Schema schema, ParsedSchema target) => CreateWriter(target, Rules);
 
-    private protected override DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes)
-    {
-        var type = ((AvroSchema)writer).Type;
-        var schema = new AvroConnectSchemas(_isEnhanced).Of(type);
-        return new DataReader(schema, data =>
-        {
-            var decoder = new AvroDecoder(data);
-            var value = AvroValueReader.Read(ref decoder, type, schema);
-            return decoder.Remaining == 0 ? value : throw new DataException($"{decoder.Remaining} bytes follow the end of the data.");
-        });
-    }
+    private protected override DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes) =>
+        CreateReader(writer, messageIndexes, Rules);
 }

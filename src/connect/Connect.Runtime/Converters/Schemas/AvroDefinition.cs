@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Milena.Connect.Api;
+using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
@@ -218,10 +219,10 @@ internal sealed class AvroDefinition(bool isEnhanced, bool hasMetaData)
     private static bool WriteDigits(Utf8JsonWriter json, Schema schema)
     {
         var scale = LogicalTypes.ScaleOf(schema);
-        var precision = schema.Parameters.TryGetValue(AvroNames.PrecisionParameter, out var text)
+        var precision = schema.Parameters.TryGetValue(ConnectNames.Precision, out var text)
                 && int.TryParse(text, CultureInfo.InvariantCulture, out var given)
             ? given
-            : AvroNames.DefaultPrecision;
+            : DataType.DefaultPrecision;
         if (scale < 0 || scale > precision)
         {
             return false;

@@ -9,7 +9,7 @@ namespace Milena.Connect.Runtime;
 /// <param name="isOptionalUnlessRequired">Whether properties may be missing that the schema does not require.</param>
 internal sealed class JsonConnectSchemas(JsonSchemaValues values, bool isOptionalUnlessRequired)
 {
-    private readonly SchemaNesting<JsonSchemaNode, Schema> _nesting = new("JSON");
+    private readonly TypeNesting<JsonSchemaNode, Schema> _nesting = new(ConnectForm.Connect);
 
     /// <exception cref="DataException">Connect has no such type.</exception>
     public Schema Of(JsonSchemaNode node) => _nesting.Find(node, node.Json.TextOf("title") ?? "of the schema", () => Make(node));

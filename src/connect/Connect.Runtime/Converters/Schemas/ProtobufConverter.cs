@@ -1,4 +1,3 @@
-using System.Buffers;
 using Milena.Connect.Api;
 using Milena.Schemas;
 
@@ -28,6 +27,13 @@ public sealed class ProtobufConverter() : SchemaConverter(
 
     private protected override SchemaFormat Format => SchemaFormat.Protobuf;
 
+    private TypeRules Rules => ConnectForm.Connect with
+    {
+        UsesFullNames = _isEnhanced,
+        UnwrapsWrappers = _optionals == ProtoOptionals.Wrapped,
+        AllFieldsOptional = _optionals == ProtoOptionals.Unmarked,
+    };
+
     public override void Start(ConfigValues config, bool isKey)
     {
         base.Start(config, isKey);
@@ -39,26 +45,10 @@ public sealed class ProtobufConverter() : SchemaConverter(
 
     private protected override string Define(Schema schema) => new ProtobufDefinition(_optionals).Write(schema);
 
-    private protected override WriteData CreateWriter(Schema schema, ParsedSchema target)
-    {
-        var message = PlanOf(target, []);
-        return (value, destination) =>
-        {
-            using var encoder = new ProtoEncoder();
-            new ProtoStructWriter(encoder)
-                .Write(message, value as Struct ?? throw new DataException($"Protobuf has messages only, and this is {value.GetType().Name}."));
-            destination.Write(encoder.Written);
-        };
-    }
+    private protected override WriteData CreateWriter(Schema schema, ParsedSchema target) => CreateWriter(target, Rules);
 
-    private protected override DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes)
-    {
-        var message = PlanOf(writer, messageIndexes);
-        return new DataReader(message.Schema, data => ProtoStructReader.Read(message, message.Schema, data, 0));
-    }
-
-    private ProtoMessagePlan PlanOf(ParsedSchema schema, IReadOnlyList<int> messageIndexes) =>
-        new ProtoPlans((ProtobufSchema)schema, _optionals, _isEnhanced).Of(((ProtobufSchema)schema).ShapeOf(messageIndexes).Name);
+    private protected override DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes) =>
+        CreateReader(writer, messageIndexes, Rules);
 }
 
 /// <summary>How fields are written that may be null.</summary>

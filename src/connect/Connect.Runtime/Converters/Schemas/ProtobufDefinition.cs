@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Milena.Connect.Api;
+using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
@@ -97,7 +98,10 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
             }
 
             type = $"map<{TypeOf(field.Name, key with { IsOptional = false }, [])}, "
-                + $"{TypeOf(field.Name, Single(field.Name, schema.ValueSchema!), [])}>";
+                + $"{TypeOf(field.Name, Single(field.Name, schema.ValueSchema!), parameters)}>";
+
+            // Only the scale is needed to write the values. Other parameters would change the schemas that topics have.
+            parameters.RemoveAll(parameter => parameter is not (ProtoNames.Scale, not "0"));
         }
         else if (schema.Type == SchemaType.Array)
         {

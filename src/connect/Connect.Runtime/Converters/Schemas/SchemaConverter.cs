@@ -124,6 +124,16 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     /// <exception cref="DataException">The schema has what Connect's types cannot hold.</exception>
     private protected abstract DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes);
 
+    private protected static WriteData CreateWriter(ParsedSchema target, TypeRules rules) =>
+        ValueCodec.Create(target, [], new ConnectForm(rules)).Write;
+
+    private protected static DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes, TypeRules rules)
+    {
+        var form = new ConnectForm(rules);
+        var codec = ValueCodec.Create(writer, messageIndexes, form);
+        return new DataReader(form.SchemaOf(codec.Type), codec.Read);
+    }
+
     /// <summary>Maps an error to one that the worker can handle, such as a data error or a retriable error.</summary>
     private static ConnectException? Explain(Exception e, string subject) => e switch
     {

@@ -3,14 +3,17 @@ using System.Text.Json;
 namespace Milena.Schemas;
 
 /// <summary>Reads data of one Avro schema with another, or with the same, as JSON.</summary>
-internal class AvroJsonReader(AvroReading reading) : IJsonReader
+/// <param name="isPlain">
+/// Whether the JSON is for people, and cannot be written back: the value of a union has no wrapper, and logical types are dates, times and numbers.
+/// </param>
+internal class AvroJsonReader(AvroReading reading, bool isPlain = false) : IJsonReader
 {
     public void Read(ReadOnlySpan<byte> data, Utf8JsonWriter json)
     {
         var place = new DataPlace();
         try
         {
-            var value = new Value(data, json, place);
+            var value = new Value(data, json, place, isPlain);
             value.Read(reading);
             if (value.Remaining > 0)
             {
@@ -23,7 +26,7 @@ internal class AvroJsonReader(AvroReading reading) : IJsonReader
         }
     }
 
-    private ref struct Value(ReadOnlySpan<byte> data, Utf8JsonWriter json, DataPlace place)
+    private ref struct Value(ReadOnlySpan<byte> data, Utf8JsonWriter json, DataPlace place, bool isPlain)
     {
         private readonly long _limit = JsonValues.LimitOf(json);
         private AvroDecoder _data = new(data);
@@ -41,7 +44,7 @@ internal class AvroJsonReader(AvroReading reading) : IJsonReader
                     ReadBranch(reading);
                     break;
                 case AvroAction.Primitive:
-                    ReadPrimitive(reading.Writer.Kind, reading.Reader.Kind);
+                    ReadPrimitive(reading.Writer.Kind, reading.Reader);
                     break;
                 case AvroAction.Fixed:
                     if (reading.Writer.Size == 0)
@@ -49,7 +52,7 @@ internal class AvroJsonReader(AvroReading reading) : IJsonReader
                         _data.ReadNull();
                     }
 
-                    JsonValues.WriteLatin(json, _data.ReadFixed(reading.Writer.Size));
+                    WriteBytes(_data.ReadFixed(reading.Writer.Size), reading.Reader);
                     break;
                 case AvroAction.Enum:
                     var symbol = _data.ReadSymbol(reading.Symbols.Length);
@@ -74,7 +77,7 @@ internal class AvroJsonReader(AvroReading reading) : IJsonReader
         /// <summary>JSON names the branch, but for null.</summary>
         private void ReadBranch(AvroReading reading)
         {
-            if (reading.Writer.Kind == AvroKind.Null)
+            if (isPlain || reading.Writer.Kind == AvroKind.Null)
             {
                 Read(reading.Parts[0]);
                 return;
@@ -88,8 +91,9 @@ internal class AvroJsonReader(AvroReading reading) : IJsonReader
             place.Leave();
         }
 
-        private void ReadPrimitive(AvroKind writer, AvroKind reader)
+        private void ReadPrimitive(AvroKind writer, AvroType type)
         {
+            var reader = type.Kind;
             switch (writer)
             {
                 case AvroKind.Null:
@@ -100,7 +104,7 @@ internal class AvroJsonReader(AvroReading reading) : IJsonReader
                     json.WriteBooleanValue(_data.ReadBoolean());
                     break;
                 case AvroKind.Int or AvroKind.Long:
-                    WriteNumber(writer == AvroKind.Int ? _data.ReadInt() : _data.ReadLong(), reader);
+                    WriteNumber(writer == AvroKind.Int ? _data.ReadInt() : _data.ReadLong(), type);
                     break;
                 case AvroKind.Float when reader == AvroKind.Float:
                     JsonValues.WriteSingle(json, _data.ReadFloat());
@@ -119,20 +123,36 @@ internal class AvroJsonReader(AvroReading reading) : IJsonReader
                     }
                     else
                     {
-                        JsonValues.WriteLatin(json, text);
+                        WriteBytes(text, type);
                     }
 
                     break;
             }
         }
 
-        private readonly void WriteNumber(long number, AvroKind reader)
+        private readonly void WriteBytes(ReadOnlySpan<byte> bytes, AvroType reader)
         {
-            if (reader is AvroKind.Float)
+            if (isPlain)
+            {
+                AvroLogicalJson.WriteBytes(json, reader, bytes);
+            }
+            else
+            {
+                JsonValues.WriteLatin(json, bytes);
+            }
+        }
+
+        private readonly void WriteNumber(long number, AvroType reader)
+        {
+            if (isPlain)
+            {
+                AvroLogicalJson.WriteNumber(json, reader, number);
+            }
+            else if (reader.Kind is AvroKind.Float)
             {
                 json.WriteNumberValue((float)number);
             }
-            else if (reader is AvroKind.Double)
+            else if (reader.Kind is AvroKind.Double)
             {
                 json.WriteNumberValue((double)number);
             }

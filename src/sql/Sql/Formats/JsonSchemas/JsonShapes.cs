@@ -41,11 +41,10 @@ internal sealed class JsonShapes
     public const string Value = "value";
 
     private const string OneOf = "io.confluent.connect.json.OneOf";
-    private const int DefaultPrecision = 64;
 
     private static readonly JsonElement Null = JsonSerializer.SerializeToElement<object?>(null);
 
-    private readonly SchemaParts<JsonSchemaNode, JsonShape?> _parts = new();
+    private readonly TypeNesting<JsonSchemaNode, JsonShape?> _parts = new(SqlForm.Instance.Rules);
 
     /// <exception cref="FormatException">SQL has no such type.</exception>
     public JsonShape Of(JsonSchemaNode node) =>
@@ -85,7 +84,7 @@ internal sealed class JsonShapes
     private static SqlType OfNumber(JsonSchemaNode node, string? mark) => (node.Json.TextOf("title"), mark) switch
     {
         (ConnectNames.Decimal, _) =>
-            new DecimalType(NumberOf(node, ConnectNames.Precision) ?? DefaultPrecision, NumberOf(node, ConnectNames.Scale) ?? 0),
+            new DecimalType(NumberOf(node, ConnectNames.Precision) ?? DataType.DefaultPrecision, NumberOf(node, ConnectNames.Scale) ?? 0),
         (ConnectNames.Date, _) => SqlType.Date,
         (ConnectNames.Time, _) => SqlType.Time,
         (ConnectNames.Timestamp, _) => SqlType.Timestamp,

@@ -1,6 +1,6 @@
-namespace Milena.Sql.Formats;
+namespace Milena.Schemas;
 
-/// <summary>Kafka Connect's names for logical types that the schema formats lack.</summary>
+/// <summary>The names that Confluent's converters write into schemas of all formats, so that Connect's types can be restored from them.</summary>
 internal static class ConnectNames
 {
     public const string Decimal = "org.apache.kafka.connect.data.Decimal";
@@ -8,7 +8,7 @@ internal static class ConnectNames
     public const string Time = "org.apache.kafka.connect.data.Time";
     public const string Timestamp = "org.apache.kafka.connect.data.Timestamp";
 
-    /// <summary>Parameters of a decimal.</summary>
+    /// <summary>The parameters of a decimal.</summary>
     public const string Scale = "scale";
     public const string Precision = "connect.decimal.precision";
 }

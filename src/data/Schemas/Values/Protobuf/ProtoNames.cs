@@ -1,6 +1,4 @@
-using Milena.Schemas;
-
-namespace Milena.Connect.Runtime;
+namespace Milena.Schemas;
 
 /// <summary>What Confluent's converter writes into Protobuf schemas, and into Connect's.</summary>
 internal static class ProtoNames
@@ -21,6 +19,9 @@ internal static class ProtoNames
     /// <summary>The name of an unnamed struct, to which a number is appended.</summary>
     public const string Default = "ConnectDefault";
 
+    /// <summary>The end of the names of ksqlDB's map entries. It writes them because Protobuf's own maps cannot hold lists or null.</summary>
+    public const string Entry = "Entry";
+
     public const string Decimal = "confluent.type.Decimal";
     public const string Date = "google.type.Date";
     public const string TimeOfDay = "google.type.TimeOfDay";
@@ -30,28 +31,20 @@ internal static class ProtoNames
     public const string Scale = "scale";
     public const string Precision = "precision";
 
-    private const string MetaOption = "(confluent.field_meta)";
+    public const string MetaOption = "(confluent.field_meta)";
+
     private const string Parameters = "params";
 
     /// <summary>Finds a parameter in the options of a field.</summary>
-    public static string? Find(ProtoField field, string parameter)
-    {
-        foreach (var option in field.Options)
-        {
-            var list = option.Name == MetaOption ? option.Value.Members?.FirstOrDefault(member => member.Name == Parameters).Value
-                : option.Name == $"{MetaOption}.{Parameters}" ? option.Value
-                : null;
-            foreach (var one in list?.Items ?? (list is null ? [] : [list]))
-            {
-                if (one.Members?.FirstOrDefault(member => member.Name == "key").Value?.Text == parameter)
-                {
-                    return one.Members.FirstOrDefault(member => member.Name == "value").Value?.Text;
-                }
-            }
-        }
-
-        return null;
-    }
+    public static string? Find(ProtoField field, string parameter) =>
+        field.Options.Where(option => option.Name == MetaOption)
+            .SelectMany(option => option.Value.Members ?? [])
+            .Where(member => member.Name == Parameters)
+            .Select(member => member.Value)
+            .Concat(field.Options.Where(option => option.Name == $"{MetaOption}.{Parameters}").Select(option => option.Value))
+            .SelectMany(value => value.Items ?? [value])
+            .FirstOrDefault(one => one.Members?.FirstOrDefault(member => member.Name == "key").Value?.Text == parameter)
+            ?.Members?.FirstOrDefault(member => member.Name == "value").Value?.Text;
 
     /// <summary>Formats parameters as field options; empty if there are none.</summary>
     public static string Write(IReadOnlyCollection<(string Key, string Value)> parameters) => parameters.Count == 0 ? ""

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Milena.Schemas;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.Formats;
@@ -70,10 +71,10 @@ internal static class AvroDefinition
                 json.WriteString("type", "record");
                 json.WriteString("name", name);
                 json.WriteStartArray("fields");
-                WriteField(json, AvroTypes.Key, map.Key, $"{name}_MapKey");
-                WriteField(json, AvroTypes.Value, map.Value, $"{name}_MapValue");
+                WriteField(json, AvroNames.Key, map.Key, $"{name}_MapKey");
+                WriteField(json, AvroNames.Value, map.Value, $"{name}_MapValue");
                 json.WriteEndArray();
-                json.WriteString(AvroTypes.InternalType, AvroTypes.MapEntry);
+                json.WriteString(AvroNames.ConnectInternalType, AvroNames.MapEntry);
                 json.WriteEndObject();
                 json.WriteString("connect.name", name);
                 break;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Milena.Schemas;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.Formats;
@@ -66,7 +67,7 @@ internal sealed class ProtoDefinition(string? nulls)
 
     private static string OptionsOf(SqlType type) => type is not DecimalType digits ? "" : string.Create(
         CultureInfo.InvariantCulture,
-        $" [{ProtoRows.FieldOption} = {{ params: [{{ value: \"{digits.Precision}\", key: \"precision\" }}, {{ value: \"{digits.Scale}\", key: \"scale\" }}] }}]");
+        $" [{ProtoNames.MetaOption} = {{ params: [{{ value: \"{digits.Precision}\", key: \"precision\" }}, {{ value: \"{digits.Scale}\", key: \"scale\" }}] }}]");
 
     private string TypeOf(SqlType type, bool isItem, StringBuilder inner)
     {
@@ -77,16 +78,16 @@ internal sealed class ProtoDefinition(string? nulls)
                 inner.Append(MessageOf(name, row.Fields));
                 return name;
             case MapType map:
-                var entry = NextName() + ProtoRows.Entry;
+                var entry = NextName() + ProtoNames.Entry;
                 inner.Append(MessageOf(entry, [("key", map.Key), ("value", map.Value)]));
                 return entry;
             case DecimalType:
-                return Import("confluent/type/decimal.proto", ProtoRows.Decimal);
+                return Import("confluent/type/decimal.proto", ProtoNames.Decimal);
         }
 
-        return type == SqlType.Date ? Import("google/type/date.proto", ProtoRows.Date)
-            : type == SqlType.Time ? Import("google/type/timeofday.proto", ProtoRows.TimeOfDay)
-            : type == SqlType.Timestamp ? Import("google/protobuf/timestamp.proto", ProtoRows.Timestamp)
+        return type == SqlType.Date ? Import("google/type/date.proto", ProtoNames.Date)
+            : type == SqlType.Time ? Import("google/type/timeofday.proto", ProtoNames.TimeOfDay)
+            : type == SqlType.Timestamp ? Import("google/protobuf/timestamp.proto", ProtoNames.Timestamp)
             : type == SqlType.Integer ? Scalar("int32", "Int32Value")
             : type == SqlType.Bigint ? Scalar("int64", "Int64Value")
             : type == SqlType.Double ? Scalar("double", "DoubleValue")

@@ -1,0 +1,150 @@
+using System.Numerics;
+using Milena.Connect.Api;
+using Milena.Schemas;
+
+namespace Milena.Connect.Runtime;
+
+/// <summary>Connect's values, for one codec.</summary>
+/// <remarks>Call <see cref="SchemaOf"/> with the codec's type before reading. After that the form is safe for several threads.</remarks>
+internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
+{
+    public static readonly TypeRules Connect = new("Connect", MaxDepth: 500) { IsConnect = true };
+
+    private readonly Dictionary<DataType, Schema> _schemas = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<IReadOnlyList<DataField>, Schema> _structs = new(ReferenceEqualityComparer.Instance);
+
+    public Schema SchemaOf(DataType type)
+    {
+        if (_schemas.TryGetValue(type, out var schema))
+        {
+            return schema;
+        }
+
+        schema = BareSchemaOf(type);
+        schema = schema with
+        {
+            IsOptional = type.IsOptional,
+            Name = type.Name ?? schema.Name,
+            Version = type.Version ?? schema.Version,
+            Doc = type.Doc,
+            Parameters = schema.Parameters.Count == 0
+                ? type.Parameters
+                : schema.Parameters.Concat(type.Parameters).DistinctBy(parameter => parameter.Key).ToDictionary(),
+        };
+        return _schemas[type] = type.Default is null ? schema : schema.WithDefault(type.Default());
+    }
+
+    public override object OfFields(DataType type, object?[] fields)
+    {
+        var value = new Struct(SchemaOf(type));
+        for (var i = 0; i < fields.Length; i++)
+        {
+            if (fields[i] is { } field)
+            {
+                value[type.Fields[i].Name] = field;
+            }
+        }
+
+        return value;
+    }
+
+    public override object OfNumber(DataType type, long number, int ticks = 0)
+    {
+        var value = type.Kind switch
+        {
+            DataKind.Int8 when number == (sbyte)number => (sbyte)number,
+            DataKind.Int16 when number == (short)number => (short)number,
+            DataKind.Date when number == (int)number => LogicalValues.ToLogical(LogicalTypes.DateSchema, (int)number),
+            DataKind.Time when number == (int)number => LogicalValues.ToLogical(LogicalTypes.TimeSchema, (int)number),
+            DataKind.Timestamp => LogicalValues.ToLogical(LogicalTypes.TimestampSchema, number),
+            _ => throw new FormatException($"{number} is no value of the type {type.Kind.ToString().ToLowerInvariant()}."),
+        };
+        return (value, ticks) switch
+        {
+            (DateTime moment, not 0) => moment.AddTicks(ticks),
+            (TimeOnly time, not 0) => time.Add(new TimeSpan(ticks)),
+            _ => value,
+        };
+    }
+
+    public override object OfDecimal(DataType type, ReadOnlySpan<byte> unscaled, int? scale) =>
+        new BigDecimal(new BigInteger(unscaled, isBigEndian: true), scale ?? type.Scale).WithScale(type.Scale);
+
+    public override bool IsStruct(object value) => value is Struct;
+
+    public override bool TryGetField(DataType type, object value, int position, out object? field)
+    {
+        var index = ((Struct)value).Schema.IndexOf(type.Fields[position].Name);
+        field = index < 0 ? null : ((Struct)value)[index];
+        return index >= 0;
+    }
+
+    public override bool TryGetChoice(DataType type, object value, out string? name, out object? chosen)
+    {
+        (name, chosen) = (null, null);
+        if (value is not Struct { Schema.Name: AvroNames.Union } choice)
+        {
+            return false;
+        }
+
+        for (var i = 0; i < choice.Schema.Fields.Count && chosen is null; i++)
+        {
+            (name, chosen) = (choice.Schema.Fields[i].Name, choice[i]);
+        }
+
+        return true;
+    }
+
+    public override string? NameOf(object value) => ((Struct)value).Schema.Name;
+
+    public override DataKind? FindTime(DataType type, object value, out long number, out int ticks)
+    {
+        (var kind, number, ticks) = value switch
+        {
+            DateOnly date => (DataKind.Date, date.DayNumber - EpochDay, 0),
+            TimeOnly time => (DataKind.Time, time.Ticks / TimeSpan.TicksPerMillisecond, (int)(time.Ticks % TimeSpan.TicksPerMillisecond)),
+            DateTime moment => (DataKind.Timestamp, LogicalValues.MillisecondsOf(moment), (int)(moment.Ticks % TimeSpan.TicksPerMillisecond)),
+            _ => ((DataKind?)null, 0L, 0),
+        };
+        return kind;
+    }
+
+    public override bool IsDecimal(object value) => value is BigDecimal;
+
+    public override BigInteger? FindUnscaled(object value, int scale)
+    {
+        try
+        {
+            return (value as BigDecimal?)?.WithScale(scale).Unscaled;
+        }
+        catch (DataException e)
+        {
+            // As a FormatException the error gets the name of its field.
+            throw new FormatException(e.Message);
+        }
+    }
+
+    public override string Describe(object value) => $"{JavaText.Of(value)} ({value.GetType().Name})";
+
+    private Schema BareSchemaOf(DataType type) => type.Kind switch
+    {
+        DataKind.Boolean => Schema.Boolean,
+        DataKind.Int8 => Schema.Int8,
+        DataKind.Int16 => Schema.Int16,
+        DataKind.Int32 => Schema.Int32,
+        DataKind.Int64 => Schema.Int64,
+        DataKind.Float32 => Schema.Float32,
+        DataKind.Float64 => Schema.Float64,
+        DataKind.String => Schema.String,
+        DataKind.Bytes => Schema.Bytes,
+        DataKind.Decimal => LogicalTypes.DecimalSchema(type.Scale),
+        DataKind.Date => LogicalTypes.DateSchema,
+        DataKind.Time => LogicalTypes.TimeSchema,
+        DataKind.Timestamp => LogicalTypes.TimestampSchema,
+        DataKind.List => Schema.OfArray(SchemaOf(type.Item!)),
+        DataKind.Map => Schema.OfMap(SchemaOf(type.Key!), SchemaOf(type.Item!)),
+        _ => _structs.TryGetValue(type.Fields, out var known)
+            ? known
+            : _structs[type.Fields] = Schema.OfStruct(null, [.. type.Fields.Select(field => new Field(field.Name, SchemaOf(field.Type)))]),
+    };
+}

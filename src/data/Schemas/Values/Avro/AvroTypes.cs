@@ -1,0 +1,134 @@
+using System.Globalization;
+
+namespace Milena.Schemas;
+
+/// <summary>Maps Avro types to data types, using the annotations that Confluent's converter puts in schemas.</summary>
+internal sealed class AvroTypes(ValueForm form)
+{
+    private readonly TypeRules _rules = form.Rules;
+    private readonly TypeNesting<AvroType, DataType> _nesting = new(form.Rules);
+
+    /// <exception cref="FormatException">The form has no such type.</exception>
+    public DataType Of(AvroType type) => type.Parts switch
+    {
+        [var first, var second] when first.Kind == AvroKind.Null || second.Kind == AvroKind.Null =>
+            Of(first.Kind == AvroKind.Null ? second : first).Optional(),
+        [var only] when type.Kind == AvroKind.Union && !_rules.IsConnect => Of(only),
+        _ => _nesting.Find(type, type.BranchName, () => WithMetaData(type, Make(type))),
+    };
+
+    private static bool IsMapEntry(AvroType type) =>
+        type.Kind == AvroKind.Record && type.Fields.Count == 2 && type.FindField(AvroNames.Key) >= 0 && type.FindField(AvroNames.Value) >= 0
+            && (type.Name is { Name: AvroNames.MapEntry, Space: AvroNames.Space } || type.TextOf(AvroNames.ConnectInternalType) == AvroNames.MapEntry);
+
+    private DataType Make(AvroType type) => type.Kind switch
+    {
+        AvroKind.Boolean => new(DataKind.Boolean),
+        AvroKind.Int or AvroKind.Long => new(KindOfNumber(type)),
+        AvroKind.Float => new(DataKind.Float32),
+        AvroKind.Double => new(DataKind.Float64),
+        AvroKind.String => new(DataKind.String),
+        AvroKind.Bytes or AvroKind.Fixed => OfBytes(type),
+        AvroKind.Enum => OfEnum(type),
+        AvroKind.Array when IsMapEntry(type.Parts[0]) => new(DataKind.Map)
+        {
+            Key = Of(type.Parts[0].FieldsByName[AvroNames.Key].Type),
+            Item = Of(type.Parts[0].FieldsByName[AvroNames.Value].Type),
+        },
+        AvroKind.Array => new(DataKind.List) { Item = Of(type.Parts[0]) },
+        AvroKind.Map => new(DataKind.Map) { Key = new(DataKind.String), Item = Of(type.Parts[0]) },
+        AvroKind.Record => OfRecord(type),
+        AvroKind.Union when type.Parts.Count > 0 || _rules.IsConnect => OfUnion(type),
+        _ => throw new FormatException($"{_rules.User} has no type for Avro's null alone."),
+    };
+
+    /// <summary>The name of the Connect type, where the schema has one and it decides. Old converters wrote no logical types.</summary>
+    private string? ConnectNameOf(AvroType type) => _rules.IsConnect ? type.TextOf(AvroNames.ConnectName) : null;
+
+    private DataKind KindOfNumber(AvroType type) => (type.Kind, ConnectNameOf(type) ?? type.LogicalType) switch
+    {
+        (AvroKind.Long, AvroNames.TimestampMillis or ConnectNames.Timestamp) => DataKind.Timestamp,
+        (AvroKind.Long, _) => DataKind.Int64,
+        (_, AvroNames.DateType or ConnectNames.Date) => DataKind.Date,
+        (_, AvroNames.TimeMillis or ConnectNames.Time) => DataKind.Time,
+        _ when _rules.IsConnect && type.TextOf(AvroNames.ConnectType) is { } name and ("int8" or "int16") =>
+            name == "int8" ? DataKind.Int8 : DataKind.Int16,
+        _ => DataKind.Int32,
+    };
+
+    /// <summary>A decimal whose scale is negative or exceeds its precision has no logical type, and only Connect's name.</summary>
+    private DataType OfBytes(AvroType type)
+    {
+        var name = ConnectNameOf(type);
+        var scale = name is not (null or ConnectNames.Decimal) ? null
+            : type.LogicalType == AvroNames.DecimalType ? type.NumberOf(AvroNames.Scale) ?? 0
+            : name is null ? null
+            : int.TryParse(
+                type.Properties.GetValueOrDefault(AvroNames.ConnectParameters)?.TextOf(ConnectNames.Scale), CultureInfo.InvariantCulture, out var given)
+                ? (int?)given
+                : throw new FormatException($"A decimal of the schema has no parameter '{ConnectNames.Scale}'.");
+        return scale is null
+            ? new DataType(DataKind.Bytes)
+            : new DataType(DataKind.Decimal) { Scale = scale.Value, Precision = type.NumberOf(AvroNames.Precision) ?? DataType.DefaultPrecision };
+    }
+
+    private static DataType OfEnum(AvroType type) => new(DataKind.String)
+    {
+        Name = type.Name!.Full,
+        Parameters = type.Symbols.Select(symbol => ($"{AvroNames.Enum}.{symbol}", symbol)).Prepend((AvroNames.Enum, type.Name.Full)).ToDictionary(),
+    };
+
+    private DataType OfRecord(AvroType record)
+    {
+        var isUnnamed = record.Name!.Space == AvroNames.Space && record.Name.Name.StartsWith(AvroNames.Default, StringComparison.Ordinal);
+        return new DataType(DataKind.Struct)
+        {
+            Name = isUnnamed ? null : record.Name.Full,
+            Doc = record.Doc,
+            Fields = [.. record.Fields.Select(field => new DataField(field.Name, OfField(field)))],
+        };
+    }
+
+    private DataType OfField(AvroField field)
+    {
+        var type = Of(field.Type);
+        return field.Default is null or { Kind: JsonKind.Null }
+            ? type
+            : type with { Default = () => AvroValueReader.ReadAll(field.DefaultData, field.Type, type, form) };
+    }
+
+    private DataType OfUnion(AvroType union) => new(DataKind.Choice)
+    {
+        Name = AvroNames.Union,
+        IsOptional = union.FindBranch("null") >= 0,
+        Fields = [.. union.Parts.Where(branch => branch.Kind != AvroKind.Null).Select(branch => new DataField(NameOf(branch), Of(branch).Optional()))],
+    };
+
+    private string NameOf(AvroType branch) => branch.Name is null || _rules.UsesFullNames || (branch.Kind == AvroKind.Fixed && _rules.IsConnect)
+        ? branch.BranchName
+        : branch.Name.Name;
+
+    private static DataType WithMetaData(AvroType type, DataType made)
+    {
+        var parameters = new Dictionary<string, string>(made.Parameters);
+        if (type.Properties.GetValueOrDefault(AvroNames.ConnectParameters) is { Kind: JsonKind.Object } given)
+        {
+            foreach (var (name, value) in given.Members)
+            {
+                parameters[name] = value.Text;
+            }
+        }
+        else if (made.Precision != DataType.DefaultPrecision)
+        {
+            parameters[ConnectNames.Precision] = made.Precision.ToString(CultureInfo.InvariantCulture);
+        }
+
+        return made with
+        {
+            Name = type.TextOf(AvroNames.ConnectName) ?? made.Name,
+            Version = type.NumberOf(AvroNames.ConnectVersion),
+            Doc = type.TextOf(AvroNames.ConnectDoc) ?? made.Doc,
+            Parameters = parameters,
+        };
+    }
+}

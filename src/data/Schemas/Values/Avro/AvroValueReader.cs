@@ -1,0 +1,135 @@
+using System.Text;
+
+namespace Milena.Schemas;
+
+/// <summary>Reads Avro's binary encoding as values.</summary>
+internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
+{
+    private AvroDecoder _from = new(data);
+
+    /// <param name="type">The type that <see cref="AvroTypes"/> gives to <paramref name="schema"/>.</param>
+    /// <exception cref="FormatException">The data is damaged, or has a value that the form cannot hold.</exception>
+    public static object? ReadAll(ReadOnlySpan<byte> data, AvroType schema, DataType type, ValueForm form)
+    {
+        var reader = new AvroValueReader(data, form);
+        var value = reader.Read(schema, type);
+        return reader._from.Remaining == 0 ? value : throw new FormatException($"{reader._from.Remaining} bytes follow the end of the data.");
+    }
+
+    private object? Read(AvroType schema, DataType type)
+    {
+        switch (schema.Kind)
+        {
+            case AvroKind.Null:
+                _from.ReadNull();
+                return null;
+            case AvroKind.Boolean:
+                return _from.ReadBoolean();
+            case AvroKind.Int:
+                return type.Kind == DataKind.Int32 ? _from.ReadInt() : form.OfNumber(type, _from.ReadInt());
+            case AvroKind.Long:
+                return type.Kind == DataKind.Int64 ? _from.ReadLong() : form.OfNumber(type, _from.ReadLong());
+            case AvroKind.Float:
+                return _from.ReadFloat();
+            case AvroKind.Double:
+                return _from.ReadDouble();
+            case AvroKind.String:
+                return Encoding.UTF8.GetString(_from.ReadString());
+            case AvroKind.Enum:
+                return schema.Symbols[_from.ReadSymbol(schema.Symbols.Count)];
+            case AvroKind.Bytes:
+                return OfBytes(_from.ReadBytes(), type);
+            case AvroKind.Fixed:
+                if (schema.Size == 0)
+                {
+                    _from.ReadNull();
+                }
+
+                return OfBytes(_from.ReadFixed(schema.Size), type);
+            case AvroKind.Union:
+                return ReadBranch(schema, type);
+            case AvroKind.Record:
+                return ReadRecord(schema, type);
+            default:
+                return type.Kind == DataKind.Map ? ReadMap(schema, type) : ReadList(schema.Parts[0], type.Item!);
+        }
+    }
+
+    private readonly object OfBytes(ReadOnlySpan<byte> bytes, DataType type) =>
+        type.Kind == DataKind.Decimal ? form.OfDecimal(type, bytes, scale: null) : bytes.ToArray();
+
+    private object? ReadBranch(AvroType union, DataType type)
+    {
+        var index = _from.ReadBranch(union.Parts.Count);
+        var branch = union.Parts[index];
+        if (branch.Kind == AvroKind.Null || type.Kind != DataKind.Choice)
+        {
+            return Read(branch, type);
+        }
+
+        // The choice has no field for null.
+        var chosen = union.FindBranch("null") is >= 0 and var none && none < index ? index - 1 : index;
+        var choice = new object?[type.Fields.Count];
+        choice[chosen] = Read(branch, type.Fields[chosen].Type);
+        return form.OfFields(type, choice);
+    }
+
+    private object ReadRecord(AvroType record, DataType type)
+    {
+        if (record.Fields.Count == 0)
+        {
+            _from.ReadNull();
+        }
+
+        var fields = new object?[record.Fields.Count];
+        for (var i = 0; i < fields.Length; i++)
+        {
+            fields[i] = Read(record.Fields[i].Type, type.Fields[i].Type);
+        }
+
+        return form.OfFields(type, fields);
+    }
+
+    private List<object?> ReadList(AvroType item, DataType type)
+    {
+        var list = new List<object?>();
+        for (var count = _from.ReadBlock(); count > 0; count = _from.ReadBlock())
+        {
+            for (; count > 0; count--)
+            {
+                list.Add(Read(item, type));
+            }
+        }
+
+        return list;
+    }
+
+    /// <param name="schema">A map, or an array of records with a key and a value.</param>
+    private Dictionary<object, object?> ReadMap(AvroType schema, DataType type)
+    {
+        var (map, item) = (new Dictionary<object, object?>(), schema.Parts[0]);
+        for (var count = _from.ReadBlock(); count > 0; count = _from.ReadBlock())
+        {
+            for (; count > 0; count--)
+            {
+                object? key, value;
+                if (schema.Kind == AvroKind.Map)
+                {
+                    (key, value) = (Encoding.UTF8.GetString(_from.ReadString()), Read(item, type.Item!));
+                }
+                else if (item.Fields[0].Name == AvroNames.Key)
+                {
+                    (key, value) = (Read(item.Fields[0].Type, type.Key!), Read(item.Fields[1].Type, type.Item!));
+                }
+                else
+                {
+                    (value, key) = (Read(item.Fields[0].Type, type.Item!), Read(item.Fields[1].Type, type.Key!));
+                }
+
+                map[key ?? throw new FormatException("A map has null for a key.")] = value;
+            }
+        }
+
+        return map;
+    }
+}

@@ -1,0 +1,237 @@
+using System.Buffers;
+using System.Globalization;
+
+namespace Milena.Schemas;
+
+/// <summary>Writes values in Avro's binary encoding. A value may have a narrower type than the schema, and a struct may lack fields with defaults.</summary>
+internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm form)
+{
+    private AvroEncoder _to = new(destination);
+
+    public void Flush() => _to.Flush();
+
+    /// <param name="type">The type that <see cref="AvroTypes"/> gives to <paramref name="schema"/>.</param>
+    /// <exception cref="FormatException">The value does not fit the schema.</exception>
+    public void Write(AvroType schema, DataType type, object? value)
+    {
+        switch (schema.Kind, value)
+        {
+            case (AvroKind.Union, _):
+                WriteBranch(schema, type, value);
+                break;
+            case (AvroKind.Null, null):
+                _to.WriteNull();
+                break;
+            case (_, null):
+                throw new FormatException($"The type '{schema.BranchName}' needs a value.");
+            case (AvroKind.Boolean, bool flag):
+                _to.WriteBoolean(flag);
+                break;
+            case (AvroKind.Int or AvroKind.Long, _) when FindNumber(schema, type, value) is { } number:
+                _to.WriteLong(number);
+                break;
+            case (AvroKind.Float, float number):
+                _to.WriteFloat(number);
+                break;
+            case (AvroKind.Double, double or float or int or short or sbyte):
+                _to.WriteDouble(Convert.ToDouble(value, CultureInfo.InvariantCulture));
+                break;
+            case (AvroKind.String, string text):
+                _to.WriteString(text);
+                break;
+            case (AvroKind.Enum, string text) when schema.FindSymbol(text) is >= 0 and var symbol:
+                _to.WriteLong(symbol);
+                break;
+            case (AvroKind.Bytes, _) when FindBytes(schema, type, value) is { } bytes:
+                _to.WriteBytes(bytes);
+                break;
+            case (AvroKind.Fixed, _) when FindBytes(schema, type, value) is { } bytes && bytes.Length == schema.Size:
+                if (bytes.Length == 0)
+                {
+                    _to.WriteNull();
+                }
+
+                _to.WriteFixed(bytes);
+                break;
+            case (AvroKind.Array or AvroKind.Map, IReadOnlyDictionary<object, object?> map) when type.Kind == DataKind.Map:
+                WriteMap(schema, type, map);
+                break;
+            case (AvroKind.Array, IReadOnlyList<object?> list) when type.Kind == DataKind.List:
+                _to.BeginItems(list.Count);
+                for (var i = 0; i < list.Count; i++)
+                {
+                    Write(schema.Parts[0], type.Item!, list[i]);
+                }
+
+                _to.EndItems();
+                break;
+            case (AvroKind.Record, _) when form.IsStruct(value):
+                WriteRecord(schema, type, value);
+                break;
+            default:
+                throw new FormatException($"{form.Describe(value)} is no value of the Avro type '{schema.LogicalType ?? schema.BranchName}'.");
+        }
+    }
+
+    /// <summary>An integer, or a date or time in the unit of the logical type. Null if the schema has no place for the value.</summary>
+    private readonly long? FindNumber(AvroType schema, DataType type, object value)
+    {
+        var number = value switch
+        {
+            long whole => whole,
+            int whole => whole,
+            short whole => whole,
+            sbyte whole => whole,
+            _ => FindTime(schema, type, value),
+        };
+        return schema.Kind == AvroKind.Long || number == (int?)number ? number : null;
+    }
+
+    private readonly long? FindTime(AvroType schema, DataType type, object value)
+    {
+        var kind = form.FindTime(type, value, out var number, out var ticks);
+        var exact = ((Int128)number * TimeSpan.TicksPerMillisecond) + ticks;
+        Int128? inUnits = (kind, schema.LogicalType) switch
+        {
+            (DataKind.Date, AvroNames.DateType) or (DataKind.Time, AvroNames.TimeMillis)
+                or (DataKind.Timestamp, AvroNames.TimestampMillis or "local-timestamp-millis") => number,
+            (DataKind.Time, "time-micros") or (DataKind.Timestamp, "timestamp-micros" or "local-timestamp-micros") =>
+                (exact - (ticks % TimeSpan.TicksPerMicrosecond)) / TimeSpan.TicksPerMicrosecond,
+            (DataKind.Timestamp, "timestamp-nanos" or "local-timestamp-nanos") => exact * TimeSpan.NanosecondsPerTick,
+            (null, _) or (_, AvroNames.DateType or ['t', 'i', 'm', 'e', ..] or ['l', 'o', 'c', 'a', 'l', '-', ..]) => null,
+            _ => number,
+        };
+        return inUnits >= long.MinValue && inUnits <= long.MaxValue ? (long)inUnits : null;
+    }
+
+    private readonly byte[]? FindBytes(AvroType schema, DataType type, object value)
+    {
+        if (type.Kind != DataKind.Decimal || form.FindUnscaled(value, type.Scale) is not { } unscaled)
+        {
+            return value as byte[];
+        }
+
+        var digits = unscaled.ToByteArray(isBigEndian: true);
+        if (digits.Length >= schema.Size)
+        {
+            return digits;
+        }
+
+        // The sign fills up a fixed.
+        var filled = new byte[schema.Size];
+        filled.AsSpan().Fill(unscaled.Sign < 0 ? byte.MaxValue : byte.MinValue);
+        digits.CopyTo(filled, filled.Length - digits.Length);
+        return filled;
+    }
+
+    private void WriteBranch(AvroType union, DataType type, object? value)
+    {
+        string? name = null;
+        if (value is not null && form.TryGetChoice(type, value, out name, out var chosen))
+        {
+            value = chosen;
+        }
+
+        var (branch, inner) = value is null ? (union.FindBranch("null"), type)
+            : type.Kind != DataKind.Choice ? (union.Parts[0].Kind == AvroKind.Null ? 1 : 0, type)
+            : FindAlternative(union, type, name, value);
+        if (branch < 0)
+        {
+            throw new FormatException(value is null ? "A value is missing." : $"No branch of the union takes {form.Describe(value)}.");
+        }
+
+        _to.WriteBranch(branch);
+        Write(union.Parts[branch], inner, value);
+    }
+
+    /// <summary>The branch with this name, or else the first that can hold the value.</summary>
+    private readonly (int Branch, DataType Type) FindAlternative(AvroType union, DataType choice, string? name, object value)
+    {
+        var found = (Branch: -1, Type: choice);
+        for (int i = 0, position = 0; i < union.Parts.Count; i++)
+        {
+            if (union.Parts[i] is not { Kind: not AvroKind.Null } branch)
+            {
+                continue;
+            }
+
+            var field = choice.Fields[position++];
+            if (name is not null && (name == field.Name || name == branch.BranchName || name == branch.Name?.Name))
+            {
+                return (i, field.Type);
+            }
+
+            found = found.Branch < 0 && CanHold(branch, field.Type, value) ? (i, field.Type) : found;
+        }
+
+        return found;
+    }
+
+    private readonly bool CanHold(AvroType schema, DataType type, object value) => schema.Kind switch
+    {
+        AvroKind.Boolean => value is bool,
+        AvroKind.Int => value is int or short or sbyte || form.FindTime(type, value, out _, out _) is DataKind.Date or DataKind.Time,
+        AvroKind.Long => value is long or int or short or sbyte || form.FindTime(type, value, out _, out _) is DataKind.Timestamp,
+        AvroKind.Float => value is float,
+        AvroKind.Double => value is float or double,
+        AvroKind.String => value is string,
+        AvroKind.Enum => value is string text && schema.HasSymbol(text),
+        AvroKind.Bytes or AvroKind.Fixed => value is byte[] bytes
+            ? schema.Kind == AvroKind.Bytes || bytes.Length == schema.Size
+            : type.Kind == DataKind.Decimal && form.IsDecimal(value),
+        AvroKind.Record => form.IsStruct(value) && (form.NameOf(value) ?? schema.BranchName) == schema.BranchName,
+        _ => type.Kind == DataKind.Map ? value is IReadOnlyDictionary<object, object?> : value is IReadOnlyList<object?>,
+    };
+
+    /// <param name="schema">A map, or an array of records with a key and a value.</param>
+    private void WriteMap(AvroType schema, DataType type, IReadOnlyDictionary<object, object?> map)
+    {
+        _to.BeginItems(map.Count);
+        foreach (var (key, value) in map)
+        {
+            if (schema.Kind == AvroKind.Map)
+            {
+                _to.WriteString(key as string ?? throw new FormatException($"Avro's maps have strings for keys, and this is {form.Describe(key)}."));
+                Write(schema.Parts[0], type.Item!, value);
+                continue;
+            }
+
+            for (var i = 0; i < 2; i++)
+            {
+                var field = schema.Parts[0].Fields[i];
+                Write(field.Type, field.Name == AvroNames.Key ? type.Key! : type.Item!, field.Name == AvroNames.Key ? key : value);
+            }
+        }
+
+        _to.EndItems();
+    }
+
+    private void WriteRecord(AvroType record, DataType type, object value)
+    {
+        if (record.Fields.Count == 0)
+        {
+            _to.WriteNull();
+        }
+
+        for (var i = 0; i < record.Fields.Count; i++)
+        {
+            var field = record.Fields[i];
+            if (!form.TryGetField(type, value, i, out var content))
+            {
+                _to.WriteFixed(field.Default is null
+                    ? throw new FormatException($"The registered schema needs the field '{field.Name}', which the value does not have.")
+                    : field.DefaultData);
+                continue;
+            }
+
+            try
+            {
+                Write(field.Type, type.Fields[i].Type, content);
+            }
+            catch (FormatException e) when (e.InnerException is null)
+            {
+                throw new FormatException($"{field.Name}: {e.Message}");
+            }
+        }
+    }
+}

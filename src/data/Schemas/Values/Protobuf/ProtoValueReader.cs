@@ -1,0 +1,214 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Unicode;
+
+namespace Milena.Schemas;
+
+/// <summary>Reads Protobuf messages as values.</summary>
+internal sealed class ProtoValueReader(ValueForm form)
+{
+    /// <summary>Limits the work of bringing a decimal to the scale of its type.</summary>
+    private const int MaxScale = 10_000;
+
+    /// <param name="type">The type of the message, or of the field that holds it.</param>
+    /// <param name="depth">The nesting depth of the message.</param>
+    /// <exception cref="FormatException">The data is damaged, or has a value that the form cannot hold.</exception>
+    public object Read(ProtoMessagePlan message, DataType type, ReadOnlySpan<byte> data, int depth) =>
+        form.OfFields(type, ReadFields(message, data, depth));
+
+    private static void Check(bool isRead)
+    {
+        if (!isRead)
+        {
+            throw new FormatException("The Protobuf data is damaged, or nested too deeply.");
+        }
+    }
+
+    private static ReadOnlySpan<byte> ContentOf(ref ProtoDecoder decoder, int number, ProtoWire wire, int depth)
+    {
+        Check(depth < ProtoDecoder.MaxDepth & decoder.TryReadContent(number, wire, depth, out var content));
+        return content;
+    }
+
+    private object?[] ReadFields(ProtoMessagePlan message, ReadOnlySpan<byte> data, int depth)
+    {
+        var values = new object?[message.Type.Fields.Count];
+        var decoder = new ProtoDecoder(data);
+        while (!decoder.IsAtEnd)
+        {
+            Check(decoder.TryReadTag(out var number, out var wire));
+            if (message.Find(number) is not { } field || !field.Shape.Accepts(wire))
+            {
+                Check(decoder.TrySkip(number, wire, depth));
+            }
+            else if (field.IsMap)
+            {
+                ReadEntry(field, ContentOf(ref decoder, number, wire, depth), depth + 1, values[field.Place] ??= new Dictionary<object, object?>());
+            }
+            else if (field.IsList)
+            {
+                ReadItems(field, ref decoder, wire, depth, (List<object?>)(values[field.Place] ??= new List<object?>()));
+            }
+            else if (field.Member < 0)
+            {
+                values[field.Place] = ReadValue(field, ref decoder, wire, depth);
+            }
+            else
+            {
+                // The last member of a oneof is the one that counts.
+                var type = message.Type.Fields[field.Place].Type;
+                var choice = new object?[type.Fields.Count];
+                choice[field.Member] = ReadValue(field, ref decoder, wire, depth);
+                values[field.Place] = form.OfFields(type, choice);
+            }
+        }
+
+        foreach (var field in message.Fields)
+        {
+            values[field.Place] ??= field.Member < 0 ? Missing(field) : null;
+        }
+
+        return values;
+    }
+
+    /// <summary>The value of a field that is absent from the data. Protobuf omits empty and zero values, unless the field tracks presence.</summary>
+    private object? Missing(ProtoFieldPlan field) => field switch
+    {
+        { IsMap: true } => new Dictionary<object, object?>(),
+        { IsList: true } => new List<object?>(),
+        { Shape.HasPresence: true } or { Shape.IsMessage: true } => null,
+        { Shape.Kind: ProtoKind.String } => field.Shape.DefaultText,
+        { Shape.Kind: ProtoKind.Bytes } => Array.Empty<byte>(),
+        _ => OfBits(field, field.Shape.Default),
+    };
+
+    private void ReadEntry(ProtoFieldPlan field, ReadOnlySpan<byte> data, int depth, object map)
+    {
+        var entry = ReadFields(field.Message!, data, depth);
+        ((Dictionary<object, object?>)map)[entry[0] ?? throw new FormatException("A map has an entry without a key.")] =
+            entry[1] ?? (form.Rules.IsConnect ? ReadMessage(field.Message!.Fields[1], [], depth) : null);
+    }
+
+    private void ReadItems(ProtoFieldPlan field, ref ProtoDecoder decoder, ProtoWire wire, int depth, List<object?> to)
+    {
+        if (!field.Shape.IsScalar || wire != ProtoWire.Length)
+        {
+            to.Add(ReadValue(field, ref decoder, wire, depth));
+            return;
+        }
+
+        var packed = new ProtoDecoder(ContentOf(ref decoder, field.Shape.Number, wire, depth));
+        while (!packed.IsAtEnd)
+        {
+            Check(packed.TryReadBits(field.Shape.Wire, out var bits));
+            to.Add(OfBits(field, bits));
+        }
+    }
+
+    private object? ReadValue(ProtoFieldPlan field, ref ProtoDecoder decoder, ProtoWire wire, int depth)
+    {
+        if (field.Shape.IsScalar)
+        {
+            Check(decoder.TryReadBits(wire, out var bits));
+            return OfBits(field, bits);
+        }
+
+        var content = ContentOf(ref decoder, field.Shape.Number, wire, depth);
+        switch (field.Shape.Kind)
+        {
+            case ProtoKind.String:
+                Check(Utf8.IsValid(content));
+                return Encoding.UTF8.GetString(content);
+            case ProtoKind.Bytes:
+                return content.ToArray();
+            default:
+                return ReadMessage(field, content, depth + 1);
+        }
+    }
+
+    private object? ReadMessage(ProtoFieldPlan field, ReadOnlySpan<byte> data, int depth)
+    {
+        if (field.Message is { } message)
+        {
+            return field.IsWrapper ? ReadFields(message, data, depth)[0] : Read(message, field.Type, data, depth);
+        }
+
+        // Decimals, dates and times have up to four numbers, and a decimal has its digits as bytes.
+        Span<long> numbers = stackalloc long[5];
+        ReadOnlySpan<byte> unscaled = [];
+        var decoder = new ProtoDecoder(data);
+        while (!decoder.IsAtEnd)
+        {
+            Check(decoder.TryReadTag(out var number, out var wire));
+            if (number < numbers.Length && wire == ProtoWire.Varint)
+            {
+                Check(decoder.TryReadVarint(out var bits));
+                numbers[number] = (long)bits;
+            }
+            else
+            {
+                Check(number == 1 && wire == ProtoWire.Length ? decoder.TryReadContent(number, wire, 0, out unscaled) : decoder.TrySkip(number, wire, 0));
+            }
+        }
+
+        if (field.Type.Kind != DataKind.Decimal)
+        {
+            return OfTime(field, numbers);
+        }
+
+        Check(Math.Abs((long)(int)numbers[3]) <= MaxScale);
+        return form.OfDecimal(field.Type, unscaled, (int)numbers[3]);
+    }
+
+    /// <param name="numbers">The fields of the message, by their numbers.</param>
+    private object OfTime(ProtoFieldPlan field, ReadOnlySpan<long> numbers)
+    {
+        try
+        {
+            checked
+            {
+                if (field.Type.Kind == DataKind.Date)
+                {
+                    return form.OfNumber(field.Type, new DateOnly((int)numbers[1], (int)numbers[2], (int)numbers[3]).DayNumber - ValueForm.EpochDay);
+                }
+
+                var (seconds, nanos) = field.Type.Kind == DataKind.Time
+                    ? ((((numbers[1] * 60) + numbers[2]) * 60) + numbers[3], numbers[4])
+                    : (numbers[1], numbers[2]);
+                var (milliseconds, ticks) = Math.DivRem(nanos / TimeSpan.NanosecondsPerTick, TimeSpan.TicksPerMillisecond);
+                return form.OfNumber(field.Type, (long)(((Int128)seconds * TimeSpan.MillisecondsPerSecond) + milliseconds), (int)ticks);
+            }
+        }
+        catch (Exception e) when (e is ArgumentOutOfRangeException or OverflowException)
+        {
+            throw new FormatException(
+                $"{field.Shape.Name} has no valid {field.Type.Kind.ToString().ToLowerInvariant()}: its fields are "
+                    + $"{string.Join(", ", numbers[1..].TrimEnd(0).ToArray().DefaultIfEmpty())}.",
+                e);
+        }
+    }
+
+    private object OfBits(ProtoFieldPlan field, ulong bits)
+    {
+        switch (field.Shape.Kind)
+        {
+            case ProtoKind.Double:
+                return BitConverter.UInt64BitsToDouble(bits);
+            case ProtoKind.Float:
+                return BitConverter.UInt32BitsToSingle((uint)bits);
+            case ProtoKind.Bool:
+                return bits != 0;
+            case ProtoKind.Enum:
+                return field.Shape.Enum!.NameOf((int)bits) ?? ((int)bits).ToString(CultureInfo.InvariantCulture);
+            case ProtoKind.UInt32 or ProtoKind.Fixed32:
+                return (long)(uint)bits;
+            case ProtoKind.SInt64:
+                return (long)(bits >> 1) ^ -(long)(bits & 1);
+            case ProtoKind.Int64 or ProtoKind.SFixed64 or ProtoKind.UInt64 or ProtoKind.Fixed64:
+                return (long)bits;
+        }
+
+        var number = field.Shape.Kind == ProtoKind.SInt32 ? (int)((uint)bits >> 1) ^ -(int)(bits & 1) : (int)bits;
+        return field.Type.Kind == DataKind.Int32 ? number : form.OfNumber(field.Type, number);
+    }
+}

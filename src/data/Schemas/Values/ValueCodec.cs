@@ -1,0 +1,55 @@
+using System.Buffers;
+
+namespace Milena.Schemas;
+
+/// <summary>Turns the data of one Avro or Protobuf schema into values, and back. Safe for several threads.</summary>
+internal abstract class ValueCodec(DataType type)
+{
+    public DataType Type => type;
+
+    /// <param name="messageIndexes">Which message of a Protobuf file the data is.</param>
+    /// <exception cref="FormatException">The form has no types for the schema.</exception>
+    public static ValueCodec Create(ParsedSchema schema, IReadOnlyList<int> messageIndexes, ValueForm form) => schema switch
+    {
+        AvroSchema avro => new OfAvro(avro.Type, form),
+        ProtobufSchema file => new OfProtobuf(new ProtoPlans(file, form.Rules).Of(file.ShapeOf(messageIndexes).Name), form),
+        _ => throw new ArgumentException($"There is no such codec for {schema.Format}.", nameof(schema)),
+    };
+
+    /// <exception cref="FormatException">The value does not fit the schema.</exception>
+    public abstract void Write(object? value, IBufferWriter<byte> destination);
+
+    /// <exception cref="FormatException">The data is damaged, or has a value that the form cannot hold.</exception>
+    public abstract object? Read(ReadOnlySpan<byte> data);
+
+    private sealed class OfAvro(AvroType schema, ValueForm form) : ValueCodec(new AvroTypes(form).Of(schema))
+    {
+        public override void Write(object? value, IBufferWriter<byte> destination)
+        {
+            var writer = new AvroValueWriter(destination, form);
+            writer.Write(schema, Type, value);
+            writer.Flush();
+        }
+
+        public override object? Read(ReadOnlySpan<byte> data) => AvroValueReader.ReadAll(data, schema, Type, form);
+    }
+
+    private sealed class OfProtobuf(ProtoMessagePlan message, ValueForm form) : ValueCodec(message.Type)
+    {
+        private readonly ProtoValueReader _reader = new(form);
+
+        public override void Write(object? value, IBufferWriter<byte> destination)
+        {
+            if (value is null || !form.IsStruct(value))
+            {
+                throw new FormatException($"Protobuf has messages only, and this is {(value is null ? "null" : form.Describe(value))}.");
+            }
+
+            using var encoder = new ProtoEncoder();
+            new ProtoValueWriter(encoder, form).Write(message, value);
+            destination.Write(encoder.Written);
+        }
+
+        public override object? Read(ReadOnlySpan<byte> data) => _reader.Read(message, Type, data, 0);
+    }
+}

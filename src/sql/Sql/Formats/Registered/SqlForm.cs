@@ -1,0 +1,124 @@
+using System.Globalization;
+using System.Numerics;
+using Milena.Schemas;
+using Milena.Sql.Types;
+
+namespace Milena.Sql.Formats;
+
+/// <summary>SQL's values for the codecs: a struct is the array of its fields, and dates and times are their numbers.</summary>
+internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
+{
+    private const int MaxBytes = 64;
+    private const int MaxScale = 200;
+    private const int MaxOwnScale = 28;
+
+    private static readonly BigInteger MaxUnscaled = (BigInteger.One << 96) - 1;
+
+    public static SqlForm Instance { get; } = new();
+
+    public static SqlType TypeOf(DataType type) => TypeOf(type, new(ReferenceEqualityComparer.Instance));
+
+    public override object OfFields(DataType type, object?[] fields) => fields;
+
+    public override object OfNumber(DataType type, long number, int ticks = 0) =>
+        type.Kind == DataKind.Timestamp ? number : (object)checked((int)number);
+
+    public override object OfDecimal(DataType type, ReadOnlySpan<byte> unscaled, int? scale) =>
+        scale is { } own ? Casts.Fit(DecimalOf(unscaled, own), new DecimalType(type.Precision, type.Scale)) : DecimalOf(unscaled, type.Scale);
+
+    public override bool IsStruct(object value) => value is object?[];
+
+    public override bool TryGetField(DataType type, object value, int position, out object? field)
+    {
+        field = ((object?[])value)[position];
+        return field is not null || type.Fields[position].Type.Default is null;
+    }
+
+    public override bool TryGetChoice(DataType type, object value, out string? name, out object? chosen)
+    {
+        (name, chosen) = (null, null);
+        if (type.Kind != DataKind.Choice || value is not object?[] choice)
+        {
+            return false;
+        }
+
+        for (var i = 0; i < choice.Length && chosen is null; i++)
+        {
+            (name, chosen) = (type.Fields[i].Name, choice[i]);
+        }
+
+        return true;
+    }
+
+    public override DataKind? FindTime(DataType type, object value, out long number, out int ticks)
+    {
+        (number, ticks) = (value as long? ?? value as int? ?? 0, 0);
+        return value is int or long && type.Kind is DataKind.Date or DataKind.Time or DataKind.Timestamp ? type.Kind : null;
+    }
+
+    public override bool IsDecimal(object value) => value is decimal;
+
+    public override BigInteger? FindUnscaled(object value, int scale)
+    {
+        if (value is not decimal number)
+        {
+            return null;
+        }
+
+        var rounded = Math.Round(number, Math.Min(scale, MaxOwnScale), MidpointRounding.AwayFromZero);
+        var bits = decimal.GetBits(rounded);
+        var unscaled = (new BigInteger((uint)bits[2]) << 64) + (new BigInteger((uint)bits[1]) << 32) + (uint)bits[0];
+        unscaled *= BigInteger.Pow(10, scale - rounded.Scale);
+        return rounded < 0 ? -unscaled : unscaled;
+    }
+
+    public override string Describe(object value) => Convert.ToString(value, CultureInfo.InvariantCulture)!;
+
+    /// <param name="structs">The structs that are known. Without them, a struct that contains another twice would double the work.</param>
+    private static SqlType TypeOf(DataType type, Dictionary<IReadOnlyList<DataField>, StructType> structs) => type.Kind switch
+    {
+        DataKind.Boolean => SqlType.Boolean,
+        DataKind.Int8 or DataKind.Int16 or DataKind.Int32 => SqlType.Integer,
+        DataKind.Int64 => SqlType.Bigint,
+        DataKind.Float32 => FloatType.Instance,
+        DataKind.Float64 => SqlType.Double,
+        DataKind.String => SqlType.String,
+        DataKind.Bytes => SqlType.Bytes,
+        DataKind.Decimal => new DecimalType(type.Precision, type.Scale),
+        DataKind.Date => SqlType.Date,
+        DataKind.Time => SqlType.Time,
+        DataKind.Timestamp => SqlType.Timestamp,
+        DataKind.List => new ArrayType(TypeOf(type.Item!, structs)),
+        DataKind.Map => new MapType(TypeOf(type.Key!, structs), TypeOf(type.Item!, structs)),
+        _ => structs.TryGetValue(type.Fields, out var known)
+            ? known
+            : structs[type.Fields] = new StructType([.. type.Fields.Select(field => (field.Name, TypeOf(field.Type, structs)))]),
+    };
+
+    /// <exception cref="FormatException">The number has more digits than a DECIMAL holds here.</exception>
+    private static decimal DecimalOf(ReadOnlySpan<byte> bytes, int scale)
+    {
+        if (bytes.Length > MaxBytes || scale is < -MaxScale or > MaxScale)
+        {
+            throw new FormatException($"A decimal of {bytes.Length} bytes with {scale} decimals has too many digits.");
+        }
+
+        var number = new BigInteger(bytes, isBigEndian: true);
+        var (unscaled, places) = scale < 0 ? (BigInteger.Abs(number) * BigInteger.Pow(10, -scale), 0) : (BigInteger.Abs(number), scale);
+
+        // Zeros at the end make room for the other digits.
+        while (places > 0 && (places > MaxOwnScale || unscaled > MaxUnscaled) && (unscaled % 10).IsZero)
+        {
+            (unscaled, places) = (unscaled / 10, places - 1);
+        }
+
+        return places <= MaxOwnScale && unscaled <= MaxUnscaled
+            ? new decimal(
+                (int)(uint)(unscaled & uint.MaxValue),
+                (int)(uint)((unscaled >> 32) & uint.MaxValue),
+                (int)(uint)(unscaled >> 64),
+                number.Sign < 0,
+                (byte)places)
+            : throw new FormatException($"The decimal {number}E{-scale} has more than the 28 digits that SQL calculates with.");
+    }
+}

@@ -1,0 +1,78 @@
+using Milena.Connect.Api;
+using Milena.Schemas;
+
+namespace Milena.Connect.Runtime.Tests.Converters;
+
+public sealed class Values_at_their_limits
+{
+    private readonly RegistryInMemory _registry = new();
+
+    [Theory]
+    [InlineData("timestamp-millis", -2)]
+    [InlineData("local-timestamp-millis", -2)]
+    [InlineData("timestamp-micros", -1235)]
+    [InlineData("local-timestamp-micros", -1235)]
+    [InlineData("timestamp-nanos", -1234500)]
+    public async Task A_timestamp_is_written_in_the_unit_of_the_registered_schema(string logicalType, long expected)
+    {
+        await _registry.RegisterAsync("orders-value", new(SchemaFormat.Avro, $$"""{"type":"long","logicalType":"{{logicalType}}"}"""));
+        var converter = _registry.Start<AvroConverter>(("use.latest.version", "true"));
+
+        var written = await converter.WriteAsync(LogicalTypes.TimestampSchema, DateTime.UnixEpoch.AddTicks(-12345));
+
+        Assert.Equal((await _registry.Start<AvroConverter>().WriteAsync(Schema.Int64, expected, "numbers"))[5..], written[5..]);
+    }
+
+    [Fact]
+    public async Task A_date_is_not_written_as_a_timestamp()
+    {
+        await _registry.RegisterAsync("orders-value", new(SchemaFormat.Avro, """{"type":"long","logicalType":"timestamp-millis"}"""));
+        var converter = _registry.Start<AvroConverter>(("use.latest.version", "true"));
+
+        var refused = await Assert.ThrowsAsync<DataException>(() => converter.WriteAsync(LogicalTypes.DateSchema, new DateOnly(2026, 1, 2)));
+
+        Assert.Contains("2026-01-02", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("optional.for.nullables")]
+    [InlineData("wrapper.for.nullables")]
+    public async Task Messages_may_be_absent_where_optional_fields_are_marked(string setting)
+    {
+        var registered = await _registry.RegisterAsync("given", new(SchemaFormat.Protobuf, """
+            syntax = "proto3";
+            import "google/protobuf/timestamp.proto";
+            import "google/protobuf/wrappers.proto";
+            message M { google.protobuf.Timestamp at = 1; google.protobuf.StringValue note = 2; N inner = 3; message N { int32 x = 1; } }
+            """));
+
+        var read = await _registry.Start<ProtobufConverter>((setting, "true")).ReadAsync([0, 0, 0, 0, (byte)registered.Id, 0]);
+
+        Assert.Equal("Struct{}", JavaText.Of(read.Value));
+        ((Struct)read.Value!).Validate();
+    }
+
+    [Fact]
+    public async Task A_number_too_large_for_its_small_type_is_refused_in_Protobuf()
+    {
+        var converter = _registry.Start<ProtobufConverter>();
+        var schema = Schema.OfStruct("M", new Field("n", Schema.Int8));
+        var written = await converter.WriteAsync(schema, new Struct(schema) { ["n"] = (sbyte)1 });
+
+        var refused = await Assert.ThrowsAsync<DataException>(() => converter.ReadAsync([.. written[..^1], 0xAC, 0x02]));
+
+        Assert.Contains("300", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Decimals_in_a_Protobuf_map_keep_their_scale()
+    {
+        var converter = _registry.Start<ProtobufConverter>();
+        var schema = Schema.OfStruct("M", new Field("prices", Schema.OfMap(Schema.String, LogicalTypes.DecimalSchema(2))));
+        var value = new Struct(schema) { ["prices"] = new Dictionary<object, object?> { ["tea"] = (BigDecimal)3.50m } };
+
+        var read = await converter.ReadAsync(await converter.WriteAsync(schema, value));
+
+        Assert.Equal("Struct{prices={tea=3.50}}", JavaText.Of(read.Value));
+    }
+}
