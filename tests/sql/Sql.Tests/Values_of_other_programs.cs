@@ -31,4 +31,25 @@ public sealed class Values_of_other_programs
             Assert.Equal(expected, ((decimal)codec.Read(data)!).ToString(CultureInfo.InvariantCulture));
         }
     }
+
+    [Theory]
+    [InlineData("{\"t\":\"cut \\ud83d\",\"n\":2}", "cut \uFFFD")]
+    [InlineData("\uFEFF{\"t\":\"a\",\"n\":2}", "a")]
+    [InlineData("{\"t\":\"a\",\"n\":2.0}\0", "a")]
+    [InlineData("{\"\\udc00\":1,\"t\":\"a\",\"n\":2,\"m\":{\"k\":1,\"k\":2}}", "a")]
+    public void Json_that_Kafka_reads_is_a_row(string json, string text) => Assert.Equal([text, 2], ReadJson(json)[..2]);
+
+    [Theory]
+    [InlineData("3000000000")]
+    [InlineData("-2147483649")]
+    [InlineData("1e40")]
+    public void A_number_too_large_for_its_column_is_refused(string number) => Assert.Contains(
+        $"{number} is too large for INTEGER", Assert.Throws<FormatException>(() => ReadJson($"{{\"n\":{number}}}")).Message, StringComparison.Ordinal);
+
+    private static object?[] ReadJson(string json)
+    {
+        Column[] columns = [new("T", SqlType.String), new("N", SqlType.Integer), new("M", new MapType(SqlType.String, SqlType.Integer))];
+        var place = new SchemaPlace(new TestSchemas(), "t", IsKey: false, new SchemaSettings());
+        return RowFormat.Create("JSON", columns, isWrapped: true, ",", place).Read(Encoding.UTF8.GetBytes(json));
+    }
 }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Milena.Connect.Api;
+using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
@@ -128,7 +129,7 @@ public sealed class JsonConverter : PlainConverter
 
         try
         {
-            using var document = JsonDocument.Parse(bytes, Reading);
+            using var document = JsonDocument.Parse(RecordJson.Repair(bytes), Reading);
             var root = document.RootElement;
             if (!_withSchemas)
             {
@@ -151,7 +152,7 @@ public sealed class JsonConverter : PlainConverter
             var schema = _read.GetOrAdd(written.GetRawText(), ReadSchema);
             return new SchemaAndValue(schema, _values.Read(schema, payload));
         }
-        catch (JsonException e)
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             throw new DataException($"Converting byte[] to Kafka Connect data failed due to serialization error: {e.Message}", e);
         }

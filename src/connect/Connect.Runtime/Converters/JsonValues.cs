@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using Milena.Connect.Api;
 
@@ -194,13 +195,13 @@ internal sealed class JsonValues(bool isDecimalNumber, bool replaceNull)
         {
             case (SchemaType.Boolean, JsonValueKind.True or JsonValueKind.False):
                 return value.GetBoolean();
-            case (SchemaType.Int8, JsonValueKind.Number) when value.TryGetSByte(out var number):
-                return number;
-            case (SchemaType.Int16, JsonValueKind.Number) when value.TryGetInt16(out var number):
-                return number;
-            case (SchemaType.Int32, JsonValueKind.Number) when value.TryGetInt32(out var number):
-                return number;
-            case (SchemaType.Int64, JsonValueKind.Number) when value.TryGetInt64(out var number):
+            case (SchemaType.Int8, JsonValueKind.Number) when FindWhole(value) is >= sbyte.MinValue and <= sbyte.MaxValue and var number:
+                return (sbyte)number;
+            case (SchemaType.Int16, JsonValueKind.Number) when FindWhole(value) is >= short.MinValue and <= short.MaxValue and var number:
+                return (short)number;
+            case (SchemaType.Int32, JsonValueKind.Number) when FindWhole(value) is >= int.MinValue and <= int.MaxValue and var number:
+                return (int)number;
+            case (SchemaType.Int64, JsonValueKind.Number) when FindWhole(value) is { } number:
                 return number;
             case (SchemaType.Float32, JsonValueKind.Number):
                 return value.GetSingle();
@@ -232,6 +233,12 @@ internal sealed class JsonValues(bool isDecimalNumber, bool replaceNull)
                 throw Misfit(schema, value);
         }
     }
+
+    /// <summary>An integer in any notation, such as 2.0 or 2e3. Null for a fraction, which Kafka's converter would silently cut off.</summary>
+    private static long? FindWhole(JsonElement value) =>
+        value.TryGetInt64(out var number) || long.TryParse(value.GetRawText(), NumberStyles.Float, CultureInfo.InvariantCulture, out number)
+            ? number
+            : null;
 
     private static double? NotFinite(JsonElement value) => value.GetString() switch
     {

@@ -13,7 +13,7 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
     {
         try
         {
-            var reader = new Utf8JsonReader(data, new JsonReaderOptions { MaxDepth = SchemaText.MaxDepth });
+            var reader = new Utf8JsonReader(RecordJson.Repair(data), new JsonReaderOptions { MaxDepth = SchemaText.MaxDepth });
             using var document = JsonDocument.ParseValue(ref reader);
             return PlainJson.Read(document.RootElement);
         }

@@ -38,7 +38,8 @@ internal sealed class PlainJson<T> : DataFormat<T>
         JsonSerializer.Serialize(json, value, _type);
     };
 
-    public override DataReader<T> CreateReader(ParsedSchema? writer) => data => JsonSerializer.Deserialize(data, _type) ?? throw new FormatException("The JSON is null.");
+    public override DataReader<T> CreateReader(ParsedSchema? writer) =>
+        data => JsonSerializer.Deserialize(RecordJson.Repair(data), _type) ?? throw new FormatException("The JSON is null.");
 
     /// <summary>Says that an object has no other members: only then do registries accept it when a later version adds one.</summary>
     private static JsonNode Close(JsonNode node)

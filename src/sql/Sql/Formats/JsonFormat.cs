@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Milena.Schemas;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.Formats;
@@ -62,7 +63,7 @@ internal sealed class JsonFormat : RowFormat
     {
         try
         {
-            var reader = new Utf8JsonReader(bytes);
+            var reader = new Utf8JsonReader(RecordJson.Repair(bytes));
             reader.Read();
             return IsBare ? [JsonValues.Read(ref reader, Columns[0].Type)] : ReadRow(ref reader);
         }

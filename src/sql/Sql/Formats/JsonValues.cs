@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Globalization;
+using System.Numerics;
 using System.Text.Json;
 using Milena.Sql.Types;
 
@@ -152,9 +153,14 @@ internal static class JsonValues
             case ArrayType array:
                 return Expect(json, JsonValueKind.Array, type).EnumerateArray().Select(item => Read(item, array.Item)).ToList();
             case MapType map:
-                return Expect(json, JsonValueKind.Object, type)
-                    .EnumerateObject()
-                    .ToDictionary(entry => Casts.Find(SqlType.String, map.Key)!(entry.Name)!, entry => Read(entry.Value, map.Value));
+                // If a key occurs twice, its last value counts.
+                var entries = new Dictionary<object, object?>();
+                foreach (var entry in Expect(json, JsonValueKind.Object, type).EnumerateObject())
+                {
+                    entries[Casts.Find(SqlType.String, map.Key)!(entry.Name)!] = Read(entry.Value, map.Value);
+                }
+
+                return entries;
             case DecimalType digits:
                 return Number(json, type, text => Casts.Read(text, digits));
             case FloatType:
@@ -166,20 +172,25 @@ internal static class JsonValues
             : type == SqlType.Boolean ? json.ValueKind is JsonValueKind.True or JsonValueKind.False ? json.GetBoolean() : throw Wrong(json, type)
             : type == SqlType.Bytes ? Convert.FromBase64String(Expect(json, JsonValueKind.String, type).GetString()!)
             : type == SqlType.Double ? (object)Number(json, type, text => double.Parse(text, CultureInfo.InvariantCulture))
-            : type == SqlType.Bigint || type == SqlType.Timestamp
-                ? (object)Number(
-                    json,
-                    type,
-                    text => json.ValueKind == JsonValueKind.String
-                        ? long.Parse(text, CultureInfo.InvariantCulture)
-                        : (long)decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture))
-            : (object)Number(
-                json,
-                type,
-                text => json.ValueKind == JsonValueKind.String
-                    ? int.Parse(text, CultureInfo.InvariantCulture)
-                    : unchecked((int)(long)decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture)));
+            : type == SqlType.Bigint || type == SqlType.Timestamp ? (object)Whole<long>(json, type)
+            : (object)Whole<int>(json, type);
     }
+
+    /// <summary>Like ksqlDB, cuts the fraction off a number. Unlike it, refuses a number that is too large instead of keeping its lowest bits.</summary>
+    private static T Whole<T>(JsonElement json, SqlType type)
+        where T : IBinaryInteger<T> => Number(json, type, text =>
+        {
+            try
+            {
+                return json.ValueKind == JsonValueKind.String
+                    ? T.Parse(text, CultureInfo.InvariantCulture)
+                    : T.CreateChecked(decimal.Truncate(decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture)));
+            }
+            catch (OverflowException e)
+            {
+                throw new FormatException($"{text} is too large for {type}. Declare the column as BIGINT, DECIMAL or DOUBLE.", e);
+            }
+        });
 
     /// <summary>Finds a member by its exact name, or else case-insensitively.</summary>
     public static JsonElement? Find(JsonElement json, string name)

@@ -150,6 +150,43 @@ public sealed class JsonConverterTests
     public void What_cannot_be_read_says_why(string json, string reason) =>
         Assert.Contains(reason, Assert.Throws<DataException>(() => Create().Read(Encoding.UTF8.GetBytes(json))).Message, StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("{\"text\":\"cut \\ud83d\"}", "{text=cut \uFFFD}")]
+    [InlineData("{\"\\ude00\":\"\\ud83d\\ud83d\\ude00 \\\\ud83d\"}", "{\uFFFD=\uFFFD\U0001F600 \\ud83d}")]
+    [InlineData("\uFEFF{\"a\":1}", "{a=1}")]
+    [InlineData("{\"a\":1}\n\0", "{a=1}")]
+    public void What_Kafka_reads_is_read_in_UTF_8_and_UTF_16(string json, string expected)
+    {
+        var converter = Create(("schemas.enable", "false"));
+
+        Assert.Equal(expected, JavaText.Of(converter.Read(Encoding.UTF8.GetBytes(json)).Value));
+        Assert.Equal(expected, JavaText.Of(converter.Read(Encoding.Unicode.GetBytes("\uFEFF" + json.TrimStart('\uFEFF'))).Value));
+    }
+
+    [Theory]
+    [InlineData("int8", "2.0", "2")]
+    [InlineData("int32", "-2e3", "-2000")]
+    [InlineData("int64", "9223372036854775807.000", "9223372036854775807")]
+    [InlineData("int32", "2.5", null)]
+    [InlineData("int16", "4e4", null)]
+    public void An_integer_may_have_any_notation_but_no_fraction(string type, string number, string? expected)
+    {
+        var json = Encoding.UTF8.GetBytes($$"""{"schema":{"type":"{{type}}"},"payload":{{number}}}""");
+
+        if (expected is null)
+        {
+            Assert.Contains(number, Assert.Throws<DataException>(() => Create().Read(json)).Message, StringComparison.Ordinal);
+        }
+        else
+        {
+            Assert.Equal(expected, JavaText.Of(Create().Read(json).Value));
+        }
+    }
+
+    [Fact]
+    public void Bytes_that_are_no_UTF_8_are_an_error_of_the_data() =>
+        Assert.Throws<DataException>(() => Create(("schemas.enable", "false")).Read([(byte)'"', 0xFF, (byte)'"']));
+
     [Fact]
     public void Deep_values_are_refused()
     {

@@ -62,11 +62,11 @@ public sealed class JsonSchemaConverter() : SchemaConverter(
         {
             try
             {
-                var reader = new Utf8JsonReader(data, Reading);
+                var reader = new Utf8JsonReader(RecordJson.Repair(data), Reading);
                 using var document = JsonDocument.ParseValue(ref reader);
                 return _values.Read(schema, document.RootElement);
             }
-            catch (JsonException e)
+            catch (Exception e) when (e is JsonException or InvalidOperationException)
             {
                 throw new DataException(e.Message, e);
             }

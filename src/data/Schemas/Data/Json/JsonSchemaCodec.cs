@@ -19,7 +19,7 @@ internal sealed class JsonSchemaCodec(JsonRule rule) : IJsonCodec
 
     public void Read(ReadOnlySpan<byte> data, Utf8JsonWriter json)
     {
-        using var document = Parse(data);
+        using var document = Parse(RecordJson.Repair(data));
         Check(document.RootElement);
         Copy(document.RootElement, json);
     }
@@ -28,7 +28,7 @@ internal sealed class JsonSchemaCodec(JsonRule rule) : IJsonCodec
     {
         try
         {
-            using var document = Parse(data);
+            using var document = Parse(RecordJson.Repair(data));
             return new JsonValidation(data.Length).IsValid(rule, document.RootElement);
         }
         catch (FormatException)

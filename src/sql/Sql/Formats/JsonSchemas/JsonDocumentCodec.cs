@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Milena.Schemas;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.Formats;
@@ -21,7 +22,7 @@ internal sealed class JsonDocumentCodec(JsonShape shape) : SchemaCodec(shape.Typ
     {
         try
         {
-            var reader = new Utf8JsonReader(data);
+            var reader = new Utf8JsonReader(RecordJson.Repair(data));
             reader.Read();
             return Read(shape, ref reader);
         }

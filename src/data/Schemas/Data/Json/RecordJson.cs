@@ -1,0 +1,60 @@
+using System.Globalization;
+using System.Text;
+
+namespace Milena.Schemas;
+
+/// <summary>Accepts what other programs write into records as JSON, and Kafka's converter reads, though System.Text.Json does not.</summary>
+internal static class RecordJson
+{
+    private const int EscapeLength = 6;
+
+    /// <summary>
+    /// Returns the JSON in UTF-8, without a byte order mark before it and zero bytes after it. An escape of half a surrogate pair, which
+    /// is left where a program cut a string within an emoji, becomes U+FFFD: no UTF-8 and no database can hold it.
+    /// </summary>
+    /// <returns>A part of <paramref name="json"/>, unless characters had to be replaced.</returns>
+    public static ReadOnlySpan<byte> Repair(ReadOnlySpan<byte> json)
+    {
+        json = json switch
+        {
+            [0xEF, 0xBB, 0xBF, .. var rest] => rest,
+            [0xFF, 0xFE, .. var rest] => Encoding.UTF8.GetBytes(Encoding.Unicode.GetString(rest)),
+            [0xFE, 0xFF, .. var rest] => Encoding.UTF8.GetBytes(Encoding.BigEndianUnicode.GetString(rest)),
+            _ => json,
+        };
+        json = json.TrimEnd((byte)0);
+        byte[]? repaired = null;
+        for (var at = 0; at < json.Length && json[at..].IndexOf((byte)'\\') is >= 0 and var distance;)
+        {
+            at += distance;
+            var unit = EscapeAt(json, at);
+            if (char.IsSurrogatePair(unit, EscapeAt(json, at + EscapeLength)))
+            {
+                at += EscapeLength;
+            }
+            else if (char.IsSurrogate(unit))
+            {
+                "\\uFFFD"u8.CopyTo((repaired ??= json.ToArray()).AsSpan(at));
+            }
+
+            // The character after a backslash may be a backslash too.
+            at += 2;
+        }
+
+        return repaired is null ? json : repaired;
+    }
+
+    /// <inheritdoc cref="Repair(ReadOnlySpan{byte})"/>
+    public static ReadOnlyMemory<byte> Repair(byte[] json)
+    {
+        var repaired = Repair(json.AsSpan());
+        return json.AsSpan().Overlaps(repaired, out var start) ? json.AsMemory(start, repaired.Length) : repaired.ToArray();
+    }
+
+    /// <summary>The character of the escape <c>\uXXXX</c> at this position; 0 if there is none.</summary>
+    private static char EscapeAt(ReadOnlySpan<byte> json, int at) =>
+        at + EscapeLength <= json.Length && json[at..].StartsWith("\\u"u8)
+            && ushort.TryParse(json.Slice(at + 2, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var unit)
+            ? (char)unit
+            : '\0';
+}
