@@ -37,7 +37,12 @@ internal sealed class ProtoShapes(ProtoTypes types)
     private ProtoShape Of(ProtoType type) => _shapes.GetOrAdd(type.Message!, (_, type) => new ProtoShape(type.FullName, FormOf(type), () => FieldsOf(type)), type);
 
     /// <remarks>Protobuf's own files use types of each other that the schema need not import.</remarks>
-    private ProtoType? FindType(string name, string? scope) => types.Find(name, scope) ?? ProtoDescriptors.WellKnownTypes.Find(name, null);
+    public ProtoType? FindType(string name, string? scope) => types.Find(name, scope) switch
+    {
+        null => ProtoDescriptors.WellKnownTypes.Find(name, null),
+        { File: null } byName => ProtoCommonTypes.Find(byName.FullName) ?? byName,
+        var known => known,
+    };
 
     /// <remarks>A schema may bring files of its own under Protobuf's names. Their messages have a form of their own only where they have the same fields.</remarks>
     private static ProtoForm FormOf(ProtoType type) => Forms.TryGetValue(type.FullName, out var form)

@@ -47,8 +47,7 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
             [.. plans.OrderBy(plan => plan.Shape.Number)]);
     }
 
-    /// <summary>Well-known types use each other without importing them.</summary>
-    private ProtoType? Find(string name, string? scope) => schema.Types.Find(name, scope) ?? ProtoDescriptors.WellKnownTypes.Find(name, null);
+    private ProtoType? Find(string name, string? scope) => schema.Shapes.FindType(name, scope);
 
     private DataField FieldOf(ProtoFieldPlan plan) =>
         new(plan.Shape.Name, plan.IsList ? AsField(new DataType(DataKind.List) { Item = plan.Type }, plan.Shape) : plan.Type);
