@@ -153,11 +153,17 @@ internal static class AvroValues
     public static byte[] BytesOf(Guid guid) => guid.ToByteArray(bigEndian: true);
 
     /// <param name="unit">In ticks; less than one for nanoseconds.</param>
-    public static long TicksOf(long value, double unit) => unit < 1 ? (long)(value * (decimal)unit) : checked(value * (long)unit);
+    /// <param name="zero">The ticks that the value 0 stands for.</param>
+    /// <param name="what">What the .NET type holds, for the error.</param>
+    private static long TicksOf(long value, double unit, long zero, long min, long max, string what) =>
+        (unit < 1 ? value / TimeSpan.NanosecondsPerTick : (Int128)value * (long)unit) + zero is var ticks && ticks >= min && ticks <= max
+            ? (long)ticks
+            : throw new FormatException($"{value} is not {what}, as its .NET type needs. Let the member be a long to read the number itself.");
 
     public static long UnitsOf(long ticks, double unit) => unit < 1 ? checked((long)(ticks / (decimal)unit)) : (long)Math.Floor((decimal)ticks / (long)unit);
 
-    public static DateTime TimeOf(long value, double unit) => DateTime.UnixEpoch.AddTicks(TicksOf(value, unit));
+    public static DateTime TimeOf(long value, double unit) =>
+        new(TicksOf(value, unit, DateTime.UnixEpoch.Ticks, 0, DateTime.MaxValue.Ticks, "a time of the years 1 to 9999"), DateTimeKind.Utc);
 
     public static DateTimeOffset OffsetTimeOf(long value, double unit) => new(TimeOf(value, unit));
 
@@ -166,15 +172,15 @@ internal static class AvroValues
 
     public static long UnitsOf(DateTimeOffset time, double unit) => UnitsOf(time.UtcTicks - DateTime.UnixEpoch.Ticks, unit);
 
-    public static DateOnly DateOf(int days) => DateOnly.FromDateTime(DateTime.UnixEpoch.AddDays(days));
+    public static DateOnly DateOf(int days) => DateOnly.FromDateTime(TimeOf(days, TimeSpan.TicksPerDay));
 
     public static int DaysOf(DateOnly date) => date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
 
-    public static TimeOnly TimeOfDayOf(long value, double unit) => new(TicksOf(value, unit));
+    public static TimeOnly TimeOfDayOf(long value, double unit) => new(TicksOf(value, unit, 0, 0, TimeOnly.MaxValue.Ticks, "a time before 24:00"));
 
     public static long UnitsOf(TimeOnly time, double unit) => UnitsOf(time.Ticks, unit);
 
-    public static TimeSpan SpanOf(long value, double unit) => new(TicksOf(value, unit));
+    public static TimeSpan SpanOf(long value, double unit) => new(TicksOf(value, unit, 0, long.MinValue, long.MaxValue, "a duration"));
 
     public static long UnitsOf(TimeSpan time, double unit) => time >= TimeSpan.Zero && time < TimeSpan.FromDays(1)
         ? UnitsOf(time.Ticks, unit)
@@ -190,7 +196,12 @@ internal static class AvroValues
         var unscaled = new BigInteger(bytes, isBigEndian: true);
         var magnitude = BigInteger.Pow(10, scale);
         var whole = BigInteger.DivRem(unscaled, magnitude, out var rest);
-        // Each by itself, since an unscaled value may have more digits than a decimal.
+        if (BigInteger.Abs(whole) > (BigInteger)decimal.MaxValue)
+        {
+            throw new FormatException($"{unscaled}E-{scale} is too large for a decimal. Let the member be a byte[] to read its digits.");
+        }
+
+        // Convert the two parts separately, because the unscaled value may have more digits than a decimal.
         return (decimal)whole + (scale <= 28 ? (decimal)rest / (decimal)magnitude : (decimal)(rest / BigInteger.Pow(10, scale - 28)) / (decimal)BigInteger.Pow(10, 28));
     }
 
