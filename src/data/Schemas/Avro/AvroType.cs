@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Numerics;
 
 namespace Milena.Schemas;
 
@@ -121,6 +122,13 @@ internal sealed class AvroType(AvroKind kind, AvroName? name = null)
         Properties.GetValueOrDefault(property) is { Kind: JsonKind.Number } value && int.TryParse(value.Text, CultureInfo.InvariantCulture, out var number)
             ? number
             : null;
+
+    /// <summary>The bytes of a decimal's unscaled value. The sign fills up a fixed; a value that is too large has more bytes than that.</summary>
+    public byte[] BytesOf(BigInteger unscaled)
+    {
+        var digits = unscaled.ToByteArray(isBigEndian: true);
+        return digits.Length >= Size ? digits : [.. Enumerable.Repeat(unscaled.Sign < 0 ? byte.MaxValue : byte.MinValue, Size - digits.Length), .. digits];
+    }
 
     public bool HasSymbol(string symbol) => _symbols.ContainsKey(symbol);
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
@@ -59,7 +60,7 @@ internal static class JsonValues
         }
         catch (InvalidOperationException exception) when (exception is not ObjectDisposedException)
         {
-            throw new FormatException("The string holds an escape or a byte that is no character.", exception);
+            throw new FormatException($"{Describe(text)} holds half of a surrogate pair, or a byte that is no UTF-8. Send whole characters.", exception);
         }
     }
 
@@ -73,6 +74,41 @@ internal static class JsonValues
         catch (InvalidOperationException exception) when (exception is not ObjectDisposedException)
         {
             throw new FormatException("The name of a member holds an escape or a byte that is no character.", exception);
+        }
+    }
+
+    /// <inheritdoc cref="Utf8Of" path="/exception"/>
+    public static void CheckTexts(JsonElement json)
+    {
+        var place = new DataPlace();
+        try
+        {
+            Check(json);
+        }
+        catch (FormatException exception)
+        {
+            throw place.Blame(exception);
+        }
+
+        void Check(JsonElement value)
+        {
+            var parts = value.ValueKind switch
+            {
+                JsonValueKind.Object => value.EnumerateObject().Select(member => (NameOf(member), member.Value)),
+                JsonValueKind.Array => value.EnumerateArray().Select((item, i) => (i.ToString(CultureInfo.InvariantCulture), item)),
+                _ => [],
+            };
+            foreach (var (name, part) in parts)
+            {
+                place.Enter(name);
+                Check(part);
+                place.Leave();
+            }
+
+            if (value.ValueKind == JsonValueKind.String)
+            {
+                TextOf(value);
+            }
         }
     }
 

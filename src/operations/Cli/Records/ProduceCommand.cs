@@ -10,11 +10,12 @@ namespace Milena.Cli.Records;
 internal static class ProduceCommand
 {
     private const string BySchema = "schema";
+    private const string AsShown = "shown";
 
     /// <summary>Marks bytes that are not valid text. U+FFFF is a noncharacter in Unicode.</summary>
     private const char NoText = '\uFFFF';
 
-    private static readonly string[] Formats = ["text", "json", "integer", "decimal", "hex", "base64", BySchema];
+    private static readonly string[] Formats = ["text", "json", "integer", "decimal", "hex", "base64", BySchema, AsShown];
 
     public static Command Create()
     {
@@ -38,7 +39,10 @@ internal static class ProduceCommand
         var partition = new Option<int?>("--partition") { HelpName = "N", Description = "where the records go  (default: where their keys belong)" };
         var keyFormat = RecordOptions.Format("--key-format", "what keys are", Formats);
         var valueFormat = RecordOptions.Format(
-            "--value-format", $"what values are; {BySchema} is JSON that becomes data of the newest schema of the topic", Formats);
+            "--value-format",
+            $"what values are; {BySchema} is JSON that becomes data of the newest schema of the topic, in Avro's or Protobuf's own JSON; "
+                + $"{AsShown} is the same in the form that consume writes, with dates, decimals and Base64",
+            Formats);
         var registry = RecordOptions.Registry();
         return new ClusterCommand("produce", "write records to a topic", async session =>
         {
@@ -109,7 +113,7 @@ internal static class ProduceCommand
     private static async Task<Func<string, byte[]>> PartAsync(
         RecordWriter writer, string topic, bool isKey, string? format, CancellationToken cancellation)
     {
-        if (format != BySchema)
+        if (format is not (BySchema or AsShown))
         {
             return text => RecordWriter.Encode(text, RecordOptions.Read(format));
         }
@@ -120,7 +124,7 @@ internal static class ProduceCommand
                 ?? throw new CommandException(
                     $"No schema is registered for the {(isKey ? "keys" : "values")} of '{topic}', under '{topic}-{(isKey ? "key" : "value")}'.",
                     ExitCodes.Failure);
-            return text => RecordWriter.Encode(text, RecordWriter.FormatOf(schema), schema);
+            return text => RecordWriter.Encode(text, RecordWriter.FormatOf(schema), schema, isShown: format == AsShown);
         }
         catch (RegistryException e)
         {

@@ -253,9 +253,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry)
 
         public IJsonReader ReaderOf(IReadOnlyList<int> messageIndexes) => _readers.GetOrAdd(
             string.Join(',', messageIndexes),
-            (_, schema) => schema is AvroSchema avro
-                ? new AvroJsonReader(AvroResolver.Resolve(avro.Type, avro.Type), isPlain: true)
-                : schema.CreateJsonCodec(messageIndexes),
+            (_, schema) => schema is AvroSchema avro ? new AvroJsonCodec(avro.Type, isPlain: true) : schema.CreateJsonCodec(messageIndexes),
             Schema!.Schema);
     }
 }

@@ -98,7 +98,7 @@ public static class RecordExport
         else if (part is { IsJson: true, IsCut: false })
         {
             // Write the JSON again, because it may contain line breaks and the result must be one line.
-            using var document = JsonDocument.Parse(part.Text, new JsonDocumentOptions { MaxDepth = 1000 });
+            using var document = part.ParseJson();
             document.WriteTo(json);
         }
         else

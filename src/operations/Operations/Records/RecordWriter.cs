@@ -45,8 +45,9 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
 
     /// <summary>Turns a text into the bytes of a key or value.</summary>
     /// <param name="format">With a schema's format, the text is JSON, and <paramref name="schema"/> must be given.</param>
+    /// <param name="isShown">Whether JSON for Avro is in the form that <see cref="RecordDecoder"/> shows, and not in Avro's JSON encoding.</param>
     /// <exception cref="FormatException">The text is nothing of that format. With a schema, the message begins with the place.</exception>
-    public static byte[] Encode(string text, PartFormat format, RegisteredSchema? schema = null)
+    public static byte[] Encode(string text, PartFormat format, RegisteredSchema? schema = null, bool isShown = false)
     {
         switch (format)
         {
@@ -81,7 +82,7 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
             case PartFormat.Avro or PartFormat.Protobuf or PartFormat.JsonSchema:
                 using (var json = Parse(text))
                 {
-                    return Encode(json.RootElement, schema ?? throw new FormatException("No schema is registered for this."));
+                    return Encode(json.RootElement, schema ?? throw new FormatException("No schema is registered for this."), isShown);
                 }
 
             default:
@@ -105,7 +106,7 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
         try
         {
             using var json = JsonDocument.Parse(buffer.WrittenMemory, new JsonDocumentOptions { MaxDepth = 1000 });
-            return Encode(json.RootElement, schema);
+            return Encode(json.RootElement, schema, isShown: false);
         }
         catch (FormatException e)
         {
@@ -150,19 +151,20 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
     /// <exception cref="ClientException">A record was refused.</exception>
     public Task FlushAsync(CancellationToken cancellation = default) => client.Producer.FlushAsync(cancellation);
 
-    private static byte[] Encode(JsonElement json, RegisteredSchema schema)
+    private static byte[] Encode(JsonElement json, RegisteredSchema schema, bool isShown)
     {
+        var codec = isShown && schema.Schema is AvroSchema avro ? new AvroJsonCodec(avro.Type, isPlain: true) : schema.Schema.CreateJsonCodec();
         var bytes = new ArrayBufferWriter<byte>();
         var frame = schema.Schema.Format == SchemaFormat.Protobuf ? SchemaFrame.OfId(schema.Id, 0) : SchemaFrame.OfId(schema.Id);
         frame.Write(bytes);
         if (DataRules.Of(schema, RuleMode.Write) is not { } rules)
         {
-            schema.Schema.CreateJsonCodec().Write(json, bytes);
+            codec.Write(json, bytes);
             return bytes.WrittenSpan.ToArray();
         }
 
         var data = new ArrayBufferWriter<byte>();
-        schema.Schema.CreateJsonCodec().Write(json, data);
+        codec.Write(json, data);
         bytes.Write(rules.Run(data.WrittenMemory).Span);
         return bytes.WrittenSpan.ToArray();
     }

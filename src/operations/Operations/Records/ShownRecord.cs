@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Text;
+using System.Text.Json;
 using System.Text.Unicode;
+using Milena.Schemas;
 
 namespace Milena.Operations.Records;
 
@@ -70,6 +72,9 @@ public sealed record ShownPart(PartFormat Format, string Text, int Bytes)
     public string? Problem { get; init; }
 
     public bool IsCut { get; init; }
+
+    /// <summary>Parses <see cref="Text"/>. Half of an emoji becomes U+FFFD, so that every string of the document can be read.</summary>
+    public JsonDocument ParseJson() => JsonDocument.Parse(RecordJson.Repair(Encoding.UTF8.GetBytes(Text)), new JsonDocumentOptions { MaxDepth = 1000 });
 
     internal ShownPart Cut(int length) => Text.Length <= length ? this : this with { Text = Texts.Cut(Text, length), IsCut = true };
 }

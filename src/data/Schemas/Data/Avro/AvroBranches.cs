@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 
 namespace Milena.Schemas;
@@ -29,9 +30,11 @@ internal static class AvroBranches
     }
 
     /// <exception cref="FormatException">None can hold the value, or several can.</exception>
-    public static int FindOnly(AvroType union, JsonElement json)
+    public static int FindOnly(AvroType union, JsonElement json, bool isPlain)
     {
-        var fitting = union.Parts.Count > MaxTried ? [] : Enumerable.Range(0, union.Parts.Count).Where(i => CanHold(union.Parts[i], json)).ToList();
+        var fitting = union.Parts.Count > MaxTried
+            ? []
+            : Enumerable.Range(0, union.Parts.Count).Where(i => CanHold(union.Parts[i], json, isPlain)).ToList();
         if (fitting is [var only])
         {
             return only;
@@ -43,8 +46,29 @@ internal static class AvroBranches
             : $"{JsonValues.Describe(json)} can be a value of several branches of the union: {names}. Name one, as in {{\"{union.Parts[fitting[0]].BranchName}\": …}}.");
     }
 
+    /// <summary>Whether a record or map of the union can hold the object as it stands.</summary>
+    public static bool HasObjectFor(AvroType union, JsonElement json) =>
+        json.ValueKind == JsonValueKind.Object && union.Parts.Take(MaxTried).Any(branch => CanHold(branch, json, isPlain: true));
+
+    /// <summary>Whether plain JSON has a date or time here.</summary>
+    public static bool IsTime(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.String && AvroLogicalText.UnitOf(type) != 0;
+
+    /// <exception cref="FormatException">A decimal has more digits behind the point than its type.</exception>
+    public static bool TryGetBytes(AvroType type, JsonElement json, bool isPlain, [NotNullWhen(true)] out byte[]? bytes)
+    {
+        if (!isPlain)
+        {
+            return JsonValues.TryGetLatin(json, out bytes);
+        }
+
+        bytes = IsDecimal(type, json) ? AvroLogicalText.ParseDecimal(type, json.GetRawText()) : null;
+        return bytes is not null || (json.ValueKind == JsonValueKind.String && json.TryGetBytesFromBase64(out bytes));
+    }
+
+    private static bool IsDecimal(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.Number && AvroLogicalText.ScaleOf(type) != null;
+
     /// <summary>By the value itself and the names of its members; their values are not looked at, so that the work does not multiply with each level.</summary>
-    private static bool CanHold(AvroType type, JsonElement json) => (type.Kind, json.ValueKind) switch
+    private static bool CanHold(AvroType type, JsonElement json, bool isPlain) => (type.Kind, json.ValueKind) switch
     {
         (AvroKind.Null, JsonValueKind.Null) => true,
         (AvroKind.Boolean, JsonValueKind.True or JsonValueKind.False) => true,
@@ -53,8 +77,10 @@ internal static class AvroBranches
         (AvroKind.Float, _) => JsonValues.TryGetSingle(json, out _),
         (AvroKind.Double, _) => JsonValues.TryGetDouble(json, out _),
         (AvroKind.String, JsonValueKind.String) => true,
-        (AvroKind.Bytes, JsonValueKind.String) => JsonValues.TryGetLatin(json, out _),
-        (AvroKind.Fixed, JsonValueKind.String) => JsonValues.TryGetLatin(json, out var bytes) && bytes.Length == type.Size,
+        (AvroKind.Int or AvroKind.Long, JsonValueKind.String) => isPlain && IsTime(type, json),
+        (AvroKind.Bytes or AvroKind.Fixed, JsonValueKind.Number) => isPlain && IsDecimal(type, json),
+        (AvroKind.Bytes or AvroKind.Fixed, JsonValueKind.String) =>
+            TryGetBytes(type, json, isPlain, out var bytes) && (type.Kind == AvroKind.Bytes || bytes.Length == type.Size),
         (AvroKind.Enum, JsonValueKind.String) => type.HasSymbol(JsonValues.TextOf(json)),
         (AvroKind.Array, JsonValueKind.Array) => true,
         (AvroKind.Map, JsonValueKind.Object) => true,

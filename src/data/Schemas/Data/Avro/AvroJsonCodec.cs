@@ -4,14 +4,15 @@ using System.Text.Json;
 namespace Milena.Schemas;
 
 /// <summary>Avro's JSON encoding. A value of a union may also stand without the name of its branch, where one branch alone can hold it.</summary>
-internal sealed class AvroJsonCodec(AvroType type) : AvroJsonReader(AvroResolver.Resolve(type, type)), IJsonCodec
+/// <param name="isPlain"><inheritdoc cref="AvroJsonReader" path="/param[@name='isPlain']"/></param>
+internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJsonReader(AvroResolver.Resolve(type, type), isPlain), IJsonCodec
 {
     public void Write(JsonElement json, IBufferWriter<byte> destination)
     {
         var place = new DataPlace();
         try
         {
-            var value = new Value(destination, place);
+            var value = new Value(destination, place, IsPlain);
             value.Write(type, json);
             value.Flush();
         }
@@ -21,7 +22,7 @@ internal sealed class AvroJsonCodec(AvroType type) : AvroJsonReader(AvroResolver
         }
     }
 
-    private ref struct Value(IBufferWriter<byte> destination, DataPlace place)
+    private ref struct Value(IBufferWriter<byte> destination, DataPlace place, bool isPlain)
     {
         /// <summary>Short JSON can ask for much data where fields are missing.</summary>
         private const int MaxDefaults = 16 * 1024 * 1024;
@@ -47,6 +48,9 @@ internal sealed class AvroJsonCodec(AvroType type) : AvroJsonReader(AvroResolver
                 case AvroKind.Long when json.ValueKind == JsonValueKind.Number && json.TryGetInt64(out var number):
                     _to.WriteLong(number);
                     break;
+                case AvroKind.Int or AvroKind.Long when isPlain && AvroBranches.IsTime(type, json):
+                    _to.WriteLong(AvroLogicalText.ParseNumber(type, JsonValues.TextOf(json)));
+                    break;
                 case AvroKind.Float when JsonValues.TryGetSingle(json, out var number):
                     _to.WriteFloat(number);
                     break;
@@ -56,10 +60,10 @@ internal sealed class AvroJsonCodec(AvroType type) : AvroJsonReader(AvroResolver
                 case AvroKind.String when json.ValueKind == JsonValueKind.String:
                     _to.WriteBytes(JsonValues.Utf8Of(json));
                     break;
-                case AvroKind.Bytes when JsonValues.TryGetLatin(json, out var bytes):
+                case AvroKind.Bytes when AvroBranches.TryGetBytes(type, json, isPlain, out var bytes):
                     _to.WriteBytes(bytes);
                     break;
-                case AvroKind.Fixed when JsonValues.TryGetLatin(json, out var bytes) && bytes.Length == type.Size:
+                case AvroKind.Fixed when AvroBranches.TryGetBytes(type, json, isPlain, out var bytes) && bytes.Length == type.Size:
                     if (bytes.Length == 0)
                     {
                         _to.WriteNull();
@@ -89,13 +93,14 @@ internal sealed class AvroJsonCodec(AvroType type) : AvroJsonReader(AvroResolver
 
         private void WriteBranch(AvroType union, JsonElement json)
         {
-            if (AvroBranches.TryGetNamed(union, json, out var branch, out var value))
+            // Plain JSON names a branch only where the value alone leaves it open.
+            if (AvroBranches.TryGetNamed(union, json, out var branch, out var value) && !(isPlain && AvroBranches.HasObjectFor(union, json)))
             {
                 place.Enter(union.Parts[branch].BranchName);
             }
             else
             {
-                branch = AvroBranches.FindOnly(union, json);
+                branch = AvroBranches.FindOnly(union, json, isPlain);
                 value = json;
                 place.EnterUnseen();
             }

@@ -4,10 +4,12 @@ namespace Milena.Schemas;
 
 /// <summary>Reads data of one Avro schema with another, or with the same, as JSON.</summary>
 /// <param name="isPlain">
-/// Whether the JSON is for people, and cannot be written back: the value of a union has no wrapper, and logical types are dates, times and numbers.
+/// Whether the JSON is for people: the value of a union has no wrapper, bytes are in Base64, and logical types are dates, times and numbers.
 /// </param>
 internal class AvroJsonReader(AvroReading reading, bool isPlain = false) : IJsonReader
 {
+    protected bool IsPlain => isPlain;
+
     public void Read(ReadOnlySpan<byte> data, Utf8JsonWriter json)
     {
         var place = new DataPlace();
@@ -134,7 +136,7 @@ internal class AvroJsonReader(AvroReading reading, bool isPlain = false) : IJson
         {
             if (isPlain)
             {
-                AvroLogicalJson.WriteBytes(json, reader, bytes);
+                AvroLogicalText.WriteBytes(json, reader, bytes);
             }
             else
             {
@@ -146,7 +148,7 @@ internal class AvroJsonReader(AvroReading reading, bool isPlain = false) : IJson
         {
             if (isPlain)
             {
-                AvroLogicalJson.WriteNumber(json, reader, number);
+                AvroLogicalText.WriteNumber(json, reader, number);
             }
             else if (reader.Kind is AvroKind.Float)
             {

@@ -1,11 +1,12 @@
 using System.Globalization;
 using System.Numerics;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 
 namespace Milena.Schemas;
 
-/// <summary>Writes values of Avro's logical types as people read them: dates, times and decimal numbers.</summary>
-internal static class AvroLogicalJson
+/// <summary>Values of Avro's logical types as people read and type them: dates, times and decimal numbers.</summary>
+internal static partial class AvroLogicalText
 {
     /// <summary>Longer decimals are disproportionately slow to format, and have no practical use.</summary>
     private const int MaxDecimalBytes = 60;
@@ -17,18 +18,10 @@ internal static class AvroLogicalJson
     /// <summary>A date outside the years 1 to 9999, and a time outside a day, stay numbers.</summary>
     public static void WriteNumber(Utf8JsonWriter json, AvroType type, long number)
     {
-        var logical = type.LogicalType;
-        var unit = logical switch
-        {
-            "date" => SecondsPerDay * NanosecondsPerSecond,
-            "timestamp-millis" or "local-timestamp-millis" or "time-millis" => 1_000_000,
-            "timestamp-micros" or "local-timestamp-micros" or "time-micros" => 1_000,
-            "timestamp-nanos" or "local-timestamp-nanos" => 1,
-            _ => 0,
-        };
+        var (logical, unit) = (type.LogicalType, UnitOf(type));
         var sinceYearOne = ((Int128)number * unit) + ((Int128)ValueForm.EpochDay * SecondsPerDay * NanosecondsPerSecond);
         var (seconds, fraction) = Int128.DivRem(sinceYearOne, NanosecondsPerSecond);
-        var isTimeOfDay = logical is "time-millis" or "time-micros";
+        var isTimeOfDay = IsTimeOfDay(type);
         if (unit == 0 || sinceYearOne < 0 || seconds > DateTime.MaxValue.Ticks / TimeSpan.TicksPerSecond
             || (isTimeOfDay && seconds / SecondsPerDay != ValueForm.EpochDay))
         {
@@ -45,8 +38,7 @@ internal static class AvroLogicalJson
     /// <summary>Bytes that are no decimal are written in Base64.</summary>
     public static void WriteBytes(Utf8JsonWriter json, AvroType type, ReadOnlySpan<byte> bytes)
     {
-        if (type.LogicalType == AvroNames.DecimalType && bytes.Length is > 0 and <= MaxDecimalBytes
-            && (type.NumberOf(AvroNames.Scale) ?? 0) is >= 0 and <= MaxScale and var scale)
+        if (bytes.Length is > 0 and <= MaxDecimalBytes && ScaleOf(type) is { } scale)
         {
             var unscaled = new BigInteger(bytes, isUnsigned: false, isBigEndian: true);
             var digits = BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture).PadLeft(scale + 1, '0');
@@ -57,4 +49,64 @@ internal static class AvroLogicalJson
             json.WriteBase64StringValue(bytes);
         }
     }
+
+    /// <summary>The number that Avro has for a date or time. Digits below the type's unit are dropped.</summary>
+    /// <exception cref="FormatException">The text is no value of the type.</exception>
+    public static long ParseNumber(AvroType type, string text)
+    {
+        var unit = UnitOf(type);
+        if (unit == 0)
+        {
+            throw new FormatException($"'{text}' is no number.");
+        }
+
+        // .NET keeps seven digits of a second, and Avro up to nine.
+        var fraction = Fraction().Match(text);
+        var whole = text.Remove(fraction.Index, fraction.Length);
+        var ticks = IsTimeOfDay(type)
+            ? TimeOnly.TryParse(whole, CultureInfo.InvariantCulture, out var time)
+                ? time.Ticks
+                : throw new FormatException($"'{text}' is no time, such as 18:30.")
+            : DateTimeOffset.TryParse(whole, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var moment)
+                ? moment.UtcTicks - DateTime.UnixEpoch.Ticks
+                : throw new FormatException($"'{text}' is no date, such as 2026-01-31 18:30.");
+        var nanoseconds = ((Int128)ticks * TimeSpan.NanosecondsPerTick)
+            + long.Parse(fraction.Groups[1].Value.PadRight(9, '0'), CultureInfo.InvariantCulture);
+        var (units, rest) = Int128.DivRem(nanoseconds, unit);
+        units -= rest < 0 ? 1 : 0;
+        return units == (long)units ? (long)units : throw new FormatException($"'{text}' lies outside of what {type.LogicalType} can hold.");
+    }
+
+    /// <summary>The bytes of a decimal: the unscaled value in the fewest bytes, or padded to the size of a fixed.</summary>
+    /// <exception cref="FormatException">The text is no value of the type.</exception>
+    public static byte[] ParseDecimal(AvroType type, string text)
+    {
+        var scale = ScaleOf(type) ?? throw new FormatException("The schema gives the number no scale that can be written.");
+        var point = text.IndexOf('.', StringComparison.Ordinal);
+        var fraction = point < 0 ? "" : text[(point + 1)..].TrimEnd('0');
+        var digits = (point < 0 ? text : text[..point]) + fraction.PadRight(scale, '0');
+        return fraction.Length <= scale && text.AsSpan().ContainsAnyInRange('0', '9') && BigInteger.TryParse(
+            digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled)
+            ? type.BytesOf(unscaled)
+            : throw new FormatException($"'{text}' is no number with up to {scale} digits behind the point.");
+    }
+
+    /// <summary>The unit of a date or time in nanoseconds; 0 for other types.</summary>
+    public static long UnitOf(AvroType type) => type.LogicalType switch
+    {
+        "date" => SecondsPerDay * NanosecondsPerSecond,
+        "timestamp-millis" or "local-timestamp-millis" or "time-millis" => 1_000_000,
+        "timestamp-micros" or "local-timestamp-micros" or "time-micros" => 1_000,
+        "timestamp-nanos" or "local-timestamp-nanos" => 1,
+        _ => 0,
+    };
+
+    public static bool IsTimeOfDay(AvroType type) => type.LogicalType is "time-millis" or "time-micros";
+
+    /// <summary>Null if the type is no decimal.</summary>
+    public static int? ScaleOf(AvroType type) =>
+        type.LogicalType == AvroNames.DecimalType && (type.NumberOf(AvroNames.Scale) ?? 0) is >= 0 and <= MaxScale and var scale ? scale : null;
+
+    [GeneratedRegex(@"(?<=:[0-9]{2}:[0-9]{2})\.([0-9]{1,9})[0-9]*")]
+    private static partial Regex Fraction();
 }

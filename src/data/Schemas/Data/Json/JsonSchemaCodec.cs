@@ -59,7 +59,9 @@ internal sealed class JsonSchemaCodec(JsonRule rule) : IJsonCodec
         }
         catch (InvalidOperationException exception) when (exception is not ObjectDisposedException)
         {
-            throw new FormatException("/: A string holds an escape or a byte that is no character.", exception);
+            // The error of System.Text.Json does not name the string.
+            JsonValues.CheckTexts(json);
+            throw new FormatException($"/: {exception.Message}", exception);
         }
     }
 

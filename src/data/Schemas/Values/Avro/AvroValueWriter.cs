@@ -6,6 +6,8 @@ namespace Milena.Schemas;
 /// <summary>Writes values in Avro's binary encoding. A value may have a narrower type than the schema, and a struct may lack fields with defaults.</summary>
 internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm form)
 {
+    private const long NanosecondsPerMillisecond = 1_000_000;
+
     private AvroEncoder _to = new(destination);
 
     public void Flush() => _to.Flush();
@@ -89,40 +91,24 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
 
     private readonly long? FindTime(AvroType schema, DataType type, object value)
     {
-        var kind = form.FindTime(type, value, out var number, out var ticks);
-        var exact = ((Int128)number * TimeSpan.TicksPerMillisecond) + ticks;
-        Int128? inUnits = (kind, schema.LogicalType) switch
+        if (form.FindTime(type, value, out var number, out var ticks) is not { } kind)
         {
-            (DataKind.Date, AvroNames.DateType) or (DataKind.Time, AvroNames.TimeMillis)
-                or (DataKind.Timestamp, AvroNames.TimestampMillis or "local-timestamp-millis") => number,
-            (DataKind.Time, "time-micros") or (DataKind.Timestamp, "timestamp-micros" or "local-timestamp-micros") =>
-                (exact - (ticks % TimeSpan.TicksPerMicrosecond)) / TimeSpan.TicksPerMicrosecond,
-            (DataKind.Timestamp, "timestamp-nanos" or "local-timestamp-nanos") => exact * TimeSpan.NanosecondsPerTick,
-            (null, _) or (_, AvroNames.DateType or ['t', 'i', 'm', 'e', ..] or ['l', 'o', 'c', 'a', 'l', '-', ..]) => null,
-            _ => number,
-        };
-        return inUnits >= long.MinValue && inUnits <= long.MaxValue ? (long)inUnits : null;
-    }
-
-    private readonly byte[]? FindBytes(AvroType schema, DataType type, object value)
-    {
-        if (type.Kind != DataKind.Decimal || form.FindUnscaled(value, type.Scale) is not { } unscaled)
-        {
-            return value as byte[];
+            return null;
         }
 
-        var digits = unscaled.ToByteArray(isBigEndian: true);
-        if (digits.Length >= schema.Size)
+        var unit = AvroLogicalText.UnitOf(schema);
+        var own = schema.LogicalType == AvroNames.DateType ? DataKind.Date : AvroLogicalText.IsTimeOfDay(schema) ? DataKind.Time : DataKind.Timestamp;
+        if (unit == 0 || kind != own || kind == DataKind.Date)
         {
-            return digits;
+            return unit == 0 || kind == own ? number : null;
         }
 
-        // The sign fills up a fixed.
-        var filled = new byte[schema.Size];
-        filled.AsSpan().Fill(unscaled.Sign < 0 ? byte.MaxValue : byte.MinValue);
-        digits.CopyTo(filled, filled.Length - digits.Length);
-        return filled;
+        var units = ((Int128)number * (NanosecondsPerMillisecond / unit)) + (ticks * TimeSpan.NanosecondsPerTick / unit);
+        return units == (long)units ? (long)units : null;
     }
+
+    private readonly byte[]? FindBytes(AvroType schema, DataType type, object value) =>
+        type.Kind == DataKind.Decimal && form.FindUnscaled(value, type.Scale) is { } unscaled ? schema.BytesOf(unscaled) : value as byte[];
 
     private void WriteBranch(AvroType union, DataType type, object? value)
     {

@@ -8,8 +8,6 @@ internal readonly record struct PathStep(string? Name, int Index = -1);
 /// <summary>The values that a condition asks for. Key and value are parsed when the first path leads there.</summary>
 internal sealed class RecordValues(ShownRecord record) : IDisposable
 {
-    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 1000 };
-
     private readonly Dictionary<ShownPart, JsonDocument?> _documents = new(ReferenceEqualityComparer.Instance);
 
     /// <returns>Null where there is no such value, and for null.</returns>
@@ -47,7 +45,7 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
 
         if (!_documents.TryGetValue(part, out var document))
         {
-            _documents[part] = document = part.IsJson ? JsonDocument.Parse(part.Text, Deep) : null;
+            _documents[part] = document = part.IsJson ? part.ParseJson() : null;
         }
 
         if (document is null)

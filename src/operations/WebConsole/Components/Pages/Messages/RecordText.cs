@@ -9,8 +9,6 @@ internal static class RecordText
     /// <summary>The most levels that a record's JSON has.</summary>
     private const int MaxDepth = 1000;
 
-    public static JsonDocumentOptions Deep { get; } = new() { MaxDepth = MaxDepth };
-
     public static JsonSerializerOptions Indented { get; } =
         new() { WriteIndented = true, MaxDepth = MaxDepth, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 }
