@@ -18,6 +18,20 @@ public sealed class Topics_and_names_made_anew(MilenaFixture milena) : IClassFix
     }
 
     [Fact]
+    public async Task A_statement_in_a_new_command_topic_gets_its_own_answer()
+    {
+        const string Topic = "_confluent-ksql-new-commands__command_topic";
+        await using var sql = await SqlInTest.StartAsync(milena.Broker, "new-commands_");
+        await sql.RunAsync("CREATE TYPE one AS INT;");
+        await milena.Broker.Client.Admin.DeleteTopicAsync(Topic);
+        await milena.Broker.Client.Admin.CreateTopicAsync(Topic, partitions: 1);
+
+        var answer = await sql.RunAsync("CREATE TYPE two AS INT;");
+
+        Assert.Contains("TWO", (string?)answer[0]!["commandId"], StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_table_is_asked_in_partitions_that_its_topic_got_later()
     {
         await using var sql = await SqlInTest.StartAsync(milena.Broker, "grown_");

@@ -117,7 +117,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         // Most records are ready, and cost no more than this.
         return !cancellation.IsCancellationRequested && !_core.NeedsStep && TryNext(out var record)
             ? new ValueTask<ConsumedRecord<TKey, TValue>>(record)
-            : WaitForNextAsync(cancellation);
+            : WaitForNextAsync(mayEndEmpty: false, cancellation);
     }
 
     /// <summary>
@@ -127,9 +127,23 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// The next record is damaged, or its key or value is not what the serde expects. Reading can continue.
     /// </exception>
     /// <exception cref="ClientException">A partition or the group has an error that stops reading.</exception>
-    public async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextBatchAsync(CancellationToken cancellation = default)
+    public async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextBatchAsync(CancellationToken cancellation = default) =>
+        BatchFrom(await NextAsync(cancellation).ConfigureAwait(false));
+
+    /// <summary>
+    /// As <see cref="NextBatchAsync"/>, but returns no records when a broker has answered without any. The positions may have moved all the same:
+    /// transaction markers, aborted records and compaction leave offsets without a record.
+    /// </summary>
+    internal async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> PollAsync(CancellationToken cancellation)
     {
-        var batch = new List<ConsumedRecord<TKey, TValue>> { await NextAsync(cancellation).ConfigureAwait(false) };
+        _core.Pulse.Reads++;
+        _preparing = null;
+        return await WaitForNextAsync(mayEndEmpty: true, cancellation).ConfigureAwait(false) is { } first ? BatchFrom(first) : [];
+    }
+
+    private List<ConsumedRecord<TKey, TValue>> BatchFrom(ConsumedRecord<TKey, TValue> first)
+    {
+        List<ConsumedRecord<TKey, TValue>> batch = [first];
         try
         {
             // Partition errors are left for the next call. Throwing one now would lose the records in this batch, which count as
@@ -269,13 +283,13 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// <exception cref="ClientException">A partition is refused, or its leader does not answer in time.</exception>
     public Task<IReadOnlyDictionary<TopicPartition, long>> BeginningOffsetsAsync(
         IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
-        OffsetsAsync(partitions, OffsetQuery.Start, cancellation);
+        OffsetsAsync(partitions, OffsetQuery.Start, _options.ReadCommitted, cancellation);
 
     /// <summary>The end offset of each partition. For a read-committed consumer, this is the last stable offset.</summary>
     /// <exception cref="ClientException">A partition is refused, or its leader does not answer in time.</exception>
     public Task<IReadOnlyDictionary<TopicPartition, long>> EndOffsetsAsync(
         IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
-        OffsetsAsync(partitions, OffsetQuery.End, cancellation);
+        OffsetsAsync(partitions, OffsetQuery.End, _options.ReadCommitted, cancellation);
 
     /// <summary>For each partition, the first record whose timestamp is at or after the given time.</summary>
     /// <returns>Without partitions that have no such record.</returns>
@@ -300,9 +314,10 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         return _core.DisposeAsync();
     }
 
-    private async ValueTask<ConsumedRecord<TKey, TValue>> WaitForNextAsync(CancellationToken cancellation)
+    /// <param name="mayEndEmpty">Whether to return null once a wait has brought no record, or a position has moved without one.</param>
+    private async ValueTask<ConsumedRecord<TKey, TValue>> WaitForNextAsync(bool mayEndEmpty, CancellationToken cancellation)
     {
-        while (true)
+        for (var hasWaited = false; ; hasWaited = true)
         {
             cancellation.ThrowIfCancellationRequested();
             _core.ThrowIfDisposed();
@@ -326,6 +341,11 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
 
             if (_preparing is null)
             {
+                if (mayEndEmpty && (hasWaited || _inHand.Count > 0))
+                {
+                    return null!;
+                }
+
                 await _core.WaitAsync(cancellation).ConfigureAwait(false);
             }
         }
@@ -459,11 +479,11 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         _core.Tell();
     }
 
-    private async Task<IReadOnlyDictionary<TopicPartition, long>> OffsetsAsync(
-        IEnumerable<TopicPartition> partitions, long timestamp, CancellationToken cancellation)
+    internal async Task<IReadOnlyDictionary<TopicPartition, long>> OffsetsAsync(
+        IEnumerable<TopicPartition> partitions, long timestamp, bool readCommitted, CancellationToken cancellation)
     {
         var found = await OffsetQuery.AskAllAsync(_cluster, partitions.Distinct().ToDictionary(partition => partition, _ => timestamp),
-            _options.ReadCommitted, cancellation).ConfigureAwait(false);
+            readCommitted, cancellation).ConfigureAwait(false);
         return found.ToDictionary(one => one.Key, one => one.Value.Offset);
     }
 }

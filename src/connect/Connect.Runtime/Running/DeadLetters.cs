@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Milena.Client;
 using Milena.Connect.Api;
-using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
@@ -17,7 +16,6 @@ internal sealed class DeadLetters : IAsyncDisposable
     public const string WithContext = "errors.deadletterqueue.context.headers.enable";
 
     private const string Prefix = "__connect.errors.";
-    private const int MostReplicas = 3;
 
     private readonly TaskSetup _setup;
     private readonly string _topic;
@@ -106,21 +104,9 @@ internal sealed class DeadLetters : IAsyncDisposable
     private async Task CreateTopicAsync(CancellationToken cancellation)
     {
         var admin = _setup.Parts.Client.Admin;
-        try
+        if (await StateTopics.FindAsync(admin, _topic, cancellation) is null)
         {
-            await admin.DescribeTopicAsync(_topic, cancellation: cancellation);
-        }
-        catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
-        {
-            var replicas = _replicas ?? Math.Min(MostReplicas, (await admin.DescribeClusterAsync(cancellation: cancellation)).Brokers.Count);
-            try
-            {
-                await admin.CreateTopicAsync(_topic, 1, replicas, cancellation: cancellation);
-            }
-            catch (ClientException other) when (other.Code == ErrorCode.TopicAlreadyExists)
-            {
-                // Another task was faster.
-            }
+            await StateTopics.CreateAsync(admin, _topic, partitions: 1, _replicas, configs: null, cancellation);
         }
     }
 }

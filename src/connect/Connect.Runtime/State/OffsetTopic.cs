@@ -18,7 +18,7 @@ internal sealed class OffsetTopic : ISourceOffsets, IAsyncDisposable
     public OffsetTopic(MilenaClient client, string topic, ILogger logger)
     {
         _topic = topic;
-        _records = new CompactedTopic(client, topic, Partitions, _offsets.Apply, null, logger, readCommitted: true);
+        _records = new CompactedTopic(client, topic, Partitions, _offsets.Apply, null, logger);
         _opening = new Lazy<Task>(() => Task.Run(() => _records.OpenAsync(_stopping.Token)));
     }
 

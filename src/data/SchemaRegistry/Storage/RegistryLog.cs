@@ -255,7 +255,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             {
                 await SchemasTopic.CreateAsync(_client!, _options.Topic, cancellation);
                 topic = await SchemasTopic.FindAsync(_client!, _options.Topic, cancellation)
-                    ?? throw new ClientException(ErrorCode.UnknownTopicOrPartition, $"Not all brokers know the topic {_options.Topic} yet.");
+                    ?? throw StateTopics.NotKnownEverywhere(_options.Topic);
             }
 
             if (Reads(reader, topic))

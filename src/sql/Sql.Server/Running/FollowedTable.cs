@@ -15,10 +15,8 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     private static readonly TimeSpan Renewal = TimeSpan.FromHours(6);
 
-    private readonly MilenaClient _client;
-    private readonly string _topic;
     private readonly int _windowLength;
-    private readonly Consumer<byte[], byte[]> _consumer;
+    private readonly Task<TopicFollower<byte[]>> _opening;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _lock = new();
 
@@ -27,11 +25,6 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     /// <summary>The records of a windowed table: by key without its window, then in window order.</summary>
     private readonly Dictionary<byte[], SortedDictionary<byte[], StoredRecord>> _windows = new(ByteOrder.Instance);
-    private readonly Dictionary<TopicPartition, long> _positions = [];
-    private Guid _topicId;
-    private readonly Task _following;
-    private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task<IReadOnlyDictionary<TopicPartition, long>>? _waiting;
     private Task _looking = Task.CompletedTask;
     private readonly long _begunAt = Stopwatch.GetTimestamp();
@@ -39,21 +32,24 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     public FollowedTable(MilenaClient client, string topic, WindowClause? window)
     {
-        (_client, _topic) = (client, topic);
         _windowLength = window is null ? 0 : window.Kind == "SESSION" ? 2 * BytesOfTime : BytesOfTime;
-        _consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading);
-        _following = SupervisedLoop.Ends(Fail).Start(FollowAsync, _stopping.Token);
+        _opening = OpenAsync(client, topic);
     }
 
-    /// <summary>Whether this copy may hold windows that the topic no longer has. A consumer is not notified when retention deletes them.</summary>
-    public bool IsStale => _windowLength > 0 && Stopwatch.GetElapsedTime(_begunAt) > Renewal;
+    /// <summary>
+    /// Whether an error has ended this copy, or it may hold windows that the topic no longer has. A consumer is not notified when retention
+    /// deletes them.
+    /// </summary>
+    public bool IsStale =>
+        _opening is { IsCompletedSuccessfully: true, Result.Ended.IsCompleted: true }
+        || (_windowLength > 0 && Stopwatch.GetElapsedTime(_begunAt) > Renewal);
 
     /// <summary>The time since the last lookup.</summary>
     public TimeSpan IdleFor => Stopwatch.GetElapsedTime(Volatile.Read(ref _askedAt));
 
     /// <summary>The records of one key: several where it has windows.</summary>
     /// <exception cref="ClientException">The cluster does not answer, or the topic is gone.</exception>
-    /// <exception cref="TopicChangedException">The topic has changed, and this copy must be replaced.</exception>
+    /// <exception cref="TopicReplacedException">Another topic has the name, and this copy must be replaced.</exception>
     public async Task<IReadOnlyList<StoredRecord>> FindAsync(byte[] key, CancellationToken cancellation)
     {
         await CatchUpAsync(cancellation);
@@ -65,7 +61,7 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     /// <summary>All records, in the order of their keys' bytes.</summary>
     /// <exception cref="ClientException">The cluster does not answer, or the topic is gone.</exception>
-    /// <exception cref="TopicChangedException">The topic has changed, and this copy must be replaced.</exception>
+    /// <exception cref="TopicReplacedException">Another topic has the name, and this copy must be replaced.</exception>
     public async Task<IReadOnlyList<StoredRecord>> AllAsync(CancellationToken cancellation)
     {
         await CatchUpAsync(cancellation);
@@ -82,100 +78,50 @@ internal sealed class FollowedTable : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await _following;
-        _opened.TrySetCanceled();
-        _changed.TrySetCanceled();
-        await _consumer.DisposeAsync();
+        await ((Task)_opening).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (_opening.IsCompletedSuccessfully ? (await _opening).DisposeAsync() : ValueTask.CompletedTask);
+    }
+
+    private async Task<TopicFollower<byte[]>> OpenAsync(MilenaClient client, string topic)
+    {
+        var found = await client.Admin.DescribeTopicAsync(topic, cancellation: _stopping.Token);
+        return new TopicFollower<byte[]>(client, new Following<byte[]>(topic, Apply), found.Id, found.Partitions.Count);
     }
 
     /// <summary>Waits until every record written before the call has been read.</summary>
     private async Task CatchUpAsync(CancellationToken cancellation)
     {
         Volatile.Write(ref _askedAt, Stopwatch.GetTimestamp());
-        await _opened.Task.WaitAsync(cancellation);
-        var ends = await EndsAsync().WaitAsync(cancellation);
-        while (true)
-        {
-            Task changed;
-            lock (_lock)
-            {
-                changed = _changed.Task;
-                if (ends.All(end => _positions[end.Key] >= end.Value))
-                {
-                    return;
-                }
-            }
-
-            await changed.WaitAsync(cancellation);
-        }
+        var follower = await _opening.WaitAsync(cancellation);
+        await follower.WaitAsync(await EndsAsync(follower).WaitAsync(cancellation), cancellation);
     }
 
     /// <summary>Fetches the end offsets. One request serves all lookups that arrived before it started.</summary>
-    private Task<IReadOnlyDictionary<TopicPartition, long>> EndsAsync()
+    private Task<IReadOnlyDictionary<TopicPartition, long>> EndsAsync(TopicFollower<byte[]> follower)
     {
         lock (_lock)
         {
-            return _waiting ??= Task.Run(() => LookAsync(_looking));
+            return _waiting ??= Task.Run(() => LookAsync(follower, _looking));
         }
     }
 
-    private async Task<IReadOnlyDictionary<TopicPartition, long>> LookAsync(Task before)
+    private async Task<IReadOnlyDictionary<TopicPartition, long>> LookAsync(TopicFollower<byte[]> follower, Task before)
     {
         await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        IReadOnlyList<TopicPartition> partitions;
         lock (_lock)
         {
             (_looking, _waiting) = (_waiting!, null);
-            partitions = [.. _positions.Keys];
         }
 
-        // Check the id: the topic may have been deleted and created again since its records were read.
-        var topic = await _client.Admin.DescribeTopicAsync(_topic, cancellation: _stopping.Token);
-        return topic.Id == _topicId && topic.Partitions.Count == partitions.Count
-            ? await _consumer.EndOffsetsAsync(partitions, _stopping.Token)
-            : throw new TopicChangedException();
+        await follower.ConfirmAsync(_stopping.Token);
+        return await follower.EndsAsync(pastOpenTransactions: false, _stopping.Token);
     }
 
-    private async Task FollowAsync()
-    {
-        var topic = await _client.Admin.DescribeTopicAsync(_topic, cancellation: _stopping.Token);
-        _topicId = topic.Id;
-        var partitions = Enumerable.Range(0, topic.Partitions.Count).Select(partition => new TopicPartition(_topic, partition));
-        foreach (var (partition, offset) in await _consumer.BeginningOffsetsAsync(partitions, _stopping.Token))
-        {
-            _positions[partition] = offset;
-        }
-
-        _consumer.Assign(_positions);
-        _opened.SetResult();
-        while (true)
-        {
-            var records = await _consumer.NextOrNoneAsync(_stopping.Token);
-            lock (_lock)
-            {
-                foreach (var record in records)
-                {
-                    Take(record);
-                }
-
-                foreach (var partition in _consumer.Assignment)
-                {
-                    _positions[partition] = _consumer.Position(partition) ?? _positions[partition];
-                }
-
-                (var changed, _changed) = (_changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
-                changed.SetResult();
-            }
-        }
-    }
-
-    /// <summary>Passes the error to the lookups that are waiting, and to later ones.</summary>
-    private void Fail(Exception error)
+    private void Apply(ConsumedRecord<byte[], byte[]> record)
     {
         lock (_lock)
         {
-            _opened.TrySetException(error);
-            _changed.TrySetException(error);
+            Take(record);
         }
     }
 
@@ -232,6 +178,3 @@ internal sealed class FollowedTable : IAsyncDisposable
         }
     }
 }
-
-/// <summary>The topic was recreated, or has more partitions.</summary>
-internal sealed class TopicChangedException : Exception;

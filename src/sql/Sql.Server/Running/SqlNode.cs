@@ -24,10 +24,14 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <summary>How many recent outcomes are kept by statement number, for the requests that wait for them.</summary>
     private const int Recent = 1000;
 
+    /// <summary>The settings of a new command topic: no statement is ever deleted.</summary>
+    private static readonly Dictionary<string, string> KeptForever =
+        new() { ["cleanup.policy"] = "delete", ["retention.ms"] = "-1", ["retention.bytes"] = "-1" };
+
     private readonly MilenaClient _client;
     private readonly SqlOptions _options;
     private readonly ILogger _logger;
-    private readonly CommandTopic _topic;
+    private readonly SharedTopic _topic;
     private readonly ClusterHost _host;
     private readonly TopicReader _reader;
     private readonly ConnectWorker _connect;
@@ -38,17 +42,14 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SemaphoreSlim _submitting = new(1, 1);
     private readonly ConcurrentDictionary<string, Outcome> _outcomes = [];
-    private readonly Dictionary<long, Outcome> _recent = [];
+    private readonly ConcurrentDictionary<long, Outcome> _recent = [];
     private readonly ConcurrentDictionary<Task, bool> _deleting = [];
-    private readonly Lock _lock = new();
+
+    /// <summary>Keeps statements from being applied while the host starts the queries that exist at startup.</summary>
+    private readonly Lock _carrying = new();
     private readonly Task _following;
     private readonly Task _reporting;
-    private TaskCompletionSource _applied = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _next;
-
-    /// <summary>The last batch of statements that was read. The first <see cref="_carried"/> of them are applied.</summary>
-    private IReadOnlyList<ConsumedRecord<string, byte[]>> _read = [];
-    private int _carried;
 
     /// <param name="schemasOf">Returns the schema registry with a user's rights; null if every user may use all schemas.</param>
     /// <param name="address">The address at which clients reach this node.</param>
@@ -62,7 +63,12 @@ internal sealed partial class SqlNode : IAsyncDisposable
     {
         _schemasOf = schemasOf;
         (_client, _options, _logger) = (client, options, logs.CreateLogger("Milena.Sql"));
-        _topic = new CommandTopic(client, options.CommandTopic, options.InternalReplicas, _logger);
+        var following = new Following<string>(options.CommandTopic, Apply)
+        {
+            Failed = (error, pause) => Waiting(_logger, Volatile.Read(ref _next), options.CommandTopic, pause, error.Message),
+            IsOrdered = true,
+        };
+        _topic = new SharedTopic(client, following, partitions: 1, options.InternalReplicas, KeptForever);
         _host = new ClusterHost(client, schemas, options, address, logs);
         Engine = new Engine(_host, options.Settings, FunctionsOf(options));
         Readers = new ReaderQueries(client, logs);
@@ -81,8 +87,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         Printer = new TopicPrinter(client, schemas);
         _following = options.QueriesFile is { } file
             ? SupervisedLoop.Ends(FailFile).Start(() => RunFileAsync(file), _stopping.Token)
-            : SupervisedLoop.GoesOn((error, pause) => Waiting(_logger, _next, options.CommandTopic, pause, error.Message))
-                .Start(FollowAsync, _stopping.Token);
+            : following.Retrying.Start(OpenAsync, _stopping.Token);
     }
 
     public Engine Engine { get; }
@@ -240,10 +245,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 change = removal with { Topic = (dropped, topicId) };
             }
 
-            var command = Command.Of(statement.Text, settings, _options.Settings);
-            var number = await _topic.WriteAsync(
-                id, JsonSerializer.SerializeToUtf8Bytes(command, CommandJson.Default.Command), [new(SavedPlan.Header, SavedPlan.Write(change))],
-                _stopping.Token);
+            var command = JsonSerializer.SerializeToUtf8Bytes(Command.Of(statement.Text, settings, _options.Settings), CommandJson.Default.Command);
+            var plan = SavedPlan.Write(change);
+            RecordSize.Check("statement with its plan", Encoding.UTF8.GetByteCount(id) + command.Length + plan.Length);
+            var number = (await _topic.SendAsync(id, command, [new(SavedPlan.Header, plan)], _stopping.Token)).Offset;
             // The statement is written, so the topic must be deleted even if the client stops waiting.
             var deleting = change is RemoveSource { DeletesTopic: true } drop && before.Sources.GetValueOrDefault(drop.Name) is { } source
                 ? Keep(DeleteTopicAsync(number, source.Topic, drop.Topic?.Id ?? Guid.Empty)) : Task.CompletedTask;
@@ -295,34 +300,13 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private ISchemaRegistry SchemasOf(UserRights rights) =>
         rights.Caller is { } caller && _schemasOf is not null ? _schemasOf(caller) : _host.Schemas;
 
-    private async Task WhenCarriedOutAsync(long number, CancellationToken cancellation)
-    {
-        while (true)
-        {
-            Task applied;
-            lock (_lock)
-            {
-                applied = _applied.Task;
-                if (_next > number)
-                {
-                    return;
-                }
-            }
-
-            await applied.WaitAsync(cancellation);
-        }
-    }
+    private Task WhenCarriedOutAsync(long number, CancellationToken cancellation) =>
+        number < 0 ? Task.CompletedTask : _topic.WaitAsync(partition: 0, number, cancellation);
 
     /// <summary>
     /// Looks the outcome up by number, not by command id: another node may have written a statement with the same id right after it.
     /// </summary>
-    private Outcome OutcomeOf(long number)
-    {
-        lock (_lock)
-        {
-            return _recent[number];
-        }
-    }
+    private Outcome OutcomeOf(long number) => _recent[number];
 
     /// <summary>Deletes the topic of a stream or table once it is dropped, however long that takes.</summary>
     private async Task DeleteTopicAsync(long number, string topic, Guid id)
@@ -342,36 +326,29 @@ internal sealed partial class SqlNode : IAsyncDisposable
         return task;
     }
 
-    /// <summary>
-    /// Applies the statements in order. After an error that is local to this node, the statement is retried and all later ones wait, because the
-    /// other nodes have applied it.
-    /// </summary>
-    private async Task FollowAsync()
+    private async Task OpenAsync()
     {
         await _topic.OpenAsync(_stopping.Token);
-        while (true)
+        lock (_carrying)
         {
-            for (; _carried < _read.Count; _carried++)
-            {
-                var record = _read[_carried];
-                var outcome = Carry(record);
-                lock (_lock)
-                {
-                    _outcomes[outcome.CommandId] = _recent[record.Offset] = outcome;
-                    _recent.Remove(record.Offset - Recent);
-                    _next = record.Offset + 1;
-                    _applied.SetResult();
-                    _applied = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                }
-            }
+            _host.CaughtUp(Engine.Sources.Select(source => source.Topic));
+        }
 
-            if (!_ready.Task.IsCompleted && _topic.IsAtEnd)
-            {
-                _host.CaughtUp(Engine.Sources.Select(source => source.Topic));
-                _ready.SetResult();
-            }
+        _ready.SetResult();
+    }
 
-            (_read, _carried) = (await _topic.NextAsync(_stopping.Token), 0);
+    /// <summary>
+    /// Applies the next statement. After an error that is local to this node, it is retried and all later ones wait, because the other nodes
+    /// have applied it.
+    /// </summary>
+    private void Apply(ConsumedRecord<string, byte[]> record)
+    {
+        lock (_carrying)
+        {
+            var outcome = Carry(record);
+            _outcomes[outcome.CommandId] = _recent[record.Offset] = outcome;
+            _recent.TryRemove(record.Offset - Recent, out _);
+            Volatile.Write(ref _next, record.Offset + 1);
         }
     }
 
@@ -470,6 +447,6 @@ internal sealed partial class SqlNode : IAsyncDisposable
     [LoggerMessage(Level = LogLevel.Warning, Message = "The SQL statement at offset {Offset} of {Topic} is not carried out: {Reason}")]
     private static partial void NotDone(ILogger log, long offset, string topic, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The SQL statement at offset {Offset} of {Topic} waits {Pause} for another try: {Reason}")]
+    [LoggerMessage(Level = LogLevel.Warning, Message = "SQL cannot continue at offset {Offset} of {Topic}, and tries again in {Pause}: {Reason}")]
     private static partial void Waiting(ILogger log, long offset, string topic, TimeSpan pause, string reason);
 }

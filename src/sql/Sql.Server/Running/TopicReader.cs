@@ -62,7 +62,7 @@ internal sealed class TopicReader(MilenaClient client) : ITopicReader, IAsyncDis
                 }
 
                 // Retry with a new copy if the topic was recreated, or if another query disposed this copy.
-                if (e is not (TopicChangedException or OperationCanceledException))
+                if (e is not (TopicReplacedException or OperationCanceledException))
                 {
                     throw;
                 }
@@ -109,7 +109,7 @@ internal sealed class TopicReader(MilenaClient client) : ITopicReader, IAsyncDis
         consumer.Assign(left.Keys.ToDictionary(partition => partition, partition => begins[partition]));
         while (left.Count > 0)
         {
-            foreach (var record in await consumer.NextOrNoneAsync(cancellation))
+            foreach (var record in await consumer.PollAsync(cancellation))
             {
                 if (left.TryGetValue(record.TopicPartition, out var end) && record.Offset < end)
                 {
@@ -128,28 +128,6 @@ internal sealed class TopicReader(MilenaClient client) : ITopicReader, IAsyncDis
 
 internal static class Reading
 {
-    /// <summary>
-    /// With compaction or transactions, the last offsets of a partition may have no record. A reader then sees that it is at the end only by checking
-    /// its position between two calls.
-    /// </summary>
-    private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(200);
-
-    /// <returns>Empty if no record arrived within the wait.</returns>
-    public static async Task<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextOrNoneAsync<TKey, TValue>(
-        this Consumer<TKey, TValue> consumer, CancellationToken cancellation)
-    {
-        using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        wait.CancelAfter(LongestWait);
-        try
-        {
-            return await consumer.NextBatchAsync(wait.Token);
-        }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-        {
-            return [];
-        }
-    }
-
     public static StoredRecord Stored(this ConsumedRecord<byte[], byte[]> record) =>
         new(record.Key, record.Value, record.Timestamp.ToUnixTimeMilliseconds(), record.Headers);
 }

@@ -84,7 +84,11 @@ internal sealed class SoleRun(Topology topology, MilenaClient client, string app
                     }
                 }
 
-                await ReadAsync(consumer, task, cancellation);
+                foreach (var record in await consumer.NextBatchAsync(LongestWait, cancellation))
+                {
+                    task.Add(record);
+                }
+
                 foreach (var (partition, _) in behind.Where(one => consumer.Position(one.Key) >= one.Value).ToList())
                 {
                     behind.Remove(partition);
@@ -112,23 +116,6 @@ internal sealed class SoleRun(Topology topology, MilenaClient client, string app
         }
 
         return false;
-    }
-
-    private static async Task ReadAsync(Consumer<byte[], byte[]> consumer, StreamTask task, CancellationToken cancellation)
-    {
-        using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        wait.CancelAfter(LongestWait);
-        try
-        {
-            foreach (var record in await consumer.NextBatchAsync(wait.Token))
-            {
-                task.Add(record);
-            }
-        }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-        {
-            // Nothing has come.
-        }
     }
 
     private static void Bring(StreamTask task, WrittenRecord record)

@@ -1,0 +1,153 @@
+using Milena.Model;
+
+namespace Milena.Client;
+
+/// <summary>A topic that all nodes of a service follow and write to. It is created if it is missing. Thread-safe.</summary>
+/// <remarks>If another topic takes its name, all records of that one are applied on top of the earlier ones.</remarks>
+/// <param name="following">Must have <see cref="Following{TKey}.Failed"/>: every error is logged and retried.</param>
+/// <param name="partitions">For a new topic, as are <paramref name="replicas"/> and <paramref name="configs"/>.</param>
+/// <param name="configs">Null for a compacted topic. An existing topic must then be compacted too.</param>
+internal sealed class SharedTopic(
+    MilenaClient client, Following<string> following, int partitions, int? replicas = null, IReadOnlyDictionary<string, string>? configs = null)
+    : IAsyncDisposable
+{
+    private readonly Producer _producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
+    private readonly CancellationTokenSource _stopping = new();
+    private volatile TopicFollower<string>? _follower;
+    private volatile TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Task? _running;
+
+    /// <summary>Completes when the existing records are applied. Retries until the cluster answers. One call at a time.</summary>
+    /// <remarks>It does not wait for open transactions: a killed writer aborts its transaction on restart, which may wait for this call.</remarks>
+    public async Task OpenAsync(CancellationToken cancellation)
+    {
+        _running ??= following.Retrying.Start(FollowAsync, _stopping.Token);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
+        await following.Retrying.RunAsync(() => CatchUpAsync(pastOpenTransactions: false, either.Token), either.Token).ConfigureAwait(false);
+        either.Token.ThrowIfCancellationRequested();
+    }
+
+    /// <summary>Completes when all that was committed before the call is applied.</summary>
+    /// <exception cref="ClientException">The cluster does not answer.</exception>
+    public Task CatchUpAsync(CancellationToken cancellation) => CatchUpAsync(pastOpenTransactions: true, cancellation);
+
+    /// <summary>Writes a record. Records of one partition keep the order of the calls. A value of null deletes the key.</summary>
+    /// <returns>What to give to <see cref="WaitAsync"/>. The offset is -1 if the broker did not report it.</returns>
+    /// <exception cref="ClientException">The cluster does not take the record.</exception>
+    public async Task<RecordPosition> SendAsync(
+        string key, byte[]? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, CancellationToken cancellation)
+    {
+        var before = _follower?.Positions;
+        var position = await _producer.SendAsync(
+            following.Topic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), headers, following.IsOrdered ? 0 : null,
+            cancellation: cancellation).ConfigureAwait(false);
+        if (position.Offset < (before?.GetValueOrDefault(new TopicPartition(following.Topic, position.Partition)) ?? 0))
+        {
+            // The offset is unknown, or belongs to a new topic that the follower has not noticed yet. A wait for it would end too early.
+            await CatchUpAsync(cancellation).ConfigureAwait(false);
+        }
+
+        return position;
+    }
+
+    /// <summary>Completes when the record at an offset is applied.</summary>
+    /// <exception cref="TopicReplacedException">The record was deleted with its topic.</exception>
+    public async Task WaitAsync(int partition, long offset, CancellationToken cancellation)
+    {
+        var end = KeyValuePair.Create(new TopicPartition(following.Topic, partition), offset + 1);
+        try
+        {
+            await (await FollowerAsync(cancellation).ConfigureAwait(false)).WaitAsync([end], cancellation).ConfigureAwait(false);
+        }
+        catch (TopicReplacedException)
+        {
+            // The record may be in the new topic.
+            await CatchUpAsync(cancellation).ConfigureAwait(false);
+            if (_follower!.Positions.GetValueOrDefault(end.Key) < end.Value)
+            {
+                throw;
+            }
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await (_running ?? Task.CompletedTask).ConfigureAwait(false);
+        _replaced.TrySetCanceled();
+        await _producer.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private async Task CatchUpAsync(bool pastOpenTransactions, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var follower = await FollowerAsync(cancellation).ConfigureAwait(false);
+            try
+            {
+                await ConfirmAsync(follower, cancellation).ConfigureAwait(false);
+                var ends = await follower.EndsAsync(pastOpenTransactions, cancellation).ConfigureAwait(false);
+                await follower.WaitAsync(ends, cancellation).ConfigureAwait(false);
+                return;
+            }
+            catch (TopicReplacedException)
+            {
+                // Catch up with the new topic instead.
+            }
+        }
+    }
+
+    private static async Task ConfirmAsync(TopicFollower<string> follower, CancellationToken cancellation)
+    {
+        try
+        {
+            await follower.ConfirmAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
+        {
+            // A broker that has just started may not know the topic. If it is really gone, the request for its end offsets fails.
+        }
+    }
+
+    private async Task<TopicFollower<string>> FollowerAsync(CancellationToken cancellation)
+    {
+        for (var replaced = _replaced.Task; ; replaced = _replaced.Task)
+        {
+            if (_follower is { Ended.IsCompleted: false } follower)
+            {
+                return follower;
+            }
+
+            await replaced.WaitAsync(cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Follows one topic. When that is replaced, the reason is thrown, so that it is logged and this method starts again.</summary>
+    private async Task FollowAsync()
+    {
+        var (admin, name, former) = (client.Admin, following.Topic, _follower?.TopicId);
+        var topic = await StateTopics.FindAsync(admin, name, _stopping.Token).ConfigureAwait(false);
+        if (topic is null)
+        {
+            await StateTopics.CreateAsync(admin, name, partitions, replicas, configs ?? StateTopics.Compacted, _stopping.Token).ConfigureAwait(false);
+            topic = await StateTopics.FindAsync(admin, name, _stopping.Token).ConfigureAwait(false);
+        }
+
+        if (topic is null || topic.Id == former)
+        {
+            throw StateTopics.NotKnownEverywhere(name);
+        }
+
+        if (configs is null)
+        {
+            await StateTopics.RequireCompactedAsync(admin, name, isReplacement: former is not null, _stopping.Token).ConfigureAwait(false);
+        }
+
+        var follower = _follower = new TopicFollower<string>(client, following, topic.Id, topic.Partitions.Count, former);
+        await using (follower.ConfigureAwait(false))
+        {
+            Interlocked.Exchange(ref _replaced, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+            throw await follower.Ended.WaitAsync(_stopping.Token).ConfigureAwait(false);
+        }
+    }
+}

@@ -1,0 +1,62 @@
+using Milena.Model;
+
+namespace Milena.Client;
+
+/// <summary>Finds, creates and checks the topics in which services keep their state.</summary>
+internal static class StateTopics
+{
+    private const int MaxReplicas = 3;
+    private const string Policy = "cleanup.policy";
+    private const string Compact = "compact";
+
+    public static IReadOnlyDictionary<string, string> Compacted { get; } = new Dictionary<string, string> { [Policy] = Compact };
+
+    /// <returns>Null if there is no such topic.</returns>
+    public static async Task<TopicDescription?> FindAsync(AdminClient admin, string topic, CancellationToken cancellation)
+    {
+        try
+        {
+            return await admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false);
+        }
+        catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Creates a topic, unless another node has done so meanwhile.</summary>
+    /// <param name="replicas">Null for three, or as many as there are brokers.</param>
+    public static async Task CreateAsync(
+        AdminClient admin, string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string>? configs, CancellationToken cancellation)
+    {
+        replicas ??= Math.Min(MaxReplicas, (await admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false)).Brokers.Count);
+        try
+        {
+            await admin.CreateTopicAsync(topic, partitions, replicas, configs, cancellation).ConfigureAwait(false);
+        }
+        catch (ClientException e) when (e.Code == ErrorCode.TopicAlreadyExists)
+        {
+            // Another node was faster.
+        }
+    }
+
+    /// <param name="isReplacement">
+    /// Whether the topic replaces a deleted one. A client may then have auto-created it with the default policy, which is corrected.
+    /// </param>
+    /// <exception cref="ClientException">Retention would delete the topic's records.</exception>
+    public static async Task RequireCompactedAsync(AdminClient admin, string topic, bool isReplacement, CancellationToken cancellation)
+    {
+        var configs = await admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation).ConfigureAwait(false);
+        if (configs.GetValueOrDefault(Policy)?.Value is { } policy and not Compact)
+        {
+            await (isReplacement
+                ? admin.AlterConfigAsync(ConfigResource.Topic(topic), Policy, Compact, cancellation)
+                : throw new ClientException(
+                    ErrorCode.InvalidConfig, $"The topic {topic} has the {Policy} '{policy}', which loses records with time. Set it to '{Compact}'."))
+                .ConfigureAwait(false);
+        }
+    }
+
+    public static ClientException NotKnownEverywhere(string topic) =>
+        new(ErrorCode.UnknownTopicOrPartition, $"Not all brokers know the topic {topic} yet.");
+}

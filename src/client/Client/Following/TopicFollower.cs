@@ -1,0 +1,212 @@
+using Milena.Model;
+
+namespace Milena.Client;
+
+/// <summary>Applies the committed records of one topic from its beginning on, and lets callers wait for offsets. Thread-safe.</summary>
+/// <remarks>
+/// It never applies records of two topics. When it finds another topic under the name, it ends with a <see cref="TopicReplacedException"/>.
+/// The error that has ended a follower is thrown to all callers that wait, and to later ones.
+/// </remarks>
+internal sealed class TopicFollower<TKey> : IAsyncDisposable
+{
+    /// <summary>Batches are large, because each one costs a request for the topic's id.</summary>
+    private static readonly ConsumerOptions Reading = new() { ReadCommitted = true, MaxBatchRecords = 10_000 };
+
+    private readonly MilenaClient _client;
+    private readonly Following<TKey> _following;
+    private readonly Guid? _formerId;
+    private readonly Consumer<TKey, byte[]> _consumer;
+    private readonly CancellationTokenSource _ending = new();
+    private readonly TaskCompletionSource<Exception> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _lock = new();
+    private readonly Task _running;
+    private volatile Dictionary<TopicPartition, long> _positions = [];
+    private volatile TaskCompletionSource _moved = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile int _partitions;
+
+    /// <summary>The records that are read and not all applied, and the consumer's positions after them. They outlive an error.</summary>
+    private (IReadOnlyList<ConsumedRecord<TKey, byte[]>> Records, Dictionary<TopicPartition, long> Positions)? _batch;
+    private int _applied;
+
+    /// <param name="topicId">Empty in clusters without topic ids, where a new topic is not noticed.</param>
+    /// <param name="partitions">How many the topic has now. Partitions that are added later are read too.</param>
+    /// <param name="formerId">The deleted topic of this name, which brokers that lag behind may still report.</param>
+    public TopicFollower(MilenaClient client, Following<TKey> following, Guid topicId, int partitions, Guid? formerId = null)
+    {
+        (_client, _following, TopicId, _formerId) = (client, following, topicId, formerId);
+        _consumer = client.CreateConsumer<TKey, byte[]>(options: Reading);
+        Include(partitions);
+        _running = (following.Failed is null ? SupervisedLoop.Ends(End) : following.Retrying.Unless(e => e is TopicReplacedException, End))
+            .Start(FollowAsync, _ending.Token);
+    }
+
+    public Guid TopicId { get; }
+
+    /// <summary>Completes with the reason when the follower ends.</summary>
+    public Task<Exception> Ended => _ended.Task;
+
+    /// <summary>For each partition, the offset below which all records are applied.</summary>
+    public IReadOnlyDictionary<TopicPartition, long> Positions => _positions;
+
+    private IEnumerable<TopicPartition> Partitions => Enumerable.Range(0, _partitions).Select(index => new TopicPartition(_following.Topic, index));
+
+    /// <summary>Asks the cluster whether the name still belongs to this topic, and how many partitions it has.</summary>
+    /// <exception cref="ClientException">The cluster does not answer, or the topic is missing or replaced.</exception>
+    public async Task ConfirmAsync(CancellationToken cancellation)
+    {
+        var topic = await _client.Admin.DescribeTopicAsync(_following.Topic, cancellation: cancellation).ConfigureAwait(false);
+        if (topic.Id == _formerId)
+        {
+            throw StateTopics.NotKnownEverywhere(_following.Topic);
+        }
+
+        if (topic.Id != TopicId)
+        {
+            var replaced = new TopicReplacedException(_following.Topic);
+            End(replaced);
+            throw replaced;
+        }
+
+        Include(topic.Partitions.Count);
+    }
+
+    /// <summary>The end offsets that the partitions have now.</summary>
+    /// <param name="pastOpenTransactions">
+    /// Whether they include records behind an open transaction. Those may be committed already, but a wait for them lasts until it ends.
+    /// </param>
+    /// <exception cref="ClientException">The cluster does not answer, or the topic is replaced.</exception>
+    public Task<IReadOnlyDictionary<TopicPartition, long>> EndsAsync(bool pastOpenTransactions, CancellationToken cancellation) =>
+        UnlessEndedAsync(ending => _consumer.OffsetsAsync(Partitions, OffsetQuery.End, !pastOpenTransactions, ending), cancellation);
+
+    /// <summary>Completes when all records below these offsets are applied.</summary>
+    /// <exception cref="TopicReplacedException">The topic is replaced.</exception>
+    public async Task WaitAsync(IEnumerable<KeyValuePair<TopicPartition, long>> ends, CancellationToken cancellation)
+    {
+        foreach (var (partition, end) in ends)
+        {
+            Include(partition.Partition + 1);
+            for (var moved = _moved.Task; Ended.IsCompleted || _positions.GetValueOrDefault(partition, -1) < end; moved = _moved.Task)
+            {
+                await moved.WaitAsync(cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Runs a call to the cluster, and fails it at once when this follower ends.</summary>
+    public async Task<T> UnlessEndedAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellation)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
+        try
+        {
+            return await call(either.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (Ended.IsCompleted && !cancellation.IsCancellationRequested)
+        {
+            throw await Ended.ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Stops reading, and fails the callers that wait. Only the first reason counts.</summary>
+    public void End(Exception reason)
+    {
+        lock (_lock)
+        {
+            if (!_ended.TrySetResult(reason))
+            {
+                return;
+            }
+
+            _moved.SetException(reason);
+            // There may be no caller to observe the error.
+            _ = _moved.Task.Exception;
+        }
+
+        _ending.Cancel();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        End(new OperationCanceledException($"The topic {_following.Topic} is no longer read."));
+        await _running.ConfigureAwait(false);
+        await _consumer.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private void Include(int partitions)
+    {
+        lock (_lock)
+        {
+            _partitions = _following.IsOrdered ? 1 : Math.Max(_partitions, partitions);
+        }
+    }
+
+    private async Task FollowAsync()
+    {
+        while (true)
+        {
+            var (records, positions) = _batch ??= await ReadAsync().ConfigureAwait(false);
+            if (records.Count > 0 || positions.Any(one => _positions.GetValueOrDefault(one.Key, -1) != one.Value))
+            {
+                // A consumer follows the name. Ids are never reused, so if the id still matches after the fetch, the records are of this topic.
+                await ConfirmAsync(_ending.Token).ConfigureAwait(false);
+                Apply(records);
+                Move(positions);
+            }
+
+            (_batch, _applied) = (null, 0);
+        }
+    }
+
+    private async Task<(IReadOnlyList<ConsumedRecord<TKey, byte[]>>, Dictionary<TopicPartition, long>)> ReadAsync()
+    {
+        if (_positions.Count < _partitions)
+        {
+            var begins = await _consumer.BeginningOffsetsAsync(Partitions.Except(_positions.Keys), _ending.Token).ConfigureAwait(false);
+            var all = _positions.Concat(begins).ToDictionary();
+            _consumer.Assign(all);
+            return ([], all);
+        }
+
+        var records = await _consumer.PollAsync(_ending.Token).ConfigureAwait(false);
+        return (records, _positions.ToDictionary(one => one.Key, one => _consumer.Position(one.Key) ?? one.Value));
+    }
+
+    private void Apply(IReadOnlyList<ConsumedRecord<TKey, byte[]>> records)
+    {
+        try
+        {
+            for (; _applied < records.Count; _applied++)
+            {
+                _ending.Token.ThrowIfCancellationRequested();
+                _following.Apply(records[_applied]);
+            }
+        }
+        catch when (_applied > 0)
+        {
+            // Callers that wait for the records before the failed one must not wait for its next try.
+            var positions = new Dictionary<TopicPartition, long>(_positions);
+            foreach (var record in records.Take(_applied))
+            {
+                positions[record.TopicPartition] = record.Offset + 1;
+            }
+
+            Move(positions);
+            throw;
+        }
+    }
+
+    private void Move(Dictionary<TopicPartition, long> positions)
+    {
+        _following.Moved?.Invoke(positions);
+        lock (_lock)
+        {
+            if (!Ended.IsCompleted)
+            {
+                // Set the positions first: a caller takes the signal before it reads them.
+                _positions = positions;
+                var moved = _moved;
+                _moved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                moved.SetResult();
+            }
+        }
+    }
+}
