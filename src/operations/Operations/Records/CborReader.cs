@@ -1,142 +1,99 @@
+using System.Buffers;
+using System.Formats.Cbor;
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
+using Reader = System.Formats.Cbor.CborReader;
 
 namespace Milena.Operations.Records;
 
-/// <summary>Reads CBOR as JSON. Source of the format: RFC 8949, section 3.</summary>
+/// <summary>Shows CBOR (RFC 8949) as JSON.</summary>
 internal static class CborReader
 {
-    private const byte Break = 0xff;
-
     /// <param name="anyValue">Whether a single number or string is accepted too.</param>
-    /// <returns>Null if the bytes are not CBOR, or have strings of indefinite length, which are rare.</returns>
-    public static string? ToJson(ReadOnlySpan<byte> data, bool anyValue) =>
-        data.Length > 0 && (anyValue || data[0] >> 5 is 4 or 5) ? PackedReader.ToJson(data, Read) : null;
-
-    private static bool Read(ref PackedReader from, Utf8JsonWriter json, int depth)
+    /// <returns>Null if the bytes are not one value in CBOR, or have a map whose keys are neither strings nor integers.</returns>
+    public static string? ToJson(byte[] data, bool anyValue)
     {
-        if (depth > PackedReader.MaxDepth || !TryReadHead(ref from, out var major, out var minor, out var number))
+        // The highest three bits are 4 for an array, and 5 for a map.
+        if (!anyValue && data is not [>= 0x80 and < 0xc0, ..])
         {
-            return false;
+            return null;
         }
 
-        var isEndless = minor == 31;
-        switch (major)
+        var (cbor, buffer) = (new Reader(data, CborConformanceMode.Strict), new ArrayBufferWriter<byte>());
+        try
         {
-            case 0 when !isEndless:
-                json.WriteNumberValue(number);
-                return true;
-            case 1 when !isEndless:
-                json.WriteRawValue((-1 - (Int128)number).ToString(CultureInfo.InvariantCulture));
-                return true;
-            case 2 when !isEndless:
-                return number <= int.MaxValue && from.TryWriteBytes((long)number, json);
-            case 3 when !isEndless:
-                return number <= int.MaxValue && from.TryWriteText((long)number, json);
-            case 4:
+            using var json = new Utf8JsonWriter(buffer, RecordDecoder.PlainJson);
+            Copy(cbor, json);
+        }
+        catch (Exception e) when (e is CborContentException or InvalidOperationException)
+        {
+            // The library takes the reserved bytes 0xfc to 0xfe for simple values, and then throws the second kind.
+            return null;
+        }
+
+        return cbor.BytesRemaining == 0 ? Encoding.UTF8.GetString(buffer.WrittenSpan) : null;
+    }
+
+    private static void Copy(Reader cbor, Utf8JsonWriter json)
+    {
+        // Ignore tags: the value alone is enough for display.
+        while (cbor.PeekState() == CborReaderState.Tag)
+        {
+            cbor.ReadTag();
+        }
+
+        switch (cbor.PeekState())
+        {
+            case CborReaderState.StartArray when cbor.CurrentDepth < PackedReader.MaxDepth:
+                cbor.ReadStartArray();
                 json.WriteStartArray();
-                return ReadItems(ref from, json, isEndless ? null : number, isMap: false, depth) && End(json.WriteEndArray);
-            case 5:
+                while (cbor.PeekState() != CborReaderState.EndArray)
+                {
+                    Copy(cbor, json);
+                }
+
+                cbor.ReadEndArray();
+                json.WriteEndArray();
+                break;
+            case CborReaderState.StartMap when cbor.CurrentDepth < PackedReader.MaxDepth:
+                cbor.ReadStartMap();
                 json.WriteStartObject();
-                return ReadItems(ref from, json, isEndless ? null : number, isMap: true, depth) && End(json.WriteEndObject);
-            case 6 when !isEndless:
-                // Ignore the tag: the value alone is enough for display.
-                return Read(ref from, json, depth + 1);
-            case 7:
-                return ReadSimple(minor, number, json);
-            default:
-                return false;
-        }
-    }
+                while (cbor.PeekState() is var key and not CborReaderState.EndMap)
+                {
+                    var isText = key is CborReaderState.TextString or CborReaderState.StartIndefiniteLengthTextString;
+                    json.WritePropertyName(isText ? cbor.ReadTextString() : Integer(cbor, key));
+                    Copy(cbor, json);
+                }
 
-    /// <param name="number">The value, length or count that follows the type; for decimal numbers their bits.</param>
-    private static bool TryReadHead(ref PackedReader from, out int major, out int minor, out ulong number)
-    {
-        (major, minor, number) = (0, 0, 0);
-        if (!from.TryTakeNumber(1, out var head))
-        {
-            return false;
-        }
-
-        (major, minor) = ((int)head >> 5, (int)head & 31);
-        number = (ulong)minor;
-        return minor is < 24 or 31 || (minor < 28 && from.TryTakeNumber(1 << (minor - 24), out number));
-    }
-
-    private static bool ReadItems(ref PackedReader from, Utf8JsonWriter json, ulong? count, bool isMap, int depth)
-    {
-        for (ulong i = 0; count is null || i < count; i++)
-        {
-            if (from.Left == 0)
-            {
-                return false;
-            }
-
-            if (count is null && from.Next == Break)
-            {
-                return from.TryTake(1, out _);
-            }
-
-            if ((isMap && !ReadName(ref from, json)) || !Read(ref from, json, depth + 1))
-            {
-                return false;
-            }
-        }
-
-        return true;
-    }
-
-    private static bool ReadName(ref PackedReader from, Utf8JsonWriter json)
-    {
-        if (!TryReadHead(ref from, out var major, out var minor, out var number) || minor == 31)
-        {
-            return false;
-        }
-
-        if (major == 3)
-        {
-            return number <= int.MaxValue && from.TryWriteText((long)number, json, isName: true);
-        }
-
-        json.WritePropertyName((major == 0 ? number : -1 - (Int128)number).ToString(CultureInfo.InvariantCulture));
-        return major <= 1;
-    }
-
-    private static bool ReadSimple(int minor, ulong number, Utf8JsonWriter json)
-    {
-        switch (minor)
-        {
-            case 20 or 21:
-                json.WriteBooleanValue(minor == 21);
-                return true;
-            case 22 or 23:
+                cbor.ReadEndMap();
+                json.WriteEndObject();
+                break;
+            case CborReaderState.TextString or CborReaderState.StartIndefiniteLengthTextString:
+                json.WriteStringValue(cbor.ReadTextString());
+                break;
+            case CborReaderState.ByteString or CborReaderState.StartIndefiniteLengthByteString:
+                json.WriteBase64StringValue(cbor.ReadByteString());
+                break;
+            case CborReaderState.HalfPrecisionFloat or CborReaderState.SinglePrecisionFloat or CborReaderState.DoublePrecisionFloat:
+                PackedReader.Write(cbor.ReadDouble(), json);
+                break;
+            case CborReaderState.Boolean:
+                json.WriteBooleanValue(cbor.ReadBoolean());
+                break;
+            case CborReaderState.Null or CborReaderState.SimpleValue when cbor.ReadSimpleValue() is CborSimpleValue.Null or CborSimpleValue.Undefined:
                 json.WriteNullValue();
-                return true;
-            case 25 or 26 or 27:
-                var value = minor switch
-                {
-                    25 => (double)BitConverter.UInt16BitsToHalf((ushort)number),
-                    26 => BitConverter.UInt32BitsToSingle((uint)number),
-                    _ => BitConverter.UInt64BitsToDouble(number),
-                };
-                if (double.IsFinite(value))
-                {
-                    json.WriteNumberValue(value);
-                }
-                else
-                {
-                    json.WriteStringValue(value.ToString(CultureInfo.InvariantCulture));
-                }
-
-                return true;
-            default:
-                return false;
+                break;
+            case var state:
+                json.WriteRawValue(Integer(cbor, state));
+                break;
         }
     }
 
-    private static bool End(Action write)
+    private static string Integer(Reader cbor, CborReaderState state) => (state switch
     {
-        write();
-        return true;
-    }
+        CborReaderState.UnsignedInteger => cbor.ReadUInt64(),
+        CborReaderState.NegativeInteger => -1 - (Int128)cbor.ReadCborNegativeIntegerRepresentation(),
+        _ => throw new CborContentException($"JSON has no place for {state} here."),
+    }).ToString(CultureInfo.InvariantCulture);
 }

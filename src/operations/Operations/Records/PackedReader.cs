@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace Milena.Operations.Records;
 
-/// <summary>Reads bytes in sequence and writes them as JSON, for MessagePack and CBOR. Every length is checked against the remaining bytes.</summary>
+/// <summary>Reads bytes in sequence and writes them as JSON, for MessagePack. Every length is checked against the remaining bytes.</summary>
 /// <remarks>A method returns false if the bytes are not valid in the format.</remarks>
 internal ref struct PackedReader(ReadOnlySpan<byte> data)
 {
@@ -14,8 +14,6 @@ internal ref struct PackedReader(ReadOnlySpan<byte> data)
     private ReadOnlySpan<byte> _left = data;
 
     public readonly int Left => _left.Length;
-
-    public readonly byte Next => _left[0];
 
     public delegate bool Reading(ref PackedReader from, Utf8JsonWriter json, int depth);
 
@@ -103,12 +101,13 @@ internal ref struct PackedReader(ReadOnlySpan<byte> data)
             return false;
         }
 
-        var number = size switch
-        {
-            2 => (double)BinaryPrimitives.ReadHalfBigEndian(bytes),
-            4 => BinaryPrimitives.ReadSingleBigEndian(bytes),
-            _ => BinaryPrimitives.ReadDoubleBigEndian(bytes),
-        };
+        Write(size == sizeof(float) ? BinaryPrimitives.ReadSingleBigEndian(bytes) : BinaryPrimitives.ReadDoubleBigEndian(bytes), json);
+        return true;
+    }
+
+    /// <summary>Writes NaN and the infinities as strings, because JSON has no such numbers.</summary>
+    public static void Write(double number, Utf8JsonWriter json)
+    {
         if (double.IsFinite(number))
         {
             json.WriteNumberValue(number);
@@ -117,7 +116,5 @@ internal ref struct PackedReader(ReadOnlySpan<byte> data)
         {
             json.WriteStringValue(number.ToString(System.Globalization.CultureInfo.InvariantCulture));
         }
-
-        return true;
     }
 }

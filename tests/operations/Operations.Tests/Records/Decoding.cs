@@ -19,6 +19,8 @@ public sealed class Decoding
     [InlineData("93ccffd1ff38cb3ff8000000000000", PartFormat.MessagePack, "[255,-200,1.5]")]
     [InlineData("a26161016162f5", PartFormat.Cbor, """{"a":1,"b":true}""")]
     [InlineData("bf61619f3903e7f9c400ffff", PartFormat.Cbor, """{"a":[-1000,-4]}""")]
+    [InlineData("a2017f61616162ff20c15f4101ff", PartFormat.Cbor, """{"1":"ab","-1":"AQ=="}""")]
+    [InlineData("843bfffffffffffffffff6f7f97e00", PartFormat.Cbor, """[-18446744073709551616,null,null,"NaN"]""")]
     [InlineData("1b5b33326d4f4b1b5b306d", PartFormat.Text, "\u001b[32mOK\u001b[0m")]
     [InlineData("ff00ff", PartFormat.Hex, "ff00ff")]
     public async Task Bytes_without_a_schema_are_what_they_look_like(string hex, PartFormat format, string text)
@@ -39,6 +41,21 @@ public sealed class Decoding
             var value = (await DecodeAsync(null, Convert.FromHexString(hex), format)).Value!;
             Assert.Equal((PartFormat.Hex, $"The data is no {format}."), (value.Format, value.Problem));
         }
+    }
+
+    [Fact]
+    public void Damaged_CBOR_is_refused_or_shown_as_valid_JSON()
+    {
+        var (random, whole) = (new Random(7), Convert.FromHexString("bf61619f3903e7f9c400c17f6161ff5f4101fff6f7ff01a120fb3ff8000000000000ff"));
+        for (var round = 0; round < 5000; round++)
+        {
+            var bytes = whole[..random.Next(whole.Length - 3, whole.Length + 1)];
+            bytes[random.Next(bytes.Length)] = (byte)random.Next(256);
+            System.Text.Json.JsonDocument.Parse(CborReader.ToJson(bytes, anyValue: true) ?? "null").Dispose();
+        }
+
+        Assert.Null(CborReader.ToJson([], anyValue: true));
+        Assert.Null(CborReader.ToJson([.. Enumerable.Repeat((byte)0x81, 100_000), 0], anyValue: true));
     }
 
     [Fact]
