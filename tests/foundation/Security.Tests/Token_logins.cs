@@ -85,6 +85,28 @@ public sealed class Token_logins
         }
     }
 
+    [Theory]
+    [InlineData("""{"alg":"RS256","kid":"rsa"}""", true)]
+    [InlineData("""{"alg":"RS256","kid":"rsa","crit":["x"],"x":1}""", false)]
+    [InlineData("""{"alg":"RS256","kid":"short"}""", false)]
+    [InlineData("""{"alg":"RS256","kid":"for-PS512"}""", false)]
+    [InlineData("""{"alg":"ES384","kid":"curve"}""", false)]
+    public async Task A_true_signature_counts_only_with_a_strong_key_for_its_algorithm_and_no_critical_extension(string header, bool isAccepted)
+    {
+        using var weak = RSA.Create(1024);
+        string[] keys =
+            ["""{"kty":"RSA","n":5}""", RsaKey("rsa"), RsaKey("short", weak), """{"alg":"PS512",""" + RsaKey("for-PS512")[1..], CurveKey("curve")];
+        _issuer = () => $$"""{"keys":[{{string.Join(',', keys)}}]}""";
+        var signed = $"{Text(header)}.{Text("""{"sub":"alice","exp":4000000000}""")}";
+        var data = Encoding.ASCII.GetBytes(signed);
+        var signature = header.Contains("ES384") ? Curve.SignData(data, HashAlgorithmName.SHA384)
+            : (header.Contains("short") ? weak : Rsa).SignData(data, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+
+        var step = await LogIn(Signed(new TokenRules()), $"{signed}.{Base64Url.EncodeToString(signature)}");
+
+        Assert.Equal(isAccepted, step is ExchangeStep.Accepted);
+    }
+
     [Fact]
     public async Task New_keys_are_read_when_a_token_names_one_and_not_more_often_than_the_pause_allows()
     {
@@ -153,9 +175,9 @@ public sealed class Token_logins
         return $"{signed}.{Base64Url.EncodeToString(signature)}";
     }
 
-    private static string RsaKey(string id)
+    private static string RsaKey(string id, RSA? another = null)
     {
-        var key = Rsa.ExportParameters(includePrivateParameters: false);
+        var key = (another ?? Rsa).ExportParameters(includePrivateParameters: false);
         return $$"""{"kty":"RSA","kid":"{{id}}","use":"sig","n":"{{Base64Url.EncodeToString(key.Modulus)}}","e":"{{Base64Url.EncodeToString(key.Exponent)}}"}""";
     }
 
