@@ -14,7 +14,7 @@ public sealed class Services_over_http
         using var http = new HttpClient();
         using var schema = new StringContent("""{"schema":"\"int\""}""", mediaType: new("application/json"));
         using var registered = await http.PostAsync(new Uri($"{registry}/subjects/numbers/versions"), schema);
-        Assert.Equal("""{"id":1}""", await registered.Content.ReadAsStringAsync());
+        Assert.Contains("\"id\":1,", await registered.Content.ReadAsStringAsync(), StringComparison.Ordinal);
 
         await broker.KillAsync();
         await broker.RestartAsync();

@@ -33,11 +33,11 @@ public sealed class Deleted_topics(MilenaFixture milena) : IClassFixture<MilenaF
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, refused.Code);
         using var body = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, MediaType);
         using var registered = await http.PostAsync(new Uri("/subjects/users/versions", UriKind.Relative), body);
-        Assert.Equal("""{"id":1}""", await registered.Content.ReadAsStringAsync());
+        Assert.Contains("\"id\":1,", await registered.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         await broker.Client.Admin.DeleteTopicAsync("_schemas");
         using var other = new StringContent("""{"schema":"\"long\""}""", Encoding.UTF8, MediaType);
         using var next = await http.PostAsync(new Uri("/subjects/others/versions", UriKind.Relative), other);
-        Assert.Equal("""{"id":2}""", await next.Content.ReadAsStringAsync());
+        Assert.Contains("\"id\":2,", await next.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         Assert.Equal("""["others","users"]""", await http.GetStringAsync(subjects));
         Assert.Equal("compact", (await broker.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("_schemas")))["cleanup.policy"].Value);
     }

@@ -31,11 +31,14 @@ public sealed class Guids_tags_and_metadata(MilenaFixture milena) : IClassFixtur
         (await registry.GetAsync("/schemas/guids/none")).AssertError(40403);
     }
 
-    [Fact]
-    public async Task Clients_that_take_unknown_members_get_all_of_them()
+    [Theory]
+    [InlineData("Confluent-Accept-Unknown-Properties", "true")]
+    [InlineData("User-Agent", "curl/8.5.0")]
+    public async Task All_clients_but_old_ones_for_Java_get_all_members(string header, string value)
     {
         await using var registry = await StartAsync(milena.Broker);
-        registry.Http.DefaultRequestHeaders.Add("Confluent-Accept-Unknown-Properties", "true");
+        registry.Http.DefaultRequestHeaders.Remove(header);
+        registry.Http.DefaultRequestHeaders.Add(header, value);
         var registered = (await registry.PostAsync("/subjects/text/versions", Body("\"string\""))).Json;
         Assert.Equal("""{"version":1,"id":1,"guid":"095d71cf-1255-6b9d-5e33-0ad575b3df5d","schemaType":"AVRO","schema":"\"string\""}""", registered.ToJsonString(RegistryJson.Relaxed.Options));
         Assert.Equal("095d71cf-1255-6b9d-5e33-0ad575b3df5d", (string?)(await registry.GetAsync("/subjects/text/versions/1")).Json["guid"]);

@@ -60,6 +60,27 @@ public sealed class Imported_ids(MilenaFixture milena) : IClassFixture<MilenaFix
         Assert.Equal(101, compacted.Aggregate(new RegistryState(), (before, record) => before.After(record.Key, record.Value)).NextId("."));
     }
 
+    [Fact]
+    public async Task An_imported_schema_keeps_its_text_and_is_found_in_other_spellings()
+    {
+        const string Sent = """{ "type": "fixed", "name": "X", "size": 1, "b": 2, "a": 1 }""";
+        const string Reordered = """{"type":"fixed","name":"X","size":1,"a":1,"b":2}""";
+        await using var registry = await StartAsync(milena.Broker);
+        await registry.PutAsync("/config", new JsonObject { ["normalize"] = true });
+        await ImportAsync(registry, "x", $"\uFEFF{Sent}", 7, 1);
+        await ImportAsync(registry, "x", Sent, 7, 1);
+        await ImportAsync(registry, "same-id", Reordered, 7, 1);
+        await ImportAsync(registry, "other-id", Sent, 8, 1);
+        await ImportAsync(registry, "other-id", Reordered, 9, 2);
+        await registry.PutAsync("/mode", new JsonObject { ["mode"] = "READWRITE" });
+
+        Assert.Equal(Sent, (await registry.GetAsync("/schemas/ids/7/schema")).Text);
+        Assert.Equal(Sent, (await registry.GetAsync("/subjects/same-id/versions/1/schema")).Text);
+        Assert.Equal(Reordered, (await registry.GetAsync("/schemas/ids/9/schema")).Text);
+        Assert.Equal((7, 7), (await registry.RegisterAsync("x", Sent), await registry.RegisterAsync("x", Reordered)));
+        Assert.Equal([1], (await registry.GetAsync("/subjects/x/versions")).Numbers);
+    }
+
     private static async Task ImportAsync(RegistryInTest registry, string subject, string schema, int id, int version)
     {
         await registry.SendAsync(HttpMethod.Put, "/mode?force=true", """{"mode":"IMPORT"}""");

@@ -20,6 +20,8 @@ internal sealed class RegistryInTest : IAsyncDisposable
     {
         (_client, _server, Topic) = (client, server, topic);
         Http = new HttpClient { BaseAddress = server.Address };
+        // Ask as an old Java client does, whose answers are short enough to be compared as text.
+        Http.DefaultRequestHeaders.UserAgent.ParseAdd("Java/1.8.0_202");
     }
 
     public HttpClient Http { get; }

@@ -14,11 +14,11 @@ public sealed class The_registry_of_a_node
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}") };
         using var content = new StringContent("""{"schema":"\"int\""}""", mediaType: new("application/json"));
         using var registered = await http.PostAsync(new Uri("/subjects/numbers/versions", UriKind.Relative), content);
-        Assert.Equal("""{"id":1}""", await registered.Content.ReadAsStringAsync());
+        Assert.Contains("\"id\":1,", await registered.Content.ReadAsStringAsync(), StringComparison.Ordinal);
 
         // Its schemas outlive the node's process.
         await broker.KillAsync();
         await broker.RestartAsync();
-        Assert.Equal("""{"schema":"\"int\""}""", await http.GetStringAsync(new Uri("/schemas/ids/1", UriKind.Relative)));
+        Assert.Equal("\"int\"", await http.GetStringAsync(new Uri("/schemas/ids/1/schema", UriKind.Relative)));
     }
 }

@@ -42,10 +42,7 @@ internal sealed record EntityTags(SchemaEntity SchemaEntity, IReadOnlyList<strin
 internal sealed record SchemaEntity(string EntityPath, string EntityType);
 
 /// <summary>A schema in a response, as Confluent's registry writes it. Null members are omitted.</summary>
-/// <remarks>
-/// Old clients fail on unknown members. So newer members are sent only if the request has the header <c>Confluent-Accept-Unknown-Properties:
-/// true</c>, as those of new clients do.
-/// </remarks>
+/// <remarks>Old Java clients get fewer members: see <see cref="RegistryRequest.TakesFullAnswers"/>.</remarks>
 internal sealed record SchemaAnswer
 {
     public string? Subject { get; init; }

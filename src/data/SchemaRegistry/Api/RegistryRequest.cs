@@ -72,9 +72,11 @@ internal static class RegistryRequest
     /// <summary>All values of a parameter that may come several times.</summary>
     public static IReadOnlyList<string> Queries(this HttpContext context, string name) => [.. context.Request.Query[name].OfType<string>()];
 
-    /// <summary>Whether the client accepts unknown members in responses.</summary>
+    /// <summary>Whether the answer has all members that Confluent Platform 8 sends, such as <c>guid</c>.</summary>
+    /// <remarks>Confluent's old Java clients fail on unknown members. They send the JDK's user agent, and lack the header of the new ones.</remarks>
     public static bool TakesFullAnswers(this HttpContext context) =>
-        "true".Equals(context.Request.Headers["Confluent-Accept-Unknown-Properties"], StringComparison.OrdinalIgnoreCase);
+        "true".Equals(context.Request.Headers["Confluent-Accept-Unknown-Properties"], StringComparison.OrdinalIgnoreCase)
+        || !context.Request.Headers.UserAgent.ToString().StartsWith("Java/", StringComparison.Ordinal);
 
     /// <summary>The records and fields of a schema that have the tags that <c>findTags</c> asks for; null where it asks for none.</summary>
     public static IReadOnlyList<EntityTags>? FindTags(this HttpContext context, SchemaVersion version) =>

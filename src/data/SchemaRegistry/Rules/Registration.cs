@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using Milena.SchemaRegistry.Api;
 using Milena.SchemaRegistry.Storage;
 using Milena.Schemas;
@@ -26,6 +27,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         ContractShape.RequireRules(request.RuleSet);
         request = WithTags(request);
         var (config, mode) = (Levels.ConfigOf(state, subject), Levels.ModeOf(state, subject));
+        normalize |= config.Normalize == true;
 
         // An existing registration succeeds in any mode, because producers register their schemas again at each start.
         if (!config.CompletesSchemas && FindRegistered(state, subject, request, normalize) is { } registered)
@@ -44,13 +46,17 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         var parsed = SchemaReader.Parse(state, subject, request.SchemaType, RequireText(request), request.References);
         var schema = Describe(state, subject, parsed, request, normalize);
         if (request.Version is null or 0
-            && Find(state, schema, parsed, withDeleted: false) is { } same
+            && Find(state, schema, parsed, normalize, withDeleted: false) is { } same
             && (request.Id is null or < 0 || request.Id == same.Id))
         {
             return new Change<SchemaVersion>(same, []);
         }
 
-        if (!Levels.TakesIds(mode))
+        if (Levels.TakesIds(mode))
+        {
+            schema = schema with { Schema = ImportedText(state, schema, parsed, request, normalize) };
+        }
+        else
         {
             SchemaReader.RequireLive(state, subject, request.References);
             if (request.Version > 0 && request.Version != newVersion)
@@ -129,6 +135,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         }
 
         RequireText(request);
+        normalize |= Levels.ConfigOf(state, subject).Normalize == true;
         return Lookup(state, subject, request, normalize, withDeleted) ?? throw Refusals.SchemaNotFound();
     }
 
@@ -161,14 +168,14 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     {
         var parsed = SchemaReader.Parse(state, subject, request.SchemaType, request.Schema!, request.References);
         var schema = Describe(state, subject, parsed, request, normalize);
-        if (Find(state, schema, parsed, withDeleted) is { } found)
+        if (Find(state, schema, parsed, normalize, withDeleted) is { } found)
         {
             return found;
         }
 
         var completed = DataContract.Complete(
             request, Levels.ConfigOf(state, subject), state.LiveVersionsOf(subject).LastOrDefault(), newVersion: null);
-        return Find(state, schema with { Metadata = completed.Metadata, RuleSet = completed.RuleSet }, parsed, withDeleted);
+        return Find(state, schema with { Metadata = completed.Metadata, RuleSet = completed.RuleSet }, parsed, normalize, withDeleted);
     }
 
     private static SchemaVersion Describe(RegistryState state, string subject, ParsedSchema parsed, SchemaRequest request, bool normalize) => new(
@@ -179,7 +186,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         request.References is { Count: > 0 } references ? [.. references.Select(one => state.WithNumber(subject, one))] : null,
         request.Metadata,
         request.RuleSet,
-        normalize || Levels.ConfigOf(state, subject).Normalize == true ? parsed.NormalizedText : parsed.CanonicalText,
+        normalize ? parsed.NormalizedText : parsed.CanonicalText,
         Deleted: false);
 
     /// <summary>A request without a schema reuses the latest one, and so changes only its metadata or rules.</summary>
@@ -196,24 +203,38 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     private static string RequireText(SchemaRequest request) =>
         string.IsNullOrWhiteSpace(request.Schema) ? throw Refusals.InvalidSchema("Empty schema") : request.Schema;
 
-    private SchemaVersion? Find(RegistryState state, SchemaVersion schema, ParsedSchema parsed, bool withDeleted)
+    /// <summary>
+    /// An import keeps the text that was sent, because the guid is a hash of it and records may carry that guid. If the id already has this schema
+    /// in another spelling, that spelling stays: one id has one text.
+    /// </summary>
+    /// <remarks>A Protobuf descriptor in Base64 and a byte order mark are not kept, because clients could not parse them.</remarks>
+    private string ImportedText(RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaRequest request, bool normalize) =>
+        state.ById.GetValueOrDefault(new ContextId(SubjectName.ContextOf(schema.Subject), request.Id!.Value)) is [var other, ..]
+            && HasText(state, schema, parsed, other, normalize)
+            ? other.Schema
+            : Base64.IsValid(request.Schema) ? parsed.CanonicalText : request.Schema!.TrimStart('\uFEFF');
+
+    private SchemaVersion? Find(RegistryState state, SchemaVersion schema, ParsedSchema parsed, bool normalize, bool withDeleted)
     {
         var versions = state.VersionsOf(schema.Subject).Values.Where(version => withDeleted || !version.Deleted).Reverse().ToList();
         return state.Ids.TryGetValue(SchemaFingerprint.Of(schema), out var id) && versions.Find(version => version.Id == id) is { } same
             ? same
-            : versions.Find(
-                version => version.Type == schema.Type && DataContract.IsSame(schema, version) && HasText(state, schema, parsed, version));
+            : Spelled(normalized: false) ?? (normalize ? Spelled(normalized: true) : null);
+
+        SchemaVersion? Spelled(bool normalized) => versions.Find(
+            version => version.Type == schema.Type && DataContract.IsSame(schema, version) && HasText(state, schema, parsed, version, normalized));
     }
 
     /// <summary>
-    /// Whether a version has the same schema in another spelling. Other registries may order properties differently, and serializers send a schema
-    /// with its references inlined.
+    /// Whether a version has the same schema in another spelling. Other registries may order properties differently, imported schemas are not
+    /// normalized, and serializers send a schema with its references inlined.
     /// </summary>
-    private bool HasText(RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaVersion version)
+    private bool HasText(RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaVersion version, bool normalized)
     {
         if (state.ReferencesOf(schema).SequenceEqual(state.ReferencesOf(version)))
         {
-            return reader.TryRead(state, version)?.CanonicalText == parsed.CanonicalText;
+            var stored = reader.TryRead(state, version);
+            return normalized ? stored?.NormalizedText == parsed.NormalizedText : stored?.CanonicalText == parsed.CanonicalText;
         }
 
         return schema.References is null && reader.TryRead(state, version)?.TextAs(SchemaReader.Resolved) == parsed.TextAs(SchemaReader.Resolved);
