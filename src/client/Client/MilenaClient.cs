@@ -197,6 +197,11 @@ public sealed class MilenaClient : IAsyncDisposable
         return consumer;
     }
 
+    internal ClientOptions Options => _cluster.Options;
+
+    /// <summary>Another client of the same cluster, with the same login and other options. To be disposed before this client.</summary>
+    internal MilenaClient With(ClientOptions options) => new(_cluster.With(options));
+
     /// <summary>Sends the buffered records, and closes all connections. Dispose consumers first.</summary>
     public async ValueTask DisposeAsync()
     {

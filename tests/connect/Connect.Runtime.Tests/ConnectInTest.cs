@@ -29,6 +29,8 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     /// <summary>The newest lines that workers and clients have logged, for the messages of failures.</summary>
     public string Logs => string.Join('\n', _logs.Messages.TakeLast(60));
 
+    public bool HasLogged(string text) => _logs.Messages.Any(message => message.Contains(text, StringComparison.Ordinal));
+
     public string BrokerAddress => _broker.BootstrapServers;
 
     public ConnectServer Worker => _workers[0];
@@ -77,7 +79,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     {
         await _broker.KillAsync();
         using var patience = new CancellationTokenSource(Patience);
-        while (logged is not null && !_logs.Messages.Any(message => message.Contains(logged, StringComparison.Ordinal)))
+        while (logged is not null && !HasLogged(logged))
         {
             Assert.False(patience.IsCancellationRequested, $"Nothing is logged with '{logged}'.\n{Logs}");
             await Task.Delay(LookEvery);

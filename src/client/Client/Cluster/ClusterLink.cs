@@ -55,6 +55,9 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
 
     public ClientOptions Options { get; } = options;
 
+    /// <summary>False if the carrier belongs to another link, which disposes it.</summary>
+    private bool OwnsCarrier { get; init; } = true;
+
     public Backoff Backoff { get; } = new(options);
 
     public ClusterView View => Volatile.Read(ref _view);
@@ -66,6 +69,9 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
     public CancellationToken Closing => _closing.Token;
 
     public bool IsStale => Options.Time.GetElapsedTime(Volatile.Read(ref _refreshedAt)) > Options.MetadataMaxAge;
+
+    /// <summary>Another link to the same cluster over the same carrier, with connections and metadata of its own.</summary>
+    public ClusterLink With(ClientOptions other) => new(carrier, bootstrap, other) { OwnsCarrier = false };
 
     /// <summary>A topic with its partitions. The first use creates it, if the brokers auto-create topics.</summary>
     /// <exception cref="ClientException">There is no such topic, or no broker, within <see cref="ClientOptions.CallTimeout"/>.</exception>
@@ -223,7 +229,7 @@ internal sealed partial class ClusterLink(ICarrier carrier, IReadOnlyList<Broker
         }
 
         await CloseAsync(connections).ConfigureAwait(false);
-        await carrier.DisposeAsync().ConfigureAwait(false);
+        await (OwnsCarrier ? carrier.DisposeAsync() : ValueTask.CompletedTask).ConfigureAwait(false);
     }
 
     private static async Task CloseAsync(IEnumerable<Task<IBrokerConnection>> connections)

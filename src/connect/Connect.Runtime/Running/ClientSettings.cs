@@ -8,12 +8,13 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>
 /// Reads the Java client's settings that Milena's client also has: <c>producer.*</c> and <c>consumer.*</c> of a worker, and
-/// <c>.override.*</c> of a connector.
+/// <c>.override.*</c> of a connector. Other settings have no effect, and <see cref="Ignored"/> names them.
 /// </summary>
 internal static class ClientSettings
 {
     public const string ProducerPrefix = "producer.override.";
     public const string ConsumerPrefix = "consumer.override.";
+    public const string AdminPrefix = "admin.override.";
 
     private const string WorkersProducer = "producer.";
     private const string WorkersConsumer = "consumer.";
@@ -22,6 +23,21 @@ internal static class ClientSettings
 
     /// <summary>Shorter than Kafka's 45 s, because the partitions of a killed task wait this long for another task.</summary>
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>A connector cannot override these: it would go to another cluster, or have other rights, than its configuration says.</summary>
+    private static readonly HashSet<string> OfIdentity = ["bootstrap.servers", "sasl.jaas.config", "ssl.keystore.location", "ssl.keystore.key"];
+
+    /// <summary>The settings that producers and consumers both have.</summary>
+    private static readonly Dictionary<string, Func<ClientOptions, string, ClientOptions>> OfClient = new()
+    {
+        ["client.id"] = (options, text) => options with { ClientId = text },
+        ["metadata.max.age.ms"] = (options, text) => options with { MetadataMaxAge = Time(text) },
+        ["request.timeout.ms"] = (options, text) => options with { RequestTimeout = Time(text) },
+        ["default.api.timeout.ms"] = (options, text) => options with { CallTimeout = Time(text) },
+        ["retry.backoff.ms"] = (options, text) => options with { RetryBackoff = Time(text) },
+        ["retry.backoff.max.ms"] = (options, text) => options with { RetryBackoffMax = Time(text) },
+        ["allow.auto.create.topics"] = (options, text) => options with { AllowTopicCreation = bool.Parse(text) },
+    };
 
     private static readonly Dictionary<string, Func<ProducerOptions, string, ProducerOptions>> OfProducer = new()
     {
@@ -71,7 +87,7 @@ internal static class ClientSettings
     };
 
     /// <param name="worker">Applies where the connector has no override.</param>
-    /// <exception cref="ConfigException">A setting is wrong, or Milena's client has none like it.</exception>
+    /// <exception cref="ConfigException">A value is wrong.</exception>
     public static ProducerOptions ProducerOf(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker) =>
         Read(connector, ProducerPrefix, OfProducer, Read(worker, WorkersProducer, OfProducer, new ProducerOptions()));
 
@@ -81,15 +97,31 @@ internal static class ClientSettings
             connector, ConsumerPrefix, OfConsumer,
             Read(worker, WorkersConsumer, OfConsumer, new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero, SessionTimeout = SessionTimeout }));
 
+    /// <summary>The options of the client under a task's producer or consumer.</summary>
+    /// <param name="prefix"><see cref="ProducerPrefix"/> or <see cref="ConsumerPrefix"/>.</param>
+    /// <param name="usual">The options of the worker's own client.</param>
+    /// <exception cref="ConfigException">A value is wrong, or the connector names another cluster or login.</exception>
+    public static ClientOptions ClientOf(
+        string prefix, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker, ClientOptions usual) =>
+        connector.Under(prefix).FirstOrDefault(one => OfIdentity.Contains(one.Key) && !string.IsNullOrEmpty(one.Value)).Key is { } name
+            ? throw new ConfigException($"{prefix}{name} cannot be set: connectors use the cluster and the login of their worker. Remove it.")
+            : Read(connector, prefix, OfClient, Read(worker, prefix == ProducerPrefix ? WorkersProducer : WorkersConsumer, OfClient, usual));
+
+    /// <summary>The names of the client settings that Milena's client does not have, of a connector and of its worker.</summary>
+    public static IEnumerable<string> Ignored(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
+    {
+        var (producer, consumer) = (OfProducer.Keys.Concat(OfClient.Keys), OfConsumer.Keys.Concat(OfClient.Keys));
+        return Others(connector, ProducerPrefix, producer).Concat(Others(connector, ConsumerPrefix, consumer))
+            .Concat(Others(connector, AdminPrefix, []))
+            .Concat(Others(worker, WorkersProducer, producer)).Concat(Others(worker, WorkersConsumer, consumer));
+
+        static IEnumerable<string> Others(IReadOnlyDictionary<string, string?> settings, string prefix, IEnumerable<string> known) =>
+            settings.Under(prefix).Keys.Except(known).Order(StringComparer.Ordinal).Select(name => prefix + name);
+    }
+
     private static T Read<T>(IReadOnlyDictionary<string, string?> settings, string prefix, Dictionary<string, Func<T, string, T>> known, T options)
     {
         var given = settings.Under(prefix);
-        if (given.Keys.FirstOrDefault(name => !known.ContainsKey(name)) is { } unknown)
-        {
-            throw new ConfigException(
-                $"{prefix}{unknown} cannot be set here. Known are: {string.Join(", ", known.Keys.Order(StringComparer.Ordinal))}.");
-        }
-
         // Apply the settings in the order of their table, because some depend on earlier ones.
         foreach (var (name, read) in known)
         {
@@ -111,7 +143,11 @@ internal static class ClientSettings
 
     private static int Number(string text) => int.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
-    private static TimeSpan Time(string text) => TimeSpan.FromMilliseconds(Number(text));
+    /// <summary>Configurations write Java's largest <c>long</c> for "never". It is cut to 24 days, which timers can count.</summary>
+    private static TimeSpan Time(string text) =>
+        long.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) is var ms and >= 0
+            ? TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue))
+            : throw new FormatException("It must not be negative.");
 
     private static T Name<T>(string text)
         where T : struct, Enum =>

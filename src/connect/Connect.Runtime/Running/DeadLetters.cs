@@ -29,17 +29,17 @@ internal sealed class DeadLetters : IAsyncDisposable
     /// </summary>
     private readonly ConditionalWeakTable<SinkRecord, ConsumedRecord<byte[], byte[]>> _originals = [];
 
-    private DeadLetters(TaskSetup setup, ConfigValues config, string topic, ProducerOptions options)
+    private DeadLetters(TaskSetup setup, ConfigValues config, string topic, Producer producer)
     {
         (_setup, _topic) = (setup, topic);
         _replicas = config.Find(Replicas) is null ? null : config.GetInt(Replicas);
         _hasContext = config.GetBoolean(WithContext);
-        _producer = setup.Parts.Client.CreateProducer(options);
+        _producer = producer;
     }
 
     /// <returns>Null where no topic is named.</returns>
-    public static DeadLetters? Create(TaskSetup setup, ConfigValues config, ProducerOptions options) =>
-        config.Find(TopicName) is { Length: > 0 } topic ? new DeadLetters(setup, config, topic, options) : null;
+    public static DeadLetters? Create(TaskSetup setup, ConfigValues config, MilenaClient client, ProducerOptions options) =>
+        config.Find(TopicName) is { Length: > 0 } topic ? new DeadLetters(setup, config, topic, client.CreateProducer(options)) : null;
 
     /// <summary>Remembers the original of a record for as long as the record is in use.</summary>
     public void Note(SinkRecord record, ConsumedRecord<byte[], byte[]> original) => _originals.AddOrUpdate(record, original);

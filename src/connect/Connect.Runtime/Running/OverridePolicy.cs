@@ -12,7 +12,7 @@ internal sealed class OverridePolicy
     /// <summary>The suffix of the Java class names.</summary>
     private const string ClassEnd = "ConnectorClientConfigOverridePolicy";
 
-    private static readonly string[] Prefixes = [ClientSettings.ProducerPrefix, ClientSettings.ConsumerPrefix, "admin.override."];
+    private static readonly string[] Prefixes = [ClientSettings.ProducerPrefix, ClientSettings.ConsumerPrefix, ClientSettings.AdminPrefix];
     private static readonly HashSet<string> OfPrincipal = ["security.protocol", "sasl.jaas.config", "sasl.mechanism"];
 
     private readonly string _name;

@@ -72,6 +72,7 @@ internal static class RunnerSettings
             checks.Add((TopicPattern, () => ReadTopics(settings)));
             checks.Add((Topics, () => CheckTopics(Topics, settings.ListOf(Topics))));
             checks.Add((ConnectorSettings.Class, () => ClientSettings.ConsumerOf(settings, parts.WorkerSettings)));
+            checks.Add((ConnectorSettings.Class, () => CheckClient(ClientSettings.ConsumerPrefix)));
         }
         else
         {
@@ -84,6 +85,7 @@ internal static class RunnerSettings
         }
 
         checks.Add((ConnectorSettings.Class, () => ClientSettings.ProducerOf(settings, parts.WorkerSettings)));
+        checks.Add((ConnectorSettings.Class, () => CheckClient(ClientSettings.ProducerPrefix)));
         foreach (var (name, check) in checks)
         {
             if (ProblemOf(check) is { } problem)
@@ -96,6 +98,8 @@ internal static class RunnerSettings
         {
             yield return problem;
         }
+
+        void CheckClient(string prefix) => ClientSettings.ClientOf(prefix, settings, parts.WorkerSettings, parts.Client.Options);
 
         // Check one converter at a time, with the worker's for the others, so that an error is attributed to the right one.
         void CheckConverter(string name) => new RecordConverters(

@@ -50,12 +50,13 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         var (names, pattern) = RunnerSettings.ReadTopics(Settings);
         var (reading, writing) = (
             ClientSettings.ConsumerOf(Settings, setup.Parts.WorkerSettings), ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings));
+        var (reader, writer) = (ClientOf(ClientSettings.ConsumerPrefix), ClientOf(ClientSettings.ProducerPrefix));
         var converters = new RecordConverters(setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings);
         var transforms = new TransformChain(setup.Parts.Plugins, Settings);
         // Create the objects that hold connections last, so that a wrong setting leaks none.
-        _deadLetters = DeadLetters.Create(setup, RunnerSettings.Sink.Parse(Settings), writing);
+        _deadLetters = DeadLetters.Create(setup, RunnerSettings.Sink.Parse(Settings), writer, writing);
         _records = new SinkRecords(Errors, converters, transforms, _deadLetters);
-        _consumer = setup.Parts.Client.CreateConsumer<byte[], byte[]>(SinkGroup.Of(setup.Connector, Settings), reading);
+        _consumer = reader.CreateConsumer<byte[], byte[]>(SinkGroup.Of(setup.Connector, Settings), reading);
         var callbacks = new RebalanceCallbacks
         {
             Assigned = OpenAsync,

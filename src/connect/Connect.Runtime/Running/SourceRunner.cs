@@ -28,7 +28,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         _transforms = new TransformChain(setup.Parts.Plugins, Settings);
         _topics = new TopicCreation(setup.Parts.Client.Admin, Settings, setup.Parts.WorkerSettings);
         Offsets = new ConnectorOffsets(setup.Parts, Settings);
-        Producer = setup.Parts.Client.CreateProducer(options(ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings)));
+        Producer = ClientOf(ClientSettings.ProducerPrefix).CreateProducer(options(ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings)));
         Plugin = connector.CreateTask();
     }
 

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Milena.Client;
 using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
@@ -8,6 +9,7 @@ namespace Milena.Connect.Runtime;
 internal abstract partial class TaskRunner : IJob, IPluginContext
 {
     private readonly CancellationTokenSource _abandoning = new();
+    private readonly List<MilenaClient> _clients = [];
     private readonly TimeSpan _grace;
 
     protected TaskRunner(TaskSetup setup, Connector connector)
@@ -59,6 +61,11 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     public async Task RunAsync(Action started, CancellationToken stopping)
     {
         await using var _ = stopping.Register(BeginToEnd);
+        if (string.Join(", ", ClientSettings.Ignored(Settings, Setup.Parts.WorkerSettings)) is { Length: > 0 } ignored)
+        {
+            NoEffect(Logger, $"{Setup.Connector}-{Setup.Index}", ignored);
+        }
+
         try
         {
             await WorkAsync(started, stopping);
@@ -71,6 +78,11 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
     public virtual async ValueTask DisposeAsync()
     {
+        foreach (var client in _clients)
+        {
+            await EndAsync("close its connections", () => client.DisposeAsync().AsTask());
+        }
+
         await Connector.DisposeAsync();
         _abandoning.Dispose();
     }
@@ -82,6 +94,21 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
     protected virtual void PauseChanged()
     {
+    }
+
+    /// <summary>The worker's client, or one that ends with this task if the settings need other options. It connects when it is used.</summary>
+    /// <inheritdoc cref="ClientSettings.ClientOf" path="/param[@name='prefix']|/exception"/>
+    protected MilenaClient ClientOf(string prefix)
+    {
+        var shared = Setup.Parts.Client;
+        var options = ClientSettings.ClientOf(prefix, Settings, Setup.Parts.WorkerSettings, shared.Options);
+        if (options == shared.Options)
+        {
+            return shared;
+        }
+
+        _clients.Add(shared.With(options));
+        return _clients[^1];
     }
 
     /// <summary>Starts the plug-in's time limit for stopping.</summary>
@@ -105,6 +132,9 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
             NotEnded(Logger, e, $"{Setup.Connector}-{Setup.Index}", what);
         }
     }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "{Task} ignores these settings, which Milena's client does not have: {Settings}")]
+    private static partial void NoEffect(ILogger log, string task, string settings);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Task} ends, and could not {What}")]
     private static partial void NotEnded(ILogger log, Exception cause, string task, string what);
