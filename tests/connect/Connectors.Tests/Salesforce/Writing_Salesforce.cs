@@ -32,6 +32,19 @@ public class Writing_Salesforce
     }
 
     [Fact]
+    public async Task A_value_that_Salesforce_cannot_take_rejects_its_record_alone()
+    {
+        await using var salesforce = await StandIn.StartAsync();
+        await using var sink = await StartAsync(salesforce);
+        (string Field, object Value)[] values = [("Score__c", double.NaN), ("Born__c", int.MaxValue), ("Called__c", long.MinValue), ("Score__c", 1)];
+
+        await sink.PutAsync([.. values.Select((one, index) => Record(index, Lead("cut \ud83d", "created", one)))]);
+
+        Assert.Equal(["NaN", $"{int.MaxValue}", $"{long.MinValue}"], sink.Rejected.Select(one => one.Cause.Split(' ')[0]));
+        Assert.Single(salesforce.Leads);
+    }
+
+    [Fact]
     public async Task Records_are_found_by_an_external_id()
     {
         await using var salesforce = await StandIn.StartAsync();

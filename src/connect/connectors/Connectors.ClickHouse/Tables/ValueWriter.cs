@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Globalization;
 using System.Numerics;
 using System.Text;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using Milena.Connect.Api;
 
@@ -15,14 +14,22 @@ internal sealed class ValueWriter(bool namesElements)
 {
     private const int MostDays = 1_000_000;
 
-    private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+    /// <summary>For values whose column does not give their parts a type.</summary>
+    private static readonly PlainJson Untyped = new()
+    {
+        Times = JsonTimes.PaddedText,
+        Floats = JsonFloats.Shortest,
+        Maps = JsonMaps.Objects,
+        ReplacesLoneSurrogates = true,
+        BytesWriter = WriteText,
+    };
 
     /// <summary>Writes one row as a line of JSON. The columns must be those of the table.</summary>
     /// <exception cref="DataException">A value does not fit its column.</exception>
     public byte[] Write(IEnumerable<(string Column, ColumnType Type, object? Value)> fields)
     {
         var line = new ArrayBufferWriter<byte>(256);
-        using (var json = new Utf8JsonWriter(line, Plain))
+        using (var json = new Utf8JsonWriter(line, PlainJson.WriterOptions))
         {
             json.WriteStartObject();
             foreach (var (column, type, value) in fields)
@@ -118,7 +125,7 @@ internal sealed class ValueWriter(bool namesElements)
                 }
                 else
                 {
-                    WriteAny(json, value);
+                    Untyped.Write(json, null, value);
                 }
 
                 break;
@@ -197,64 +204,9 @@ internal sealed class ValueWriter(bool namesElements)
         DateTime time => time.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture),
         DateOnly or TimeOnly => ((IFormattable)value).ToString("O", CultureInfo.InvariantCulture),
         bool flag => flag ? "true" : "false",
-        Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> => JsonOf(value),
+        Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> => Untyped.ToText(null, value),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };
-
-    private static string JsonOf(object value)
-    {
-        var text = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(text, Plain))
-        {
-            WriteAny(json, value);
-        }
-
-        return Encoding.UTF8.GetString(text.WrittenSpan);
-    }
-
-    private static void WriteAny(Utf8JsonWriter json, object? value)
-    {
-        switch (value)
-        {
-            case null:
-                json.WriteNullValue();
-                break;
-            case bool flag:
-                json.WriteBooleanValue(flag);
-                break;
-            case sbyte or short or int or long or BigDecimal:
-                json.WriteRawValue(Convert.ToString(value, CultureInfo.InvariantCulture)!);
-                break;
-            case float or double when double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture)):
-                json.WriteRawValue(Convert.ToString(value, CultureInfo.InvariantCulture)!);
-                break;
-            case IReadOnlyList<object?> list:
-                json.WriteStartArray();
-                foreach (var item in list)
-                {
-                    WriteAny(json, item);
-                }
-
-                json.WriteEndArray();
-                break;
-            default:
-                if (FieldsOf(value) is not { } fields)
-                {
-                    WriteText(json, value);
-                    break;
-                }
-
-                json.WriteStartObject();
-                foreach (var (name, item) in fields)
-                {
-                    json.WritePropertyName(name);
-                    WriteAny(json, item);
-                }
-
-                json.WriteEndObject();
-                break;
-        }
-    }
 
     /// <returns>Null for a value without fields.</returns>
     public static IEnumerable<KeyValuePair<string, object?>>? FieldsOf(object? value) => value switch

@@ -89,7 +89,7 @@ internal static class MappingWriter
         else if (type != "binary" && schema.Default is { } value)
         {
             json.WritePropertyName("null_value");
-            new ValueWriter(compactsMaps: true).Write(json, schema, value);
+            DocumentValues.Json(compactsMaps: true).Write(json, schema, value);
         }
     }
 }

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using Milena.Connect.Api;
 
@@ -23,7 +22,7 @@ internal sealed class OperationMaker
 
     private readonly ArrayBufferWriter<byte> _buffer = new();
     private readonly Utf8JsonWriter _json;
-    private readonly ValueWriter _values;
+    private readonly PlainJson _values;
     private readonly bool _isStream;
     private readonly bool _isUpsert;
     private readonly bool _hasGeneratedIds;
@@ -35,8 +34,8 @@ internal sealed class OperationMaker
 
     public OperationMaker(ConfigValues config, bool isStream)
     {
-        _json = new Utf8JsonWriter(_buffer, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
-        _values = new ValueWriter(config.GetBoolean(SinkKeys.CompactMaps));
+        _json = new Utf8JsonWriter(_buffer, PlainJson.WriterOptions);
+        _values = DocumentValues.Json(config.GetBoolean(SinkKeys.CompactMaps));
         _isStream = isStream;
         _isUpsert = config.GetString(SinkKeys.WriteMethod).Equals(SinkKeys.Upsert, StringComparison.OrdinalIgnoreCase);
         _hasGeneratedIds = config.GetBoolean(SinkKeys.GeneratedIds) && !_isUpsert;
@@ -65,7 +64,7 @@ internal sealed class OperationMaker
             };
         }
 
-        var members = ValueWriter.MembersOf(record.ValueSchema, record.Value)
+        var members = DocumentValues.MembersOf(record.ValueSchema, record.Value)
             ?? throw new DataException(
                 "The value has no fields, and a document needs some. Its converter must bring them, "
                 + "as org.apache.kafka.connect.json.JsonConverter does.");

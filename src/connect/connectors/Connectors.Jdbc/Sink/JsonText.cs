@@ -1,7 +1,4 @@
 using System.Globalization;
-using System.Text.Encodings.Web;
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
@@ -9,9 +6,10 @@ namespace Milena.Connectors.Jdbc;
 /// <summary>Values for which columns have no type.</summary>
 internal static class JsonText
 {
-    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly PlainJson Json =
+        new() { Times = JsonTimes.Text, Floats = JsonFloats.Shortest, Maps = JsonMaps.Objects, ReplacesLoneSurrogates = true };
 
-    public static string Of(object? value) => NodeOf(value)?.ToJsonString(Readable) ?? "null";
+    public static string Of(object? value) => Json.ToText(null, value);
 
     /// <summary>Gives a map without a schema, as JSON without one brings it, the fields that it has.</summary>
     public static object? WithFields(object? value)
@@ -46,23 +44,5 @@ internal static class JsonText
         DateOnly => LogicalTypes.DateSchema,
         TimeOnly => LogicalTypes.TimeSchema,
         _ => Schema.String,
-    };
-
-    private static JsonNode? NodeOf(object? value) => value switch
-    {
-        null => null,
-        string text => JsonValue.Create(text),
-        bool flag => JsonValue.Create(flag),
-        byte[] bytes => JsonValue.Create(Convert.ToBase64String(bytes)),
-        BigDecimal number => JsonNode.Parse(number.ToString()),
-        DateTime time => JsonValue.Create(time.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture)),
-        DateOnly date => JsonValue.Create(date.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)),
-        TimeOnly time => JsonValue.Create(time.ToString("HH:mm:ss.FFFFFFF", CultureInfo.InvariantCulture)),
-        float number when !float.IsFinite(number) => JsonValue.Create(number.ToString(CultureInfo.InvariantCulture)),
-        double number when !double.IsFinite(number) => JsonValue.Create(number.ToString(CultureInfo.InvariantCulture)),
-        Struct one => new JsonObject(one.Schema.Fields.Select((field, index) => KeyValuePair.Create(field.Name, NodeOf(one[index])))),
-        IReadOnlyDictionary<object, object?> map => new JsonObject(map.Select(one => KeyValuePair.Create(Convert.ToString(one.Key, CultureInfo.InvariantCulture)!, NodeOf(one.Value)))),
-        IReadOnlyList<object?> list => new JsonArray([.. list.Select(NodeOf)]),
-        _ => JsonNode.Parse(Convert.ToString(value, CultureInfo.InvariantCulture)!),
     };
 }

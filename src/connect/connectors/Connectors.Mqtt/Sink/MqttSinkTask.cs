@@ -153,11 +153,11 @@ internal sealed class MqttSinkTask : SinkTask
         var message = new MqttApplicationMessage
         {
             Topic = _topics.Of(record),
-            PayloadSegment = new ArraySegment<byte>(Payload.Of(record.Value)),
+            PayloadSegment = new ArraySegment<byte>(Payload.Of(record.ValueSchema, record.Value)),
             QualityOfServiceLevel = _qos,
             Retain = _isRetained,
             UserProperties = _takesProperties && record.Headers.Count > 0
-                ? [.. record.Headers.Select(header => new MqttUserProperty(header.Name, (ReadOnlyMemory<byte>)Payload.Of(header.Value)))]
+                ? [.. record.Headers.Select(one => new MqttUserProperty(one.Name, (ReadOnlyMemory<byte>)Payload.Of(one.Schema, one.Value)))]
                 : null,
         };
         return await client.PublishAsync(message, cancellation);

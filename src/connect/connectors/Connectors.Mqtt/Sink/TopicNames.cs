@@ -25,7 +25,7 @@ internal sealed class TopicNames(ConfigValues config)
         {
             name = name.Replace(
                 "${key}",
-                record.Key is null ? throw new DataException("The record has no key, which is to be its MQTT topic.") : Payload.TextOf(record.Key),
+                Payload.TextOf(record.KeySchema, record.Key ?? throw new DataException("The record has no key, which is to be its MQTT topic.")),
                 StringComparison.Ordinal);
         }
 

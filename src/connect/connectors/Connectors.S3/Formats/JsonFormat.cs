@@ -4,14 +4,16 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>A line of JSON for each record.</summary>
+/// <summary>A line of JSON for each record, as Kafka's JsonConverter writes it without schemas.</summary>
 internal sealed class JsonFormat(StreamCompression compression, bool hasNumericDecimals) : RecordFormat
 {
+    private readonly PlainJson _values = new() { HasBase64Decimals = !hasNumericDecimals };
+
     public override string Extension => $".json{compression.Extension}";
 
-    public override ObjectContent Begin() => new Lines(compression, hasNumericDecimals);
+    public override ObjectContent Begin() => new Lines(compression, _values);
 
-    private sealed class Lines(StreamCompression compression, bool hasNumericDecimals) : StreamContent(compression)
+    private sealed class Lines(StreamCompression compression, PlainJson values) : StreamContent(compression)
     {
         private Utf8JsonWriter? _json;
 
@@ -19,14 +21,14 @@ internal sealed class JsonFormat(StreamCompression compression, bool hasNumericD
         {
             if (_json is null)
             {
-                _json = new Utf8JsonWriter(to, JsonValues.Options);
+                _json = new Utf8JsonWriter(to, PlainJson.WriterOptions);
             }
             else
             {
                 _json.Reset(to);
             }
 
-            new JsonValues(_json, hasNumericDecimals).Write(value);
+            values.Write(_json, schema, value);
             _json.Flush();
             to.Write("\n"u8);
         }

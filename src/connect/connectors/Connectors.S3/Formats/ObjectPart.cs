@@ -76,7 +76,7 @@ internal sealed record ObjectPart(string Suffix, RecordFormat Format, bool IsVal
         bool flag => flag ? "true" : "false",
         byte[] bytes => Convert.ToBase64String(bytes),
         DateTime time => time.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture),
-        Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> => JsonValues.TextOf(value),
+        Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> => new PlainJson().ToText(null, value),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture),
     };
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
 using Milena.Connect.Api;
 
 namespace Milena.Connectors.Salesforce;
@@ -13,6 +14,9 @@ internal sealed record SObjectChange(SinkRecord Record, SObjectOperation Operati
 internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType type)
 {
     private const string IdName = "Id";
+
+    private static readonly PlainJson Json =
+        new() { Times = JsonTimes.Text, Floats = JsonFloats.Shortest, RefusesNonFinite = true, ReplacesLoneSurrogates = true };
 
     /// <summary>The fields that the Salesforce sources add to a record. They are not written.</summary>
     private static readonly HashSet<string> Known = new(StringComparer.OrdinalIgnoreCase)
@@ -71,22 +75,28 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
         _ => Convert.ToString(value, CultureInfo.InvariantCulture),
     };
 
-    private static object? ToJson(ObjectField field, object? value) => (field.Type, value) switch
+    /// <summary>Converts each value by itself, so that a bad one rejects its record and not the whole request.</summary>
+    private static JsonElement ToJson(ObjectField field, object? value) => JsonElement.Parse(Json.ToUtf8(null, (field.Type, value) switch
     {
-        (_, null or string or bool or sbyte or short or int or float or double) when field.Type is not "date" => value,
-        ("date", int days) => DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays(days).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
-        ("date", long days and < 1_000_000) =>
-            DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays((int)days).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
-        ("date" or "datetime", long milliseconds) => Write(field, DateTimeOffset.FromUnixTimeMilliseconds(milliseconds).UtcDateTime),
+        ("date", int or (long and < 1_000_000)) => Write(field, TimeOf(field, value, TimeSpan.TicksPerDay)),
+        ("date" or "datetime", long) => Write(field, TimeOf(field, value, TimeSpan.TicksPerMillisecond)),
         ("date" or "datetime", DateTime time) => Write(field, time),
-        (_, DateOnly date) => date.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
-        (_, TimeOnly time) => time.ToString("HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture),
-        (_, BigDecimal number) => System.Text.Json.JsonSerializer.Deserialize<System.Text.Json.JsonElement>(number.ToString()),
-        (_, byte[] bytes) => Convert.ToBase64String(bytes),
+        ("time", int and >= (int)TimeSpan.MillisecondsPerDay) => throw OutOfRange(field, value),
+        (_, TimeOnly) => JavaText.Of(value),
         (_, Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?>) =>
             throw new DataException($"The field {field.Name} of {field.Type} cannot take a value with parts."),
         _ => value,
-    };
+    }).Span);
+
+    /// <param name="number">A count of units since 1970.</param>
+    private static DateTime TimeOf(ObjectField field, object number, long ticksPerUnit) =>
+        DateTime.UnixEpoch.Ticks + ((Int128)Convert.ToInt64(number, CultureInfo.InvariantCulture) * ticksPerUnit) is var ticks
+            && ticks >= 0 && ticks <= DateTime.MaxValue.Ticks
+            ? new DateTime((long)ticks, DateTimeKind.Utc)
+            : throw OutOfRange(field, number);
+
+    private static DataException OutOfRange(ObjectField field, object number) =>
+        new($"{number} is no {field.Type} that the field {field.Name} can take. {SObjectSinkSettings.IgnoredKey} leaves fields out.");
 
     private static string Write(ObjectField field, DateTime time) =>
         time.ToString(field.Type == "date" ? "yyyy-MM-dd" : "yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
@@ -121,7 +131,7 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
 
         if (settings.ExternalId is { } externalId && operation == SObjectOperation.Insert && fields.GetValueOrDefault(externalId) is { } own)
         {
-            result[externalId] = own;
+            result[externalId] = type.Find(externalId) is { } field ? ToJson(field, own) : TextOf(own);
         }
 
         return result;
