@@ -60,6 +60,29 @@ public sealed class Sinks_end_to_end(ConnectInTest connect) : IClassFixture<Conn
     }
 
     [Fact]
+    public async Task A_sink_gets_the_pause_that_it_asks_for()
+    {
+        var tries = new ConcurrentQueue<long>();
+        KeepingSink.Hooks["pauses"] = (_, records) =>
+        {
+            if (records.Count > 0)
+            {
+                tries.Enqueue(TimeProvider.System.GetTimestamp());
+            }
+
+            return records.Count > 0 && tries.Count == 1
+                ? throw new RetriableException("Not yet.") { RetryAfter = TimeSpan.FromSeconds(1.5) }
+                : ValueTask.CompletedTask;
+        };
+        await connect.Client.SendAsync("paused", "1", "1");
+        await connect.CreateAsync("pauses", ("connector.class", Sink), ("topics", "paused"), ("errors.retry.delay.max.ms", "1"));
+
+        await KeptAsync("pauses", 1);
+
+        Assert.True(TimeProvider.System.GetElapsedTime(tries.First(), tries.ElementAt(1)) > TimeSpan.FromSeconds(1.4));
+    }
+
+    [Fact]
     public async Task Dead_letters_keep_their_bytes_and_tell_why()
     {
         await connect.Client.SendAsync("mixed", "k", "{broken", [new("from", "shop"u8.ToArray())]);

@@ -3,6 +3,7 @@ using System.Diagnostics.Metrics;
 using System.Text;
 using System.Text.Json;
 using Milena.Client;
+using Milena.Connect.Api;
 using Milena.Connect.Runtime.Tests.Plugins;
 
 namespace Milena.Connect.Runtime.Tests;
@@ -30,6 +31,25 @@ public sealed class Sources_end_to_end(ConnectInTest connect) : IClassFixture<Co
         Assert.Equal("It begins after 0.", status.GetProperty("tasks")[0].GetProperty("notes").GetProperty("start").GetString());
         await connect.WaitForAsync("/connectors/count/offsets", _ => CountingSource.Stored.GetValueOrDefault("count-0") == 50);
         await connect.WaitForAsync("/connectors/count/topics", topics => topics.GetProperty("count").GetProperty("topics").EnumerateArray().Any(topic => topic.GetString() == "numbers"));
+    }
+
+    [Fact]
+    public async Task A_source_gets_the_pause_that_it_asks_for()
+    {
+        var polls = new ConcurrentQueue<long>();
+        CountingSource.PollHooks["busy-0"] = () =>
+        {
+            polls.Enqueue(TimeProvider.System.GetTimestamp());
+            if (polls.Count == 1)
+            {
+                throw new RetriableException("Not yet.") { RetryAfter = TimeSpan.FromSeconds(1.5) };
+            }
+        };
+        await connect.CreateAsync("busy", ("connector.class", Source), ("topic", "busy"), ("count", "1"), ("errors.retry.delay.max.ms", "1"));
+
+        await connect.ReadAsync("busy", 1);
+
+        Assert.True(TimeProvider.System.GetElapsedTime(polls.First(), polls.ElementAt(1)) > TimeSpan.FromSeconds(1.4));
     }
 
     [Fact]

@@ -69,7 +69,7 @@ internal sealed class PreviewTask(
             catch (RetriableException e)
             {
                 context.Tell("tries again", e.Message);
-                await Task.Delay(RetryPause, parts.Time, ending);
+                await Task.Delay(TimeSpan.FromTicks(Math.Clamp(e.RetryAfter.Ticks, RetryPause.Ticks, TimeSpan.TicksPerDay)), parts.Time, ending);
             }
         }
     }

@@ -36,6 +36,9 @@ internal sealed partial class ErrorPolicy
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(300);
 
+    /// <summary>The limit of the pause that a plug-in asks for, which may come from a service with a wrong clock.</summary>
+    private static readonly TimeSpan LongestRetryAfter = TimeSpan.FromDays(1);
+
     private readonly TaskRunner _task;
     private readonly TimeProvider _time;
     private readonly TimeSpan _retryTimeout;
@@ -59,7 +62,8 @@ internal sealed partial class ErrorPolicy
 
     /// <summary>The time before a failed call is repeated.</summary>
     /// <param name="failures">The number of consecutive failures, 1 or more.</param>
-    public TimeSpan PauseAfter(int failures) => TimeSpan.FromTicks((long)Math.Min(_maxPause.Ticks, FirstPause.Ticks * Math.Pow(2, failures - 1)));
+    public TimeSpan PauseAfter(int failures, RetriableException failure) => TimeSpan.FromTicks(Math.Max(
+        (long)Math.Min(_maxPause.Ticks, FirstPause.Ticks * Math.Pow(2, failures - 1)), Math.Min(failure.RetryAfter.Ticks, LongestRetryAfter.Ticks)));
 
     /// <summary>Whether to stop retrying a failing call of a source or sink. Always false without <c>errors.retry.timeout</c>.</summary>
     public bool HasTriedLongEnough(TimeSpan elapsed) => _retryTimeout > TimeSpan.Zero && elapsed >= _retryTimeout;
@@ -78,10 +82,10 @@ internal sealed partial class ErrorPolicy
             {
                 return new Attempt<T>(await work(record, place), null);
             }
-            catch (RetriableException) when (MayTryAgain(ref start))
+            catch (RetriableException e) when (MayTryAgain(ref start))
             {
                 ConnectMetrics.NoteRetry(_task.Setup);
-                await Task.Delay(PauseAfter(attempt), _time, cancellation);
+                await Task.Delay(PauseAfter(attempt, e), _time, cancellation);
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {

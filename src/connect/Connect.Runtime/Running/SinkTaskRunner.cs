@@ -22,6 +22,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     private readonly Consumer<byte[], byte[]> _consumer;
     private readonly SinkConsumer _moves;
     private readonly DeadLetters? _deadLetters;
+    private readonly CallRetries _retries;
     private readonly SinkPositions _positions = new();
     private readonly SinkBatch _batch = new();
     private readonly SemaphoreSlim _turn = new(1);
@@ -37,9 +38,6 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 
     /// <summary>Whether the plug-in overrides the flush before a commit, and so may buffer records.</summary>
     private readonly bool _keepsRecords;
-    private int _failures;
-    private long _failingSince;
-    private long _triedAt;
     private long _committedAt;
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
@@ -47,6 +45,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         : base(setup, connector)
     {
         _config = connector.Config.Parse(Settings);
+        _retries = new CallRetries(Errors, setup.Parts.Time);
         var (names, pattern) = RunnerSettings.ReadTopics(Settings);
         var (reading, writing) = (
             ClientSettings.ConsumerOf(Settings, setup.Parts.WorkerSettings), ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings));
@@ -154,7 +153,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
                     Move();
                 }
 
-                _moves.Hold(Gate.IsClosed || _failures > 0);
+                _moves.Hold(Gate.IsClosed || _retries.IsFailing);
             }
             finally
             {
@@ -181,7 +180,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 
         try
         {
-            waiting.CancelAfter(_mustCommit || !_seeks.IsEmpty ? TimeSpan.Zero : _failures > 0 ? RestOfPause() : CallEvery);
+            waiting.CancelAfter(_mustCommit || !_seeks.IsEmpty ? TimeSpan.Zero : _retries.IsFailing ? _retries.RestOfPause(CallEvery) : CallEvery);
             var records = await _consumer.NextBatchAsync(waiting.Token);
             ConnectMetrics.NoteRead(Setup, records.Count);
             foreach (var topic in records.Select(record => record.Topic).Distinct())
@@ -218,18 +217,10 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
     }
 
-    /// <summary>The time left until the sink gets the same records again.</summary>
-    private TimeSpan RestOfPause()
-    {
-        var rest = Errors.PauseAfter(_failures) - Setup.Parts.Time.GetElapsedTime(_triedAt);
-        // Timers count whole milliseconds.
-        return rest < TimeSpan.FromMilliseconds(1) ? TimeSpan.Zero : rest;
-    }
-
     private async Task PutAsync()
     {
         var time = Setup.Parts.Time;
-        if (_positions.Partitions.Count == 0 || (_failures > 0 && RestOfPause() > TimeSpan.Zero))
+        if (_positions.Partitions.Count == 0 || _retries.RestOfPause(CallEvery) > TimeSpan.Zero)
         {
             return;
         }
@@ -249,20 +240,18 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             }
 
             _batch.Clear();
-            _failures = 0;
+            _retries.Succeeded();
         }
         catch (RetriableException e)
         {
             // Retry later with the consumer paused: this task stays in its group, and the other tasks continue.
-            _triedAt = time.GetTimestamp();
-            _failingSince = _failures++ == 0 ? _triedAt : _failingSince;
-            if (Errors.HasTriedLongEnough(time.GetElapsedTime(_failingSince)))
+            if (!_retries.TryAgain(e))
             {
                 _lost = _keepsRecords ? e : _lost;
                 throw;
             }
 
-            PutsAgain(Logger, $"{Setup.Connector}-{Setup.Index}", _batch.Records.Count, Errors.PauseAfter(_failures), e.Message);
+            PutsAgain(Logger, $"{Setup.Connector}-{Setup.Index}", _batch.Records.Count, _retries.Pause, e.Message);
         }
         catch (Exception e) when (_keepsRecords)
         {

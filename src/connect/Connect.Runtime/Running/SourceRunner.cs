@@ -14,9 +14,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     private readonly RecordConverters _converters;
     private readonly TransformChain _transforms;
     private readonly TopicCreation _topics;
+    private readonly CallRetries _retries;
     private string? _usedTopic;
-    private int _failures;
-    private long _failingSince;
 
     /// <param name="options">Adjusts the producer options that result from the connector's settings.</param>
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
@@ -27,6 +26,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         _converters = new RecordConverters(setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings);
         _transforms = new TransformChain(setup.Parts.Plugins, Settings);
         _topics = new TopicCreation(setup.Parts.Client.Admin, Settings, setup.Parts.WorkerSettings);
+        _retries = new CallRetries(Errors, setup.Parts.Time);
         Offsets = new ConnectorOffsets(setup.Parts, Settings);
         Producer = ClientOf(ClientSettings.ProducerPrefix).CreateProducer(options(ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings)));
         Plugin = connector.CreateTask();
@@ -72,11 +72,17 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     protected async Task<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken ending)
     {
         _usedTopic = null;
+        if (_retries.RestOfPause(most: LookEvery) is { Ticks: > 0 } rest)
+        {
+            await Task.Delay(rest, Setup.Parts.Time, ending);
+            return [];
+        }
+
         try
         {
             var began = Setup.Parts.Time.GetTimestamp();
             var records = await CallAsync(() => Plugin.PollAsync(ending)) ?? [];
-            _failures = 0;
+            _retries.Succeeded();
             if (records.Count(record => !record.IsOffsetAlone) is > 0 and var count)
             {
                 ConnectMetrics.NotePolled(Setup, count, Setup.Parts.Time.GetElapsedTime(began));
@@ -86,14 +92,12 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         }
         catch (RetriableException e)
         {
-            _failingSince = _failures++ == 0 ? Setup.Parts.Time.GetTimestamp() : _failingSince;
-            if (Errors.HasTriedLongEnough(Setup.Parts.Time.GetElapsedTime(_failingSince)))
+            if (!_retries.TryAgain(e))
             {
                 throw;
             }
 
-            PollsAgain(Logger, $"{Setup.Connector}-{Setup.Index}", Errors.PauseAfter(_failures), e.Message);
-            await Task.Delay(Errors.PauseAfter(_failures), Setup.Parts.Time, ending);
+            PollsAgain(Logger, $"{Setup.Connector}-{Setup.Index}", _retries.Pause, e.Message);
             return [];
         }
     }

@@ -23,6 +23,13 @@ internal sealed class ClickHouseException(int code, string message) : Exception(
     public bool IsAboutTables => code is 16 or 20 or 44 or 47 or 60;
 }
 
+/// <summary>An error that does not come from ClickHouse itself, but from a proxy or load balancer in front of it.</summary>
+internal sealed class ProxyException(HttpResponseMessage response, string text)
+    : HttpRequestException($"HTTP {(int)response.StatusCode} {text}", null, response.StatusCode)
+{
+    public TimeSpan RetryAfter { get; } = HttpRetry.RetryAfterOf(response);
+}
+
 /// <summary>A server, over its HTTP interface.</summary>
 internal sealed partial class ClickHouseServer : IDisposable
 {
@@ -95,7 +102,7 @@ internal sealed partial class ClickHouseServer : IDisposable
         throw error.Success ? new ClickHouseException(int.Parse(error.Groups[1].Value, CultureInfo.InvariantCulture), text)
             : response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
                 ? new ClickHouseException(516, $"HTTP {(int)response.StatusCode} {text}")
-            : new HttpRequestException($"HTTP {(int)response.StatusCode} {text}", null, response.StatusCode);
+            : new ProxyException(response, text);
     }
 
     public void Dispose() => _http.Dispose();

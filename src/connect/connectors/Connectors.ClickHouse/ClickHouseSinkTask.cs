@@ -63,7 +63,7 @@ internal sealed class ClickHouseSinkTask : SinkTask
             _isWaiting = true;
             var reason = e is OperationCanceledException ? "it does not answer in time" : e.GetBaseException().Message;
             _context.Tell("server", $"Waits for {_server.Name}: {reason}");
-            throw new RetriableException($"{_server.Name} is away: {reason}", e);
+            throw new RetriableException($"{_server.Name} is away: {reason}", e) { RetryAfter = (e as ProxyException)?.RetryAfter ?? default };
         }
         catch (ClickHouseException e)
         {

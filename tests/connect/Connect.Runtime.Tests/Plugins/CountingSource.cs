@@ -18,6 +18,9 @@ public sealed class CountingSource : SourceConnector
     /// <summary>Tasks that fail, by connector and index, with the reason; also connectors that hang, by name.</summary>
     public static ConcurrentDictionary<string, string> Faults { get; } = [];
 
+    /// <summary>Called before each poll of a task, by connector and index.</summary>
+    public static ConcurrentDictionary<string, Action> PollHooks { get; } = [];
+
     /// <summary>The last number that each task knows to have arrived.</summary>
     public static ConcurrentDictionary<string, long> Arrived { get; } = [];
 
@@ -64,6 +67,7 @@ public sealed class CountingSource : SourceConnector
 
         public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
         {
+            PollHooks.GetValueOrDefault(_name)?.Invoke();
             if (Faults.TryGetValue(_name, out var fault))
             {
                 // Some plug-ins wait without listening.

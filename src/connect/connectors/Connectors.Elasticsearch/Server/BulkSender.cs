@@ -49,7 +49,8 @@ internal sealed class BulkSender(SearchServer server)
             (operations, var reason) = Sort(operations, answer.Body, refusals);
             if (operations.Count > 0)
             {
-                await patience.PauseAsync($"{server.Name} cannot write {operations.Count} documents: {reason.TrimEnd('.')}.", null, cancellation);
+                await patience.PauseAsync(
+                    $"{server.Name} cannot write {operations.Count} documents: {reason.TrimEnd('.')}.", null, answer.RetryAfter, cancellation);
             }
         }
     }
@@ -98,7 +99,7 @@ internal sealed class BulkSender(SearchServer server)
             {
                 continue;
             }
-            else if (error.IsConflict || SearchServer.IsPassing(result.GetProperty("status").GetInt32()))
+            else if (error.IsConflict || HttpRetry.IsTemporary(result.GetProperty("status").GetInt32()))
             {
                 again.Add(operation);
                 documents.Add((operation.Target, operation.Id));

@@ -5,20 +5,20 @@ namespace Milena.Connectors.Elasticsearch;
 /// <summary>The retries of one piece of work. The pauses grow and are random, so that the tasks do not all retry at once.</summary>
 internal sealed class Patience(int retries, TimeSpan backoff)
 {
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
-
     private int _failures;
 
     /// <summary>Waits before the next try.</summary>
+    /// <param name="retryAfter">The pause that the server asks for. It is limited like the backoff, because the wait blocks the task.</param>
     /// <exception cref="ConnectException">The retries are used up.</exception>
-    public async Task PauseAsync(string reason, Exception? cause, CancellationToken cancellation)
+    public async Task PauseAsync(string reason, Exception? cause, TimeSpan retryAfter, CancellationToken cancellation)
     {
         if (_failures++ == retries)
         {
             throw new ConnectException(_failures == 1 ? reason : $"{reason} It was tried {_failures} times.", cause);
         }
 
-        var longest = Math.Min(LongestPause.TotalMilliseconds, backoff.TotalMilliseconds * Math.Pow(2, _failures - 1));
-        await Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.NextDouble() * longest), cancellation);
+        var least = Math.Min(retryAfter.Ticks, HttpRetry.LongestBackoff.Ticks);
+        var longest = Math.Min(HttpRetry.Backoff(backoff, _failures).Ticks, HttpRetry.LongestBackoff.Ticks);
+        await Task.Delay(TimeSpan.FromTicks(Math.Max(least, Random.Shared.NextInt64(longest))), cancellation);
     }
 }

@@ -12,7 +12,7 @@ namespace Milena.Connectors.Elasticsearch;
 
 /// <summary>A server's answer to a request as a whole.</summary>
 /// <param name="Reason">The error message; empty on success.</param>
-internal readonly record struct Answer(HttpStatusCode Status, byte[] Body, string Reason)
+internal readonly record struct Answer(HttpStatusCode Status, byte[] Body, string Reason, TimeSpan RetryAfter)
 {
     public bool IsSuccess => (int)Status is >= 200 and < 300;
 }
@@ -121,6 +121,7 @@ internal sealed class SearchServer : IDisposable
             var name = NameOf(current);
             string problem;
             Exception? cause = null;
+            var retryAfter = TimeSpan.Zero;
             try
             {
                 var answer = await TryAsync(method, new Uri(_urls[current], path), body, cancellation);
@@ -132,12 +133,14 @@ internal sealed class SearchServer : IDisposable
                             : $"{name} does not allow {method} {path}: {answer.Reason}");
                 }
 
-                if (!IsPassing((int)answer.Status))
+                if (!HttpRetry.IsTemporary((int)answer.Status))
                 {
                     return answer;
                 }
 
                 problem = $"{name} cannot serve the request: {answer.Reason.TrimEnd('.')}.";
+                // With several addresses, the next try goes to a server that has not asked for a pause.
+                retryAfter = _urls.Length == 1 ? answer.RetryAfter : TimeSpan.Zero;
             }
             catch (Exception e)
                 when (e is HttpRequestException or IOException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
@@ -149,12 +152,9 @@ internal sealed class SearchServer : IDisposable
             }
 
             Interlocked.CompareExchange(ref _current, (current + 1) % _urls.Length, current);
-            await patience.PauseAsync(problem, cause, cancellation);
+            await patience.PauseAsync(problem, cause, retryAfter, cancellation);
         }
     }
-
-    /// <summary>Whether the same request may succeed later.</summary>
-    public static bool IsPassing(int status) => status is 408 or 429 or >= 500;
 
     public void Dispose() => _http.Dispose();
 
@@ -180,7 +180,8 @@ internal sealed class SearchServer : IDisposable
 
         using var response = await _http.SendAsync(request, waiting.Token);
         var answer = await response.Content.ReadAsByteArrayAsync(waiting.Token);
-        return new Answer(response.StatusCode, answer, response.IsSuccessStatusCode ? "" : ReasonOf(response.StatusCode, answer));
+        return new Answer(
+            response.StatusCode, answer, response.IsSuccessStatusCode ? "" : ReasonOf(response.StatusCode, answer), HttpRetry.RetryAfterOf(response));
     }
 
     private static ReadOnlyMemory<byte> Compress(ReadOnlyMemory<byte> body)

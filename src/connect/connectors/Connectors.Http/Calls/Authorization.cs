@@ -65,7 +65,7 @@ internal sealed class Authorization : IDisposable
         var answer = await _caller!.SendAsync(source.ToCall(), cancellation);
         if (!answer.IsSuccess)
         {
-            throw answer.IsPassing ? new RetriableException($"No access token: {answer}") : new ConnectException($"No access token: {answer}");
+            throw answer.ToError("No access token: ");
         }
 
         using var json = answer.ReadJson();

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Milena.Connect.Api;
 
 namespace Milena.Connectors.Http;
 
@@ -28,17 +29,19 @@ internal sealed record HttpCall(HttpMethod Method, Uri Address)
 
 /// <summary>An answer with its whole body, decompressed.</summary>
 /// <param name="Service">Scheme, host and port: the rest of an address may hold secrets.</param>
-/// <param name="RetryAfter">The pause that the service asks for; null for none.</param>
+/// <param name="RetryAfter">The pause that the service asks for; zero for none.</param>
 /// <param name="NextLink">From the header <c>Link</c>; null for none.</param>
 internal sealed record HttpAnswer(
-    int Status, string Reason, string Service, string? MediaType, string? Charset, byte[] Body, TimeSpan? RetryAfter, Uri Address, Uri? NextLink)
+    int Status, string Reason, string Service, string? MediaType, string? Charset, byte[] Body, TimeSpan RetryAfter, Uri Address, Uri? NextLink)
 {
     private const int MostShown = 200;
 
     public bool IsSuccess => Status is >= 200 and < 300;
 
-    /// <summary>Whether the same request may work later.</summary>
-    public bool IsPassing => Status is 408 or 425 or 429 or >= 500;
+    /// <summary>The error for an answer that the caller cannot use. It is retriable if the same request may succeed later.</summary>
+    public ConnectException ToError(string prefix = "") => HttpRetry.IsTemporary(Status)
+        ? new RetriableException($"{prefix}{this}") { RetryAfter = RetryAfter }
+        : new ConnectException($"{prefix}{this}");
 
     /// <summary>A description for the connector's status: <c>http://host answered 404 Not Found: no such page</c>.</summary>
     public override string ToString() => $"{Service} answered {Status} {Reason}{(Body.Length == 0 ? "" : $": {Excerpt()}")}".TrimEnd();
@@ -52,7 +55,7 @@ internal sealed record HttpAnswer(
         return line.Length > MostShown ? $"{line[..MostShown]}…" : line;
     }
 
-    /// <exception cref="Connect.Api.ConnectException">The body is no JSON.</exception>
+    /// <exception cref="ConnectException">The body is no JSON.</exception>
     public JsonDocument ReadJson()
     {
         try
@@ -61,7 +64,7 @@ internal sealed record HttpAnswer(
         }
         catch (Exception e) when (e is JsonException or DecoderFallbackException)
         {
-            throw new Connect.Api.ConnectException(
+            throw new ConnectException(
                 $"{Service} answered {Status} with {MediaType ?? "a body of no type"} that is no JSON: {Excerpt()}", e);
         }
     }

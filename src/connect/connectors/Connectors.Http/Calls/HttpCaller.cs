@@ -126,13 +126,6 @@ internal sealed class HttpCaller : IDisposable
         };
     }
 
-    private static TimeSpan? RetryAfterOf(HttpResponseMessage response) => response.Headers.RetryAfter switch
-    {
-        { Delta: { } pause } => pause,
-        { Date: { } date } => date > DateTimeOffset.UtcNow ? date - DateTimeOffset.UtcNow : TimeSpan.Zero,
-        _ => null,
-    };
-
     private async Task<(HttpAnswer Answer, Uri? Location)> SendOnceAsync(HttpCall call, bool isHome, CancellationToken cancellation)
     {
         var service = ServiceOf(call.Address);
@@ -152,7 +145,8 @@ internal sealed class HttpCaller : IDisposable
             var type = response.Content.Headers.ContentType;
             var answer = new HttpAnswer(
                 (int)response.StatusCode, response.ReasonPhrase ?? "", service, type?.MediaType, type?.CharSet,
-                await ReadAsync(response, service, ending), RetryAfterOf(response), call.Address, LinkHeader.FindNext(response, call.Address));
+                await ReadAsync(response, service, ending), HttpRetry.RetryAfterOf(response), call.Address,
+                LinkHeader.FindNext(response, call.Address));
             var location = response.Headers.Location is { } target && answer.Status is 301 or 302 or 303 or 307 or 308
                 ? new Uri(call.Address, target)
                 : null;

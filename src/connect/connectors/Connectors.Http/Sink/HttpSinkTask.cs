@@ -10,10 +10,6 @@ internal sealed class HttpSinkTask : SinkTask
 {
     private const string Trouble = "service";
 
-    /// <summary>The longest wait within one call, because a rebalance of the consumer group may need the task meanwhile.</summary>
-    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
-
     /// <summary>
     /// For each partition, the offset after the last record that was sent or rejected, so that a retry of the batch skips these records.
     /// </summary>
@@ -24,7 +20,6 @@ internal sealed class HttpSinkTask : SinkTask
     private SinkRequests _requests = null!;
     private HttpCaller _caller = null!;
     private int _failures;
-    private long _notBefore;
 
     public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -45,7 +40,6 @@ internal sealed class HttpSinkTask : SinkTask
             return;
         }
 
-        await WaitAsync(cancellation);
         foreach (var partition in records.GroupBy(record => new SinkPartition(record.Origin.Topic, record.Origin.Partition)))
         {
             await PutAsync(partition.Key, partition, cancellation);
@@ -124,7 +118,7 @@ internal sealed class HttpSinkTask : SinkTask
         }
         catch (RetriableException e)
         {
-            await FailAsync(partition, batch, e, null, cancellation);
+            await FailAsync(partition, batch, e, cancellation);
             return;
         }
 
@@ -139,7 +133,7 @@ internal sealed class HttpSinkTask : SinkTask
         }
         else if (_settings.RetryCodes.Contains(answer.Status))
         {
-            await FailAsync(partition, batch, new RetriableException(answer.ToString()), answer.RetryAfter, cancellation);
+            await FailAsync(partition, batch, new RetriableException(answer.ToString()) { RetryAfter = answer.RetryAfter }, cancellation);
         }
         else if (!IsAboutRecords(answer.Status))
         {
@@ -173,18 +167,13 @@ internal sealed class HttpSinkTask : SinkTask
     };
 
     /// <summary>Throws so that the same records are retried, or rejects them when the retries are used up.</summary>
-    private async Task FailAsync(
-        SinkPartition partition, IReadOnlyList<Outgoing> batch, RetriableException cause, TimeSpan? wanted, CancellationToken cancellation)
+    private async Task FailAsync(SinkPartition partition, IReadOnlyList<Outgoing> batch, RetriableException cause, CancellationToken cancellation)
     {
         if (_failures++ < (_settings.Retries ?? int.MaxValue))
         {
-            var pause = TimeSpan.FromMilliseconds(
-                Math.Min(
-                    Math.Max(LongestPause.TotalMilliseconds, _settings.Backoff.TotalMilliseconds),
-                    _settings.Backoff.TotalMilliseconds * Math.Pow(2, Math.Min(_failures - 1, 20))));
-            _notBefore = Environment.TickCount64 + (long)Math.Max(pause.TotalMilliseconds, wanted?.TotalMilliseconds ?? 0);
+            var backoff = HttpRetry.Backoff(_settings.Backoff, _failures);
             _context.Tell(Trouble, $"Waits for the service: {cause.Message}");
-            throw cause;
+            throw new RetriableException(cause.Message, cause) { RetryAfter = backoff > cause.RetryAfter ? backoff : cause.RetryAfter };
         }
 
         _failures = 0;
@@ -200,15 +189,5 @@ internal sealed class HttpSinkTask : SinkTask
     {
         await _context.RejectAsync(record, cause, cancellation);
         _done[partition] = record.Origin.Offset + 1;
-    }
-
-    private async Task WaitAsync(CancellationToken cancellation)
-    {
-        var rest = TimeSpan.FromMilliseconds(Math.Max(0, _notBefore - Environment.TickCount64));
-        await Task.Delay(rest < LongestWait ? rest : LongestWait, cancellation);
-        if (rest > LongestWait)
-        {
-            throw new RetriableException($"The service is asked again in {(rest - LongestWait).TotalSeconds:0} s.");
-        }
     }
 }

@@ -132,7 +132,7 @@ internal static class SinkKeys
         },
         new(RetryCodes, ConfigType.String, "The statuses after which a request is repeated: 400-499,503-.")
         {
-            Default = "408,425,429,500-", Group = "Delivery", Importance = ConfigImportance.Low, FindProblem = SourceKeys.FindRangeProblem
+            Default = HttpRetry.TemporaryStatuses, Group = "Delivery", Importance = ConfigImportance.Low, FindProblem = SourceKeys.FindRangeProblem
         },
         new(TimeoutSeconds, ConfigType.Int, "The longest wait for an answer, in seconds.")
         {

@@ -112,13 +112,7 @@ internal sealed class HttpSourceTask : SourceTask
                 return [];
             }
 
-            if (answer.IsPassing)
-            {
-                _dueAt = Environment.TickCount64 + (long)(answer.RetryAfter ?? TimeSpan.Zero).TotalMilliseconds;
-                throw new RetriableException(answer.ToString());
-            }
-
-            throw new ConnectException(answer.ToString());
+            throw answer.ToError();
         }
 
         if (answer.Body.Length == 0)

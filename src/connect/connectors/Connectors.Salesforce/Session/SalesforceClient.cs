@@ -96,7 +96,7 @@ internal sealed class SalesforceClient : IDisposable
             }
             catch (SalesforceException e) when (e.IsPassing)
             {
-                throw new RetriableException(e.Message, e);
+                throw e.ToRetriable();
             }
         }
     }
@@ -120,7 +120,7 @@ internal sealed class SalesforceClient : IDisposable
         }
         catch (SalesforceException e)
         {
-            throw e.IsPassing ? new RetriableException($"No login: {e.Message}", e) : new ConnectException($"No login: {e.Message}", e);
+            throw e.IsPassing ? e.ToRetriable("No login: ") : new ConnectException($"No login: {e.Message}", e);
         }
         catch (Exception e) when (e is KeyNotFoundException or InvalidOperationException or UriFormatException or ArgumentNullException)
         {
@@ -141,7 +141,7 @@ internal sealed class SalesforceClient : IDisposable
             var body = await response.Content.ReadAsByteArrayAsync(ending.Token);
             if (!response.IsSuccessStatusCode)
             {
-                throw SalesforceException.From((int)response.StatusCode, response.ReasonPhrase, Encoding.UTF8.GetString(body));
+                throw SalesforceException.From(response, Encoding.UTF8.GetString(body));
             }
 
             return JsonDocument.Parse(body.Length == 0 ? "null"u8.ToArray() : body);

@@ -5,18 +5,21 @@ namespace Milena.Connectors.Salesforce;
 
 /// <summary>Salesforce refuses a request.</summary>
 /// <param name="code">Such as <c>INVALID_FIELD</c>; empty where there is none.</param>
-internal sealed class SalesforceException(int status, string code, string message) : ConnectException(message)
+internal sealed class SalesforceException(int status, string code, string message, TimeSpan retryAfter = default) : ConnectException(message)
 {
     public int Status => status;
 
     public string Code => code;
 
     /// <summary>Whether the request may work later as it is.</summary>
-    public bool IsPassing => status is 408 or 429 or >= 500 || code is "REQUEST_LIMIT_EXCEEDED" or "SERVER_UNAVAILABLE" or "UNABLE_TO_LOCK_ROW";
+    public bool IsPassing => HttpRetry.IsTemporary(status) || code is "REQUEST_LIMIT_EXCEEDED" or "SERVER_UNAVAILABLE" or "UNABLE_TO_LOCK_ROW";
+
+    public RetriableException ToRetriable(string prefix = "") => new($"{prefix}{Message}", this) { RetryAfter = retryAfter };
 
     /// <param name="body">A list of errors, an error of OAuth, or anything else.</param>
-    public static SalesforceException From(int status, string? reason, string body)
+    public static SalesforceException From(HttpResponseMessage response, string body)
     {
+        var (status, retryAfter) = ((int)response.StatusCode, HttpRetry.RetryAfterOf(response));
         try
         {
             using var json = JsonDocument.Parse(body);
@@ -27,7 +30,7 @@ internal sealed class SalesforceException(int status, string code, string messag
             if (code is not null)
             {
                 return new SalesforceException(
-                    status, code, $"Salesforce answered {status} {code}: {Find(error, "message") ?? Find(error, "error_description")}");
+                    status, code, $"Salesforce answered {status} {code}: {Find(error, "message") ?? Find(error, "error_description")}", retryAfter);
             }
         }
         catch (JsonException)
@@ -36,7 +39,8 @@ internal sealed class SalesforceException(int status, string code, string messag
         }
 
         var text = string.Join(' ', body.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
-        return new SalesforceException(status, "", $"Salesforce answered {status} {reason}: {(text.Length > 200 ? $"{text[..200]}…" : text)}");
+        return new SalesforceException(
+            status, "", $"Salesforce answered {status} {response.ReasonPhrase}: {(text.Length > 200 ? $"{text[..200]}…" : text)}", retryAfter);
     }
 
     private static string? Find(JsonElement error, string name) =>

@@ -1,0 +1,36 @@
+namespace Milena.Connect.Api;
+
+/// <summary>Decides whether and when a connector repeats an HTTP request.</summary>
+/// <example>
+/// <code>
+/// if (HttpRetry.IsTemporary((int)response.StatusCode))
+/// {
+///     throw new RetriableException("The shop is busy.") { RetryAfter = HttpRetry.RetryAfterOf(response) };
+/// }
+/// </code>
+/// </example>
+public static class HttpRetry
+{
+    /// <summary>The statuses of <see cref="IsTemporary"/> as ranges, for the default of a setting.</summary>
+    public const string TemporaryStatuses = "408,425,429,500-";
+
+    /// <summary>The limit of <see cref="Backoff"/>, unless the first pause is longer.</summary>
+    public static TimeSpan LongestBackoff { get; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>Whether the same request may succeed later.</summary>
+    public static bool IsTemporary(int status) => status is 408 or 425 or 429 or >= 500;
+
+    /// <summary>The pause that the header <c>Retry-After</c> asks for; zero without one.</summary>
+    /// <remarks>A date is compared with the answer's own <c>Date</c>, so that a difference between the clocks does not count.</remarks>
+    public static TimeSpan RetryAfterOf(HttpResponseMessage response) => response.Headers.RetryAfter switch
+    {
+        { Delta: { } pause } => pause,
+        { Date: { } date } when date - (response.Headers.Date ?? DateTimeOffset.UtcNow) is { Ticks: > 0 } pause => pause,
+        _ => TimeSpan.Zero,
+    };
+
+    /// <summary>The pause before the next try, which doubles with each failure.</summary>
+    /// <param name="failures">The number of consecutive failures, 1 or more.</param>
+    public static TimeSpan Backoff(TimeSpan first, int failures) =>
+        first >= LongestBackoff ? first : TimeSpan.FromTicks(Math.Min(LongestBackoff.Ticks, first.Ticks << Math.Min(failures - 1, 30)));
+}

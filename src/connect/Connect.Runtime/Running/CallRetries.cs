@@ -1,0 +1,35 @@
+using Milena.Connect.Api;
+
+namespace Milena.Connect.Runtime;
+
+/// <summary>Counts the consecutive failures of a task's call to its plug-in, and says when the call is repeated.</summary>
+internal sealed class CallRetries(ErrorPolicy errors, TimeProvider time)
+{
+    private int _failures;
+    private long _failingSince;
+    private long _failedAt;
+
+    public bool IsFailing => _failures > 0;
+
+    /// <summary>The pause after the last failure.</summary>
+    public TimeSpan Pause { get; private set; }
+
+    /// <summary>The time left until the next call, but no more than <paramref name="most"/>: a task has other work during a long pause.</summary>
+    public TimeSpan RestOfPause(TimeSpan most)
+    {
+        var rest = IsFailing ? Pause - time.GetElapsedTime(_failedAt) : TimeSpan.Zero;
+        // Timers count whole milliseconds.
+        return rest < TimeSpan.FromMilliseconds(1) ? TimeSpan.Zero : rest < most ? rest : most;
+    }
+
+    public void Succeeded() => _failures = 0;
+
+    /// <returns>False if the call has failed for longer than <c>errors.retry.timeout</c>.</returns>
+    public bool TryAgain(RetriableException failure)
+    {
+        _failedAt = time.GetTimestamp();
+        _failingSince = _failures++ == 0 ? _failedAt : _failingSince;
+        Pause = errors.PauseAfter(_failures, failure);
+        return !errors.HasTriedLongEnough(time.GetElapsedTime(_failingSince));
+    }
+}
