@@ -15,8 +15,8 @@ internal sealed class Authorization : IDisposable
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(30);
 
     private readonly string? _header;
-    private readonly TokenSource? _source;
     private readonly HttpCaller? _caller;
+    private TokenSource? _source;
     private string? _token;
     private long _endsAt;
 
@@ -32,8 +32,9 @@ internal sealed class Authorization : IDisposable
 
     public bool CanRenew => _source is not null;
 
-    public static Authorization Basic(string user, string password) =>
-        Fixed($"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}"))}");
+    public static Authorization Basic(string user, string password) => Fixed(BasicHeader(user, password));
+
+    public static string BasicHeader(string user, string password) => $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}"))}";
 
     public static Authorization Fixed(string header) => new(header.Trim(), null, null);
 
@@ -60,7 +61,28 @@ internal sealed class Authorization : IDisposable
 
     public void Dispose() => _caller?.Dispose();
 
+    /// <summary>Fetches a token. Until the service has issued one, a failed request is followed by one with the other header.</summary>
     private async Task RenewAsync(TokenSource source, CancellationToken cancellation)
+    {
+        try
+        {
+            await FetchAsync(source, cancellation);
+        }
+        catch (ConnectException e) when (source.OtherHeader is not null)
+        {
+            _source = source = source with { Header = source.OtherHeader, OtherHeader = source.Header };
+            if (e is RetriableException)
+            {
+                throw;
+            }
+
+            await FetchAsync(source, cancellation);
+        }
+
+        _source = source with { OtherHeader = null };
+    }
+
+    private async Task FetchAsync(TokenSource source, CancellationToken cancellation)
     {
         var answer = await _caller!.SendAsync(source.ToCall(), cancellation);
         if (!answer.IsSuccess)
@@ -90,6 +112,9 @@ internal sealed class Authorization : IDisposable
 /// <param name="TokenProperty">The property of the JSON answer that holds the token.</param>
 internal sealed record TokenSource(Uri Address, string Body, string MediaType, string? Header, string TokenProperty)
 {
+    /// <summary>The header to try if <see cref="Header"/> fails; null for none.</summary>
+    public string? OtherHeader { get; init; }
+
     /// <summary>The client credentials of OAuth 2.0, with the names that a service wants for them.</summary>
     /// <param name="isInHeader">Whether id and secret are sent in the header <c>Authorization</c>, and not in the form.</param>
     public static TokenSource ClientCredentials(
@@ -107,10 +132,15 @@ internal sealed record TokenSource(Uri Address, string Body, string MediaType, s
             form.AddRange([(idName, id), (secretName, secret)]);
         }
 
+        // RFC 6749, 2.3.1 has id and secret form-encoded in the header too. Some services do not decode them, and need them as they are.
+        var (encoded, plain) =
+            (Authorization.BasicHeader(Uri.EscapeDataString(id), Uri.EscapeDataString(secret)), Authorization.BasicHeader(id, secret));
         return new TokenSource(
             address, string.Join('&', form.Select(one => $"{Uri.EscapeDataString(one.Name)}={Uri.EscapeDataString(one.Value)}")),
-            "application/x-www-form-urlencoded",
-            isInHeader ? $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{id}:{secret}"))}" : null, tokenProperty);
+            "application/x-www-form-urlencoded", isInHeader ? encoded : null, tokenProperty)
+        {
+            OtherHeader = isInHeader && plain != encoded ? plain : null,
+        };
     }
 
     public HttpCall ToCall()
