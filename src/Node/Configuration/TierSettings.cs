@@ -9,8 +9,6 @@ public sealed record TierChoice(string Place, Func<ITierStore> Open);
 /// <summary>Which store the tiered storage has: a folder, or a bucket.</summary>
 internal static class TierSettings
 {
-    private const string DefaultRegion = "us-west-2";
-
     /// <summary>The settings for buckets.</summary>
     public static IReadOnlyList<string> Keys { get; } =
         [S3TierStore.UrlName, S3TierStore.RegionName, S3TierStore.PathStyleName, S3TierStore.KeyIdName, S3TierStore.SecretName];
@@ -48,7 +46,7 @@ internal static class TierSettings
             Bucket = bucket,
             Prefix = prefix.Length > 0 ? $"{prefix}/" : "",
             Url = StoreUrlOf(Given(S3TierStore.UrlName)),
-            Region = Given(S3TierStore.RegionName) ?? Variable("AWS_REGION") ?? Variable("AWS_DEFAULT_REGION") ?? DefaultRegion,
+            Region = Given(S3TierStore.RegionName) ?? Variable("AWS_REGION") ?? Variable("AWS_DEFAULT_REGION"),
             PathStyle = Given(S3TierStore.PathStyleName) is not { } style || (bool.TryParse(style, out var isPath)
                 ? isPath
                 : throw new StartupException($"'{style}' is no value for {S3TierStore.PathStyleName}: it takes true or false.")),

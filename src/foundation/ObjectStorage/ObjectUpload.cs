@@ -1,9 +1,14 @@
+using System.Buffers;
 using Amazon.S3.Model;
 
 namespace Milena.ObjectStorage;
 
-/// <summary>Uploads an object in parts, one after the other. The object becomes visible only when it is complete.</summary>
-public sealed class ObjectUpload : IAsyncDisposable
+/// <summary>Writes one object: in one request, or in parts of equal size if it is larger than one part.</summary>
+/// <remarks>
+/// Asynchronous writes keep one part in memory. Synchronous writes stay in memory until <see cref="SendPartsAsync"/>. The object becomes visible
+/// with <see cref="CompleteAsync"/>; an upload that is disposed before that leaves nothing in the store.
+/// </remarks>
+public sealed class ObjectUpload : Stream
 {
     /// <summary>S3 refuses smaller parts, the last one excepted.</summary>
     public const int LeastPartBytes = 5 << 20;
@@ -14,82 +19,157 @@ public sealed class ObjectUpload : IAsyncDisposable
     /// <summary>The store's time to join one part, expressed as bytes transferred, which is how timeouts are computed.</summary>
     private const long BytesOfJoining = 10_000;
 
+    /// <summary>A larger buffer grows to the size of a part in one step, because the pool would keep each size in between.</summary>
+    private const int SmallBytes = 256 << 10;
+
     private static readonly TimeSpan AbortPatience = TimeSpan.FromSeconds(10);
 
-    private readonly S3Bucket _store;
-    private readonly string _bucket;
-    private readonly string _key;
+    private readonly S3Connection _store;
+    private readonly S3Requests _requests;
+    private readonly string _name;
+    private readonly int _partBytes;
     private readonly List<PartETag> _parts = [];
+
+    /// <summary>Rented from the shared pool.</summary>
+    private byte[] _buffer;
+    private int _length;
+    private long _sent;
     private string? _id;
 
-    internal ObjectUpload(S3Bucket store, string bucket, string key) => (_store, _bucket, _key) = (store, bucket, key);
-
-    public async Task SendAsync(ArraySegment<byte> part, CancellationToken cancellation)
+    internal ObjectUpload(S3Connection store, S3Requests requests, string name, int partBytes, long expectedBytes)
     {
-        _id ??= (await _store.AskAsync(
-            (client, stop) => client.InitiateMultipartUploadAsync(new InitiateMultipartUploadRequest { BucketName = _bucket, Key = _key }, stop),
-            0,
-            cancellation).ConfigureAwait(false)).UploadId;
-        var request = new UploadPartRequest
-        {
-            BucketName = _bucket,
-            Key = _key,
-            UploadId = _id,
-            PartNumber = _parts.Count + 1,
-            PartSize = part.Count,
-            InputStream = StreamOf(part),
-            UseChunkEncoding = false,
-        };
-        var sent = await _store.AskAsync((client, stop) => client.UploadPartAsync(request, stop), part.Count, cancellation).ConfigureAwait(false);
-        _parts.Add(new PartETag(_parts.Count + 1, sent.ETag));
+        (_store, _requests, _name, _partBytes) = (store, requests, name, partBytes);
+        _buffer = ArrayPool<byte>.Shared.Rent((int)Math.Clamp(expectedBytes, 0, partBytes));
     }
 
-    /// <param name="last">The remaining bytes; may be empty. If no part was sent before, the object is written in one request.</param>
-    public async Task CompleteAsync(ArraySegment<byte> last, CancellationToken cancellation)
+    public override bool CanRead => false;
+
+    public override bool CanSeek => false;
+
+    public override bool CanWrite => true;
+
+    public override long Length => _sent + _length;
+
+    public override long Position
     {
+        get => Length;
+        set => throw new NotSupportedException();
+    }
+
+    public override void Write(ReadOnlySpan<byte> buffer)
+    {
+        if (_buffer.Length - _length < buffer.Length)
+        {
+            var size = Math.Min(Array.MaxLength, Math.Max(_length + (long)buffer.Length, _buffer.Length * 2L));
+            var larger = ArrayPool<byte>.Shared.Rent(size > SmallBytes ? (int)Math.Max(size, LeastPartBytes) : (int)size);
+            _buffer.AsSpan(0, _length).CopyTo(larger);
+            ArrayPool<byte>.Shared.Return(_buffer);
+            _buffer = larger;
+        }
+
+        buffer.CopyTo(_buffer.AsSpan(_length));
+        _length += buffer.Length;
+    }
+
+    public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
+
+    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        while (!buffer.IsEmpty)
+        {
+            // More bytes follow, so no full part has to wait as the last one.
+            await SendFullPartsAsync(kept: 0, cancellationToken).ConfigureAwait(false);
+            var count = Math.Min(buffer.Length, _partBytes - _length);
+            Write(buffer.Span[..count]);
+            buffer = buffer[count..];
+        }
+    }
+
+    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+
+    /// <summary>Sends the parts that are full. The last one waits for <see cref="CompleteAsync"/>.</summary>
+    public ValueTask SendPartsAsync(CancellationToken cancellation) => SendFullPartsAsync(kept: 1, cancellation);
+
+    /// <summary>Completes when the object is durable. It replaces any object of the same name.</summary>
+    public async Task CompleteAsync(CancellationToken cancellation)
+    {
+        await SendPartsAsync(cancellation).ConfigureAwait(false);
+        var last = new ArraySegment<byte>(_buffer, 0, _length);
         if (_id is null)
         {
-            var request = new PutObjectRequest { BucketName = _bucket, Key = _key, InputStream = StreamOf(last), UseChunkEncoding = false };
-            await _store.AskAsync((client, stop) => client.PutObjectAsync(request, stop), last.Count, cancellation).ConfigureAwait(false);
+            await _store.AskAsync((client, stop) => client.PutObjectAsync(_requests.Put(_name, last), stop), last.Count, cancellation)
+                .ConfigureAwait(false);
             return;
         }
 
-        if (last.Count > 0)
-        {
-            await SendAsync(last, cancellation).ConfigureAwait(false);
-        }
-
+        await SendPartAsync(last, cancellation).ConfigureAwait(false);
         await _store.AskAsync(
-            (client, stop) => client.CompleteMultipartUploadAsync(
-                new CompleteMultipartUploadRequest { BucketName = _bucket, Key = _key, UploadId = _id, PartETags = _parts }, stop),
+            (client, stop) => client.CompleteMultipartUploadAsync(_requests.Complete(_name, _id, _parts), stop),
             // S3 may take minutes to put many parts together.
             _parts.Count * BytesOfJoining,
             cancellation).ConfigureAwait(false);
         _id = null;
     }
 
-    /// <summary>Aborts an incomplete upload. Its parts would cost money, and are not visible in listings.</summary>
-    public async ValueTask DisposeAsync()
+    public override void Flush()
     {
-        if (_id is null)
+    }
+
+    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Aborts an incomplete upload. Its parts would cost money, and are not visible in listings.</summary>
+    public override async ValueTask DisposeAsync()
+    {
+        ArrayPool<byte>.Shared.Return(_buffer);
+        (_buffer, _length) = ([], 0);
+        if (Interlocked.Exchange(ref _id, null) is { } id)
         {
-            return;
+            using var patience = new CancellationTokenSource(AbortPatience);
+            try
+            {
+                await _store.AskAsync((client, stop) => client.AbortMultipartUploadAsync(_requests.Abort(_name, id), stop), 0, patience.Token)
+                    .ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is IOException or OperationCanceledException)
+            {
+                // Do not hide the error that ended the upload. A lifecycle rule of the bucket can remove the parts.
+            }
         }
 
-        using var patience = new CancellationTokenSource(AbortPatience);
-        try
+        await base.DisposeAsync().ConfigureAwait(false);
+    }
+
+    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+    public override void SetLength(long value) => throw new NotSupportedException();
+
+    /// <param name="kept">The fewest bytes that stay in the buffer.</param>
+    private async ValueTask SendFullPartsAsync(int kept, CancellationToken cancellation)
+    {
+        var at = 0;
+        for (; _length - at - kept >= _partBytes; at += _partBytes)
         {
-            await _store.AskAsync(
-                (client, stop) =>
-                    client.AbortMultipartUploadAsync(new AbortMultipartUploadRequest { BucketName = _bucket, Key = _key, UploadId = _id }, stop),
-                0,
-                patience.Token).ConfigureAwait(false);
+            await SendPartAsync(new ArraySegment<byte>(_buffer, at, _partBytes), cancellation).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
+
+        if (at > 0)
         {
-            // Do not hide the error that ended the upload. A lifecycle rule of the bucket can remove the parts.
+            _buffer.AsSpan(at, _length - at).CopyTo(_buffer);
+            (_length, _sent) = (_length - at, _sent + at);
         }
     }
 
-    private static MemoryStream StreamOf(ArraySegment<byte> bytes) => new(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
+    private async Task SendPartAsync(ArraySegment<byte> bytes, CancellationToken cancellation)
+    {
+        _id ??= (await _store.AskAsync((client, stop) => client.InitiateMultipartUploadAsync(_requests.Begin(_name), stop), 0, cancellation)
+            .ConfigureAwait(false)).UploadId;
+        var number = _parts.Count + 1;
+        var sent = await _store.AskAsync(
+            (client, stop) => client.UploadPartAsync(_requests.Part(_name, _id, number, bytes), stop), bytes.Count, cancellation)
+            .ConfigureAwait(false);
+        _parts.Add(new PartETag(number, sent.ETag));
+    }
 }

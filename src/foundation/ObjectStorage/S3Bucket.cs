@@ -1,69 +1,78 @@
-using System.Buffers;
 using System.Net;
-using Amazon;
-using Amazon.Runtime;
-using Amazon.S3;
 using Amazon.S3.Model;
 
 namespace Milena.ObjectStorage;
 
 /// <summary>Objects in a bucket of S3, or of a server that speaks its protocol.</summary>
-/// <remarks>
-/// Thread-safe. A refusal or a missing response is an <see cref="IOException"/> that says what to do. Amazon's library is loaded by the first
-/// request, so that programs start without it.
-/// </remarks>
-public class S3Bucket : IDisposable
+/// <remarks>Thread-safe. A refusal or a missing response is an <see cref="S3Exception"/> that says what to do.</remarks>
+public class S3Bucket(S3Settings settings, S3SettingNames names) : IDisposable
 {
-    /// <summary>Larger objects are sent in parts of this size. S3 takes 10,000 of them.</summary>
+    /// <summary><see cref="PutAsync"/> sends larger objects in parts of this size. S3 takes 10,000 of them.</summary>
     public const int PartBytes = 8 << 20;
 
-    /// <summary>Transfers slower than this time out.</summary>
-    private const double LeastBytesPerSecond = 50_000;
+    private readonly string _bucket = settings.Bucket;
+    private readonly string _prefix = settings.Prefix;
+    private readonly S3Connection _store = new(settings, names);
+    private readonly S3Requests _requests = new(settings);
 
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);
+    /// <summary>The bucket and its store, for messages: <c>the bucket 'lake' at http://minio:9000</c>.</summary>
+    public string Where => _store.Where;
 
-    private readonly string _bucket;
-    private readonly string _prefix;
-    private readonly int _pageSize;
-    private readonly TimeSpan? _patience;
-    private readonly S3SettingNames _names;
-    private readonly S3Errors _errors;
-    private readonly Lazy<AmazonS3Client> _client;
-
-    public S3Bucket(S3Settings settings, S3SettingNames names)
+    /// <summary>Whether the store says that the bucket does not exist. Other errors prove nothing: many credentials may write but not list.</summary>
+    public async Task<bool> IsMissingAsync(CancellationToken cancellation)
     {
-        (_bucket, _prefix, _pageSize, _patience, _names) = (settings.Bucket, settings.Prefix, settings.PageSize, settings.Patience, names);
-        _errors = new S3Errors(settings, names);
-        _client = new Lazy<AmazonS3Client>(() => Connect(settings), LazyThreadSafetyMode.PublicationOnly);
+        try
+        {
+            await _store.AskAsync(
+                (client, stop) => client.ListObjectsV2Async(new ListObjectsV2Request { BucketName = _bucket, MaxKeys = 1 }, stop), 0, cancellation)
+                .ConfigureAwait(false);
+            return false;
+        }
+        catch (IOException e)
+        {
+            return e is S3Exception { Code: S3Errors.NoBucket };
+        }
     }
 
     /// <summary>Writes an object, replacing any of the same name. Completes when the object is durable.</summary>
     /// <param name="content">Knows its length, and is read once.</param>
     public async Task PutAsync(string name, Stream content, CancellationToken cancellation)
     {
-        var size = (int)Math.Clamp(content.Length, 1, PartBytes);
-        var buffer = ArrayPool<byte>.Shared.Rent(size);
-        try
-        {
-            await using var upload = Upload(name);
-            var read = await ReadPartAsync().ConfigureAwait(false);
-            for (; read == PartBytes; read = await ReadPartAsync().ConfigureAwait(false))
-            {
-                await upload.SendAsync(new ArraySegment<byte>(buffer, 0, read), cancellation).ConfigureAwait(false);
-            }
-
-            await upload.CompleteAsync(new ArraySegment<byte>(buffer, 0, read), cancellation).ConfigureAwait(false);
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
-        }
-
-        ValueTask<int> ReadPartAsync() => content.ReadAtLeastAsync(buffer.AsMemory(0, size), size, throwOnEndOfStream: false, cancellation);
+        await using var upload = Upload(name, PartBytes, content.Length);
+        await content.CopyToAsync(upload, cancellation).ConfigureAwait(false);
+        await upload.CompleteAsync(cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Begins an object whose length is not known yet. When complete, it replaces any object of the same name.</summary>
-    public ObjectUpload Upload(string name) => new(this, _bucket, _prefix + name);
+    /// <summary>Begins an object whose length is not known yet.</summary>
+    /// <param name="partBytes">At least <see cref="ObjectUpload.LeastPartBytes"/>.</param>
+    /// <param name="expectedBytes">A guess of the length, which sizes the first buffer.</param>
+    public ObjectUpload Upload(string name, int partBytes, long expectedBytes = 0) => new(_store, _requests, name, partBytes, expectedBytes);
+
+    /// <summary>Aborts the uploads of an object that a crash left incomplete. Their parts are invisible but cost money.</summary>
+    public async Task AbortUploadsAsync(string name, CancellationToken cancellation)
+    {
+        var key = _prefix + name;
+        var found = await _store.AskAsync(
+            (client, stop) => client.ListMultipartUploadsAsync(new ListMultipartUploadsRequest { BucketName = _bucket, Prefix = key }, stop),
+            0,
+            cancellation).ConfigureAwait(false);
+        foreach (var upload in (found.MultipartUploads ?? []).Where(upload => upload.Key == key))
+        {
+            await _store.AskAsync((client, stop) => client.AbortMultipartUploadAsync(_requests.Abort(name, upload.UploadId), stop), 0, cancellation)
+                .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Replaces the tags of an object.</summary>
+    public Task TagAsync(string name, IEnumerable<KeyValuePair<string, string>> tags, CancellationToken cancellation)
+    {
+        var tagging = new Tagging { TagSet = [.. tags.Select(tag => new Tag { Key = tag.Key, Value = tag.Value })] };
+        return _store.AskAsync(
+            (client, stop) =>
+                client.PutObjectTaggingAsync(new PutObjectTaggingRequest { BucketName = _bucket, Key = _prefix + name, Tagging = tagging }, stop),
+            0,
+            cancellation);
+    }
 
     /// <summary>Reads a part of an object.</summary>
     /// <returns>Bytes read; fewer than asked for only at the object's end.</returns>
@@ -77,7 +86,7 @@ public class S3Bucket : IDisposable
                 (answer, stop) => answer.ResponseStream.ReadAtLeastAsync(destination, destination.Length, throwOnEndOfStream: false, stop).AsTask(),
                 cancellation).ConfigureAwait(false);
         }
-        catch (IOException e) when (e.InnerException is AmazonS3Exception { StatusCode: HttpStatusCode.RequestedRangeNotSatisfiable })
+        catch (S3Exception e) when (e.Status == HttpStatusCode.RequestedRangeNotSatisfiable)
         {
             // The position is the object's end.
             return 0;
@@ -122,15 +131,14 @@ public class S3Bucket : IDisposable
 
         try
         {
-            await PutAsync(new PutObjectRequest { IfMatch = before?.Tag, IfNoneMatch = before is null ? "*" : null }).ConfigureAwait(false);
+            await PutAsync(ifMatch: before?.Tag, ifNoneMatch: before is null ? "*" : null).ConfigureAwait(false);
         }
-        catch (IOException e) when (e.InnerException is AmazonS3Exception { StatusCode: HttpStatusCode.NotImplemented })
+        catch (S3Exception e) when (e.Status == HttpStatusCode.NotImplemented)
         {
-            await PutAsync(new PutObjectRequest()).ConfigureAwait(false);
+            await PutAsync(ifMatch: null, ifNoneMatch: null).ConfigureAwait(false);
         }
         catch (IOException e)
-            when (e is FileNotFoundException
-                || e.InnerException is AmazonS3Exception { StatusCode: HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict })
+            when (e is FileNotFoundException or S3Exception { Status: HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict })
         {
             // The conflict may be with this very write: if its response was lost, the retry finds the object already changed.
             return (await FindAsync(name, cancellation).ConfigureAwait(false))?.Bytes.AsSpan().SequenceEqual(bytes) is true;
@@ -138,12 +146,8 @@ public class S3Bucket : IDisposable
 
         return true;
 
-        Task PutAsync(PutObjectRequest request)
-        {
-            (request.BucketName, request.Key, request.UseChunkEncoding) = (_bucket, _prefix + name, false);
-            request.InputStream = new MemoryStream(bytes, writable: false);
-            return AskAsync((client, stop) => client.PutObjectAsync(request, stop), bytes.Length, cancellation);
-        }
+        Task PutAsync(string? ifMatch, string? ifNoneMatch) => _store.AskAsync(
+            (client, stop) => client.PutObjectAsync(_requests.Put(name, bytes, ifMatch, ifNoneMatch), stop), bytes.Length, cancellation);
     }
 
     /// <summary>The objects whose names begin with a prefix.</summary>
@@ -151,7 +155,7 @@ public class S3Bucket : IDisposable
     public async Task<IReadOnlyList<(string Name, long Size)>> ListAsync(string prefix, Action answered, CancellationToken cancellation)
     {
         var found = new List<(string, long)>();
-        var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = _prefix + prefix, MaxKeys = _pageSize };
+        var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = _prefix + prefix, MaxKeys = settings.PageSize };
         do
         {
             var page = await ListPageAsync(request, cancellation).ConfigureAwait(false);
@@ -169,7 +173,7 @@ public class S3Bucket : IDisposable
     {
         try
         {
-            await AskAsync(
+            await _store.AskAsync(
                 (client, stop) => client.DeleteObjectAsync(new DeleteObjectRequest { BucketName = _bucket, Key = _prefix + name }, stop),
                 0,
                 cancellation).ConfigureAwait(false);
@@ -188,29 +192,9 @@ public class S3Bucket : IDisposable
 
     protected virtual void Dispose(bool disposing)
     {
-        if (disposing && _client.IsValueCreated)
+        if (disposing)
         {
-            _client.Value.Dispose();
-        }
-    }
-
-    /// <param name="bytes">The most bytes that the request transfers. Larger requests get a longer timeout.</param>
-    internal async Task<T> AskAsync<T>(Func<AmazonS3Client, CancellationToken, Task<T>> request, long bytes, CancellationToken cancellation)
-    {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var patience = _patience is { } least ? least + TimeSpan.FromSeconds(bytes / LeastBytesPerSecond) : Timeout.InfiniteTimeSpan;
-        stop.CancelAfter(patience);
-        try
-        {
-            return await request(_client.Value, stop.Token).ConfigureAwait(false);
-        }
-        catch (Exception e) when (stop.IsCancellationRequested && !cancellation.IsCancellationRequested)
-        {
-            throw _errors.Silence(patience, e);
-        }
-        catch (Exception e) when (_errors.Explain(e) is { } reason)
-        {
-            throw reason;
+            _store.Dispose();
         }
     }
 
@@ -219,47 +203,22 @@ public class S3Bucket : IDisposable
         GetObjectRequest request, Func<GetObjectResponse, CancellationToken, Task<T>> read, CancellationToken cancellation)
     {
         (request.BucketName, request.Key) = (_bucket, _prefix + request.Key);
-        using var answer = await AskAsync((client, stop) => client.GetObjectAsync(request, stop), 0, cancellation).ConfigureAwait(false);
-        return await AskAsync((_, stop) => read(answer, stop), answer.ContentLength, cancellation).ConfigureAwait(false);
+        using var answer = await _store.AskAsync((client, stop) => client.GetObjectAsync(request, stop), 0, cancellation).ConfigureAwait(false);
+        return await _store.ReadAsync(stop => read(answer, stop), answer.ContentLength, cancellation).ConfigureAwait(false);
     }
 
     private async Task<ListObjectsV2Response> ListPageAsync(ListObjectsV2Request request, CancellationToken cancellation)
     {
         try
         {
-            return await AskAsync((client, stop) => client.ListObjectsV2Async(request, stop), 0, cancellation).ConfigureAwait(false);
+            return await _store.AskAsync((client, stop) => client.ListObjectsV2Async(request, stop), 0, cancellation).ConfigureAwait(false);
         }
         catch (FileNotFoundException e)
         {
             throw new IOException(
-                $"{e.Message.TrimEnd('.')}, although none was asked for. {_names.Url} must be the address of the server alone, without the bucket.",
+                $"{e.Message.TrimEnd('.')}, although none was asked for. {names.Url} must be the address of the server alone, without the bucket.",
                 e);
         }
-    }
-
-    /// <remarks>Requests are as plain as the protocol allows, without the newer checksums and chunked bodies that not every store takes.</remarks>
-    private static AmazonS3Client Connect(S3Settings settings)
-    {
-        var config = new AmazonS3Config
-        {
-            DefaultConfigurationMode = DefaultConfigurationMode.Standard,
-            RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
-            ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
-            ForcePathStyle = settings.PathStyle,
-            MaxErrorRetry = settings.Retries,
-            ThrottleRetries = false,
-            ConnectTimeout = ConnectPatience,
-        };
-        if (settings.Url is { } url)
-        {
-            (config.ServiceURL, config.AuthenticationRegion) = (url, settings.Region);
-        }
-        else
-        {
-            config.RegionEndpoint = RegionEndpoint.GetBySystemName(settings.Region);
-        }
-
-        return settings.KeyId is { } id ? new AmazonS3Client(new BasicAWSCredentials(id, settings.Secret), config) : new AmazonS3Client(config);
     }
 }
 

@@ -1,54 +1,82 @@
 using System.Net;
+using System.Text.RegularExpressions;
 using Amazon.Runtime;
+using Amazon.Runtime.Internal;
 
 namespace Milena.ObjectStorage;
 
-/// <summary>Says in plain words what errors of a bucket mean, and what to do.</summary>
-internal sealed class S3Errors(S3Settings settings, S3SettingNames names)
+/// <summary>A store has refused a request, or has not answered it. The message names the bucket and what to do.</summary>
+public sealed class S3Exception(string message, bool isTemporary, Exception inner) : IOException(message, inner)
 {
-    private readonly string _where = $"the bucket '{settings.Bucket}' at {settings.Url ?? $"Amazon S3 in {settings.Region}"}";
+    /// <summary>Whether the same request may succeed later.</summary>
+    public bool IsTemporary => isTemporary;
 
-    /// <returns>Null for a cancelled request, and for errors that do not come from the store.</returns>
-    public IOException? Explain(Exception error) => error switch
+    /// <summary>The status of the store's answer; zero without an answer.</summary>
+    internal HttpStatusCode Status => (InnerException as AmazonServiceException)?.StatusCode ?? 0;
+
+    /// <summary>The store's name for the error, such as <c>NoSuchBucket</c>.</summary>
+    internal string? Code => (InnerException as AmazonServiceException)?.ErrorCode;
+}
+
+/// <summary>Says in plain words what errors of a bucket mean, and what to do.</summary>
+internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names)
+{
+    public const string NoBucket = "NoSuchBucket";
+
+    /// <summary>The bucket's region, if the store's answer names it in a header or in its message.</summary>
+    public static string? RegionNamedBy(S3Exception error)
     {
-        AmazonServiceException { ErrorCode: "NoSuchKey" } => new FileNotFoundException($"An object is missing in {_where}.", error),
-        AmazonServiceException { StatusCode: not 0 } answer =>
-            new IOException(
-                $"{_where} answers {(int)answer.StatusCode} {answer.ErrorCode}: {answer.Message.TrimEnd('.')}.{RemedyFor(answer)}", error),
-        AmazonServiceException or HttpRequestException or IOException or TimeoutException =>
-            new IOException($"{_where} cannot be reached: {Innermost(error).Message}", error),
+        var answer = error.InnerException as AmazonServiceException;
+        var header = (answer?.InnerException as HttpErrorResponseException)?.Response?.GetHeaderValue("x-amz-bucket-region");
+        var region = header is { Length: > 0 } ? header : ExpectedRegion().Match(answer?.Message ?? "").Groups[1].Value;
+        // The name may become a part of a host name.
+        return region.Length is > 0 and < 64 && region.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '-') ? region : null;
+    }
+
+    /// <summary>
+    /// Whether a wrong region can be the cause: the signature contains it, and at Amazon it also chooses the server, which a firewall may block.
+    /// </summary>
+    public bool MayBeAboutRegion(S3Exception error) => error.Status == 0
+        ? error.IsTemporary && settings.Url is null
+        : (int)error.Status is 301 or 307 or 400 or 401 or 403 && !error.IsTemporary;
+
+    public string Where(string region) => $"the bucket '{settings.Bucket}' at {settings.Url ?? $"Amazon S3 in {region}"}";
+
+    /// <returns>Null for errors that do not come from the store.</returns>
+    public IOException? Explain(string region, Exception error) => error switch
+    {
+        AmazonServiceException { ErrorCode: "NoSuchKey" } => new FileNotFoundException($"An object is missing in {Where(region)}.", error),
+        AmazonServiceException { StatusCode: not 0 } answer when Judge(answer) is var (isTemporary, advice) => new S3Exception(
+            $"{Where(region)} answers {(int)answer.StatusCode} {answer.ErrorCode}: {answer.Message.TrimEnd('.')}.{advice}", isTemporary, error),
+        AmazonServiceException or HttpRequestException or IOException or TimeoutException or OperationCanceledException =>
+            new S3Exception($"{Where(region)} cannot be reached: {error.GetBaseException().Message}", isTemporary: true, error),
         // Omit a multi-line message, which only lists every place that was searched for credentials.
-        AmazonClientException =>
-            new IOException(
-                $"{_where} needs credentials, and none are found: "
-                    + $"{names.Credentials}.{(error.Message.Contains('\n', StringComparison.Ordinal) ? "" : $" ({error.Message})")}",
-                error),
+        AmazonClientException => new S3Exception(
+            $"{Where(region)} needs credentials, and none are found: "
+                + $"{names.Credentials}.{(error.Message.Contains('\n', StringComparison.Ordinal) ? "" : $" ({error.Message})")}",
+            isTemporary: false,
+            error),
         _ => null,
     };
 
-    public IOException Silence(TimeSpan patience, Exception error) =>
-        new($"{_where} has not answered within {patience.TotalSeconds:0} seconds.", error);
+    public S3Exception Silence(string region, TimeSpan patience, Exception error) =>
+        new($"{Where(region)} has not answered within {patience.TotalSeconds:0} seconds.", isTemporary: true, error);
 
-    private string RemedyFor(AmazonServiceException answer) => (answer.ErrorCode, answer.StatusCode) switch
+    private (bool IsTemporary, string Advice) Judge(AmazonServiceException answer) => (answer.ErrorCode, (int)answer.StatusCode) switch
     {
-        ("NoSuchBucket", _) => $" Create it, or change {names.Bucket}.",
-        ("AuthorizationHeaderMalformed" or "PermanentRedirect" or "IllegalLocationConstraintException", _)
-            or (_, HttpStatusCode.MovedPermanently or HttpStatusCode.TemporaryRedirect) =>
-            $" Set {names.Region} to the bucket's region.",
-        ("RequestTimeTooSkewed", _) => " Set this machine's clock.",
-        ("InvalidAccessKeyId" or "SignatureDoesNotMatch" or "InvalidToken" or "ExpiredToken", _) => " Check the credentials.",
-        (_, HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized) =>
-            " The credentials need s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject and s3:AbortMultipartUpload.",
-        _ => "",
+        (NoBucket, _) => (false, $" Create it, or change {names.Bucket}."),
+        ("SlowDown" or "Throttling" or "RequestLimitExceeded", _) or (_, 429) => (true, " The store is overloaded."),
+        ("RequestTimeout" or "OperationAborted" or "NoSuchUpload", _) or (_, 408 or (>= 500 and not 501)) => (true, ""),
+        ("BadDigest", _) => (true, " The bytes were damaged on their way."),
+        ("AuthorizationHeaderMalformed" or "PermanentRedirect" or "IllegalLocationConstraintException", _) or (_, 301 or 307) =>
+            (false, $" Set {names.Region} to the bucket's region."),
+        ("RequestTimeTooSkewed", _) => (false, " Set this machine's clock."),
+        ("InvalidAccessKeyId" or "SignatureDoesNotMatch" or "InvalidToken" or "ExpiredToken", _) =>
+            (false, $" Check the credentials: {names.Credentials}."),
+        (_, 401 or 403) => (false, $" The credentials need {names.Rights}."),
+        _ => (false, ""),
     };
 
-    private static Exception Innermost(Exception error)
-    {
-        while (error.InnerException is { } inner)
-        {
-            error = inner;
-        }
-
-        return error;
-    }
+    [GeneratedRegex("region .*is wrong; expecting '([^']+)'")]
+    private static partial Regex ExpectedRegion();
 }

@@ -1,3 +1,4 @@
+using System.Net;
 using Amazon.Runtime;
 using Amazon.S3;
 
@@ -6,6 +7,9 @@ namespace Milena.ObjectStorage;
 /// <summary>The location of a bucket, and how to access it.</summary>
 public sealed record S3Settings
 {
+    /// <summary>The region that is tried first if none is set. It is the default of Confluent's S3 connector.</summary>
+    public const string DefaultRegion = "us-west-2";
+
     public required string Bucket { get; init; }
 
     /// <summary>What the names of all objects begin with: empty, or with a slash at its end.</summary>
@@ -14,15 +18,39 @@ public sealed record S3Settings
     /// <summary>The URL of a store other than Amazon's; null for Amazon's.</summary>
     public string? Url { get; init; }
 
-    public required string Region { get; init; }
+    /// <summary>Null if the user has set none. A region that the store names replaces it.</summary>
+    public string? Region { get; init; }
 
     /// <summary>Whether the bucket is named in the path of URLs, and not in the host name.</summary>
     public bool PathStyle { get; init; } = true;
+
+    /// <summary>Whether Amazon's accelerated endpoint is used. It overrides <see cref="PathStyle"/>.</summary>
+    public bool Accelerates { get; init; }
+
+    /// <summary>An HTTP proxy on the way to the store.</summary>
+    public Uri? Proxy { get; init; }
+
+    public NetworkCredential? ProxyLogin { get; init; }
 
     /// <summary>The access key for <see cref="Secret"/>; null to find credentials as Amazon's tools do.</summary>
     public string? KeyId { get; init; }
 
     public string? Secret { get; init; }
+
+    /// <summary>Whether requests without a <see cref="KeyId"/> are sent unsigned.</summary>
+    public bool IsAnonymous { get; init; }
+
+    /// <summary>One of Amazon's predefined access lists, for each object that is written.</summary>
+    public string? Acl { get; init; }
+
+    /// <summary>How the store encrypts objects: <c>AES256</c> or <c>aws:kms</c>.</summary>
+    public string? Encryption { get; init; }
+
+    /// <summary>The key of Amazon's key service, for <c>aws:kms</c>.</summary>
+    public string? KmsKey { get; init; }
+
+    /// <summary>The user's own key for the objects that are written, in Base64. It overrides <see cref="Encryption"/>.</summary>
+    public string? CustomerKey { get; init; }
 
     /// <summary>How often a request is retried after a temporary refusal or no response.</summary>
     public int Retries { get; init; } = 2;
@@ -32,6 +60,9 @@ public sealed record S3Settings
 
     /// <summary>The timeout of a small request, including its retries. Large requests get more time. Null for no timeout.</summary>
     public TimeSpan? Patience { get; init; }
+
+    /// <summary>The timeout of each try of a request; null for none.</summary>
+    public TimeSpan? AttemptPatience { get; init; }
 
     /// <summary>The region and endpoint that environment variables or a profile set for Amazon's tools; null if not set.</summary>
     /// <remarks>The EC2 instance metadata is not queried for the region, because that takes long on other machines.</remarks>
@@ -48,4 +79,7 @@ public sealed record S3Settings
 
 /// <summary>The names under which users set the <see cref="S3Settings"/>, for error messages that say what to do.</summary>
 /// <param name="Credentials">A half sentence, such as "set the variable AWS_PROFILE".</param>
-public sealed record S3SettingNames(string Bucket, string Url, string Region, string Credentials);
+/// <param name="Rights">The permissions that the program needs.</param>
+public sealed record S3SettingNames(
+    string Bucket, string Url, string Region, string Credentials,
+    string Rights = "s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject and s3:AbortMultipartUpload");

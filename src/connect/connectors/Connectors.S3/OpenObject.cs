@@ -53,7 +53,7 @@ internal sealed class OpenObject(string name, Schema? schema, IReadOnlyList<Obje
         {
             var key = name + part.Of.Ending;
             await (mayBeLeft ? store.RemovePartsAsync(key, cancellation) : Task.CompletedTask);
-            await using (var upload = new ObjectUpload(store, key, (int)Math.Min(int.MaxValue, part.Waiting.Length)))
+            await using (var upload = store.Upload(key, part.Waiting.Length))
             {
                 try
                 {

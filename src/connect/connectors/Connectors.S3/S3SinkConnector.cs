@@ -25,7 +25,7 @@ public sealed class S3SinkConnector : SinkConnector
             limit.CancelAfter(Patience);
             try
             {
-                if (!await store.HasBucketAsync(limit.Token))
+                if (await store.Bucket.IsMissingAsync(limit.Token))
                 {
                     problems.Add(new ConfigProblem(StoreConfig.Bucket, $"{store.Where} does not exist. Create it first."));
                 }

@@ -1,4 +1,5 @@
 using Milena.Connect.Api;
+using Milena.ObjectStorage;
 
 namespace Milena.Connectors.S3;
 
@@ -27,11 +28,17 @@ internal sealed class S3SinkTask(TimeProvider time) : SinkTask
         {
             await WatchAsync(WriteAsync(records, isAgain: _isWaiting, cancellation));
         }
-        catch (RetriableException e)
+        catch (S3Exception e) when (!cancellation.IsCancellationRequested)
         {
+            var message = ObjectStore.Capitalize(e.Message);
+            if (!e.IsTemporary)
+            {
+                throw new ConnectException(message, e);
+            }
+
             _isWaiting = true;
-            _context.Tell(Subject, e.Message);
-            throw;
+            _context.Tell(Subject, message);
+            throw new RetriableException(message, e);
         }
 
         if (_isWaiting)

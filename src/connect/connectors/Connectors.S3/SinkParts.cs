@@ -28,7 +28,6 @@ internal sealed class SinkParts(ISinkTaskContext context, ConfigValues config) :
 
     public StagingArea Area { get; } = new(MemoryLimit);
 
-    /// <summary>Initialized last because it holds connections, which a wrong setting must not leak.</summary>
     public ObjectStore Store { get; } = new(config, context.Logger);
 
     public IReadOnlyList<ObjectPart> PartsOf(SinkRecord record) => record.Value is null ? [.. _parts.Where(part => !part.IsValue)] : _parts;

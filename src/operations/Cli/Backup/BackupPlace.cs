@@ -10,9 +10,6 @@ internal sealed class BackupPlace(string name, string description)
     private const string EndpointName = "--endpoint-url";
     private const string RegionName = "--region";
 
-    /// <summary>The region that Amazon's own tools use when none is set.</summary>
-    private const string DefaultRegion = "us-east-1";
-
     /// <summary>How long a store may stay silent.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
@@ -31,7 +28,7 @@ internal sealed class BackupPlace(string name, string description)
     private readonly Option<string?> _region = new(RegionName)
     {
         HelpName = "NAME",
-        Description = $"of the bucket  (default: the variable AWS_REGION, the profile's, then {DefaultRegion})"
+        Description = "of the bucket  (default: the variable AWS_REGION, the profile's, or the one that the store names)"
     };
     private readonly Option<bool> _virtualHost =
         new("--virtual-host") { Description = "name the bucket in the host of URLs, not in their path, for stores that want it" };
@@ -75,7 +72,7 @@ internal sealed class BackupPlace(string name, string description)
                     Bucket = bucket,
                     Prefix = prefix.Length > 0 ? $"{prefix}/" : "",
                     Url = UrlOf(session.Get(_endpoint)) ?? url,
-                    Region = session.Get(_region) ?? region ?? DefaultRegion,
+                    Region = session.Get(_region) ?? region,
                     PathStyle = !session.Get(_virtualHost),
                     Patience = Patience,
                 },

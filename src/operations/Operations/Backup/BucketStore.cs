@@ -35,7 +35,7 @@ public sealed partial class BucketStore(S3Bucket bucket, string name) : IBackupS
         }
     }
 
-    public IBackupFile Create(string file) => new FileOfBucket(bucket.Upload(file));
+    public IBackupFile Create(string file) => new FileOfBucket(bucket.Upload(file, ObjectUpload.LeastPartBytes));
 
     public Stream OpenRead(string file, long bytes) => new BucketReader(bucket, file, bytes);
 
@@ -64,37 +64,11 @@ public sealed partial class BucketStore(S3Bucket bucket, string name) : IBackupS
         }
     }
 
-    /// <summary>Collects written bytes into upload parts, and keeps one part in memory.</summary>
     private sealed class FileOfBucket(ObjectUpload upload) : IBackupFile
     {
-        private const int PartBytes = ObjectUpload.LeastPartBytes;
+        public Task WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation) => upload.WriteAsync(bytes, cancellation).AsTask();
 
-        private byte[] _part = [];
-        private int _filled;
-
-        public async Task WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
-        {
-            while (!bytes.IsEmpty)
-            {
-                if (_filled == PartBytes)
-                {
-                    await upload.SendAsync(_part, cancellation).ConfigureAwait(false);
-                    _filled = 0;
-                }
-
-                var count = Math.Min(bytes.Length, PartBytes - _filled);
-                if (_filled + count > _part.Length)
-                {
-                    // Grow the buffer on demand: most partitions have few new records.
-                    Array.Resize(ref _part, Math.Min(PartBytes, Math.Max(_filled + count, 2 * _part.Length)));
-                }
-
-                bytes[..count].CopyTo(_part.AsMemory(_filled));
-                (_filled, bytes) = (_filled + count, bytes[count..]);
-            }
-        }
-
-        public Task CompleteAsync(CancellationToken cancellation) => upload.CompleteAsync(new ArraySegment<byte>(_part, 0, _filled), cancellation);
+        public Task CompleteAsync(CancellationToken cancellation) => upload.CompleteAsync(cancellation);
 
         public ValueTask DisposeAsync() => upload.DisposeAsync();
     }

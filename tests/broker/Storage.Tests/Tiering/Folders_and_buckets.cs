@@ -65,7 +65,7 @@ public sealed class Folders_and_buckets : IClassFixture<ObjectServer>, IDisposab
         using var bucket = await _server.CreateBucketAsync();
         using var proxy = new Connectors.Tests.S3.FaultyStore(bucket.Url) { Fault = (_, path) => path.Contains("partNumber=2", StringComparison.Ordinal) ? (500, "InternalError") : null };
         using var store = new S3TierStore(SettingsOf(bucket.Name, proxy.Url));
-        await Assert.ThrowsAsync<IOException>(() => PutAsync(store, "a/large", new byte[Large]));
+        await Assert.ThrowsAsync<S3Exception>(() => PutAsync(store, "a/large", new byte[Large]));
         Assert.Contains(proxy.Requests, request => request.Contains("partNumber=1", StringComparison.Ordinal));
         Assert.Empty(proxy.Unfinished);
         Assert.Empty(await bucket.KeysAsync());

@@ -1,4 +1,5 @@
 using Milena.Connect.Api;
+using Milena.ObjectStorage;
 
 namespace Milena.Connectors.S3;
 
@@ -42,7 +43,10 @@ internal static class StoreConfig
             IsRequired = true, Importance = ConfigImportance.High, Group = Way,
             FindProblem = value => ((string)value).Length > 0 ? null : "A name is needed"
         },
-        new(Region, ConfigType.String, "The bucket's region. Other stores than Amazon's mostly take any.") { Default = "us-west-2", Group = Way },
+        new(Region, ConfigType.String, "The bucket's region. A region that the store names replaces it.")
+        {
+            Default = S3Settings.DefaultRegion, Group = Way
+        },
         new(Url, ConfigType.String, "Where another store than Amazon's listens, such as http://minio:9000.")
         {
             Importance = ConfigImportance.High, Group = Way, FindProblem = FindUrlProblem
@@ -71,7 +75,7 @@ internal static class StoreConfig
         },
         new(PartSize, ConfigType.Int, "Larger objects are sent in parts of so many bytes.")
         {
-            Default = "26214400", Importance = ConfigImportance.High, Group = Way, FindProblem = SinkConfig.AtLeast(5 * 1024 * 1024)
+            Default = "26214400", Importance = ConfigImportance.High, Group = Way, FindProblem = SinkConfig.AtLeast(ObjectUpload.LeastPartBytes)
         },
         new(Retries, ConfigType.Int, "How often a request is repeated before the connector makes a longer pause.")
         {

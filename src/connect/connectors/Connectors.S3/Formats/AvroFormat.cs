@@ -5,6 +5,7 @@ using System.IO.Hashing;
 using System.Security.Cryptography;
 using System.Text;
 using Milena.Connect.Api;
+using Milena.ObjectStorage;
 using Snappier;
 
 namespace Milena.Connectors.S3;

@@ -1,4 +1,5 @@
 using Milena.Connect.Api;
+using Milena.ObjectStorage;
 using Parquet;
 using Parquet.Schema;
 

@@ -1,227 +1,85 @@
-using Amazon;
-using Amazon.Runtime;
-using Amazon.S3;
-using Amazon.S3.Model;
+using System.Net;
 using Microsoft.Extensions.Logging;
 using Milena.Connect.Api;
+using Milena.ObjectStorage;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>The bucket into which objects are written. Thread-safe.</summary>
-internal sealed partial class ObjectStore : IDisposable
+/// <summary>The bucket that the connector's settings describe. Thread-safe.</summary>
+internal sealed partial class ObjectStore(ConfigValues config, ILogger log) : IDisposable
 {
     /// <summary>The timeout of one request, which sends at most one part.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);
+    private static readonly S3SettingNames Names = new(
+        StoreConfig.Bucket, StoreConfig.Url, StoreConfig.Region, $"set {StoreConfig.KeyId} and {StoreConfig.Secret}",
+        "s3:PutObject and s3:AbortMultipartUpload");
 
-    private readonly AmazonS3Client _client;
-    private readonly string _bucket;
-    private readonly StoreErrors _errors;
-    private readonly ObjectNotes _notes;
-    private readonly ILogger _log;
+    private readonly int _partBytes = config.GetInt(StoreConfig.PartSize);
 
     /// <summary>Set when the store or the credentials do not allow listing incomplete uploads.</summary>
     private volatile bool _cannotList;
 
-    /// <exception cref="ConfigException">Settings contradict each other.</exception>
-    public ObjectStore(ConfigValues config, ILogger log)
-    {
-        _log = log;
-        _bucket = config.GetString(StoreConfig.Bucket);
-        _notes = new ObjectNotes(config);
-        PartSize = config.GetInt(StoreConfig.PartSize);
-        var client = ClientConfigOf(config);
-        _errors = new StoreErrors(_bucket, client.ServiceURL ?? $"Amazon S3 in {config.GetString(StoreConfig.Region)}");
-        _client = CredentialsOf(config) is { } credentials ? new AmazonS3Client(credentials, client) : new AmazonS3Client(client);
-    }
+    public S3Bucket Bucket { get; } = new(SettingsOf(config), Names);
 
-    public int PartSize { get; }
+    /// <summary>The bucket and its store, for the beginning of a sentence.</summary>
+    public string Where => Capitalize(Bucket.Where);
 
-    /// <summary>A description of the store and the bucket, for messages.</summary>
-    public string Where => _errors.Where;
+    public static string Capitalize(string text) => $"{char.ToUpperInvariant(text[0])}{text[1..]}";
 
-    /// <returns>False only if the store says that the bucket does not exist. Many credentials may write objects but not list them.</returns>
-    public async Task<bool> HasBucketAsync(CancellationToken cancellation)
-    {
-        try
-        {
-            await _client.ListObjectsV2Async(new ListObjectsV2Request { BucketName = _bucket, MaxKeys = 1 }, cancellation);
-            return true;
-        }
-        catch (AmazonS3Exception e)
-        {
-            return e.ErrorCode != StoreErrors.NoBucket;
-        }
-        catch (Exception e) when (!cancellation.IsCancellationRequested && _errors.Explain(e) is not null)
-        {
-            return true;
-        }
-    }
+    public ObjectUpload Upload(string key, long expectedBytes) => Bucket.Upload(key, _partBytes, expectedBytes);
 
-    /// <exception cref="RetriableException">The store is unavailable or overloaded.</exception>
-    /// <exception cref="ConnectException">The store refuses.</exception>
-    public Task PutAsync(string key, ArraySegment<byte> bytes, CancellationToken cancellation) => AskAsync(
-        () =>
-        {
-            var request = new PutObjectRequest { BucketName = _bucket, Key = key, InputStream = StreamOf(bytes), UseChunkEncoding = false };
-            _notes.Add(request);
-            return _client.PutObjectAsync(request, cancellation);
-        },
-        cancellation);
-
-    /// <inheritdoc cref="PutAsync"/>
-    /// <returns>The id of the multipart upload.</returns>
-    public async Task<string> BeginAsync(string key, CancellationToken cancellation)
-    {
-        var request = new InitiateMultipartUploadRequest { BucketName = _bucket, Key = key };
-        _notes.Add(request);
-        return (await AskAsync(() => _client.InitiateMultipartUploadAsync(request, cancellation), cancellation)).UploadId;
-    }
-
-    /// <inheritdoc cref="PutAsync"/>
-    /// <param name="number">From 1.</param>
-    public async Task<PartETag> PutPartAsync(string key, string upload, int number, ArraySegment<byte> bytes, CancellationToken cancellation)
-    {
-        var response = await AskAsync(
-            () =>
-            {
-                var request = new UploadPartRequest
-                {
-                    BucketName = _bucket,
-                    Key = key,
-                    UploadId = upload,
-                    PartNumber = number,
-                    InputStream = StreamOf(bytes),
-                    PartSize = bytes.Count,
-                    UseChunkEncoding = false
-                };
-                _notes.Add(request);
-                return _client.UploadPartAsync(request, cancellation);
-            },
-            cancellation);
-        return new PartETag(number, response.ETag);
-    }
-
-    /// <inheritdoc cref="PutAsync"/>
-    public Task CompleteAsync(string key, string upload, List<PartETag> parts, CancellationToken cancellation) =>
-        AskAsync(
-            () => _client.CompleteMultipartUploadAsync(
-                new CompleteMultipartUploadRequest { BucketName = _bucket, Key = key, UploadId = upload, PartETags = parts }, cancellation),
-            cancellation);
-
-    /// <inheritdoc cref="PutAsync"/>
-    public Task AbortAsync(string key, string upload, CancellationToken cancellation) =>
-        AskAsync(
-            () => _client.AbortMultipartUploadAsync(
-                new AbortMultipartUploadRequest { BucketName = _bucket, Key = key, UploadId = upload }, cancellation),
-            cancellation);
-
-    /// <summary>Aborts the uploads of an object that a crash left incomplete. Their parts are invisible but cost money.</summary>
-    /// <exception cref="RetriableException">The store is unavailable or overloaded.</exception>
+    /// <summary>Removes the parts of an object that a crash left incomplete, if the store lists them.</summary>
+    /// <exception cref="S3Exception">The store is unavailable or overloaded.</exception>
     public async Task RemovePartsAsync(string key, CancellationToken cancellation)
     {
-        if (_cannotList)
-        {
-            return;
-        }
-
         try
         {
-            var found = await AskAsync(
-                () => _client.ListMultipartUploadsAsync(new ListMultipartUploadsRequest { BucketName = _bucket, Prefix = key }, cancellation),
-                cancellation);
-            foreach (var upload in (found.MultipartUploads ?? []).Where(upload => upload.Key == key))
-            {
-                await AbortAsync(key, upload.UploadId, cancellation);
-            }
+            await (_cannotList ? Task.CompletedTask : Bucket.AbortUploadsAsync(key, cancellation));
         }
-        catch (ConnectException e) when (e is not RetriableException)
+        catch (IOException e) when (e is not S3Exception { IsTemporary: true })
         {
             _cannotList = true;
-            KeepsParts(_log, e.Message);
+            KeepsParts(log, Capitalize(e.Message));
         }
     }
 
-    /// <inheritdoc cref="PutAsync"/>
-    public Task TagAsync(string key, IEnumerable<KeyValuePair<string, string>> tags, CancellationToken cancellation)
+    public void Dispose() => Bucket.Dispose();
+
+    /// <exception cref="ConfigException">Settings contradict each other.</exception>
+    private static S3Settings SettingsOf(ConfigValues config)
     {
-        var set = tags.Select(tag => new Tag { Key = tag.Key, Value = tag.Value }).ToList();
-        return AskAsync(
-            () => _client.PutObjectTaggingAsync(
-                new PutObjectTaggingRequest { BucketName = _bucket, Key = key, Tagging = new Tagging { TagSet = set } }, cancellation),
-            cancellation);
-    }
-
-    public void Dispose() => _client.Dispose();
-
-    private static MemoryStream StreamOf(ArraySegment<byte> bytes) => new(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
-
-    private async Task<T> AskAsync<T>(Func<Task<T>> request, CancellationToken cancellation)
-    {
-        try
+        var proxy = Given(StoreConfig.ProxyUrl) is { } url ? new Uri(url) : null;
+        var login = proxy?.UserInfo.Split(':', 2) ?? [""];
+        var user = config.Find(StoreConfig.ProxyUser) ?? Uri.UnescapeDataString(login[0]);
+        var settings = new S3Settings
         {
-            return await request();
-        }
-        catch (Exception e) when (!cancellation.IsCancellationRequested && _errors.Explain(e) is { } reason)
-        {
-            throw reason;
-        }
-    }
-
-    /// <remarks>
-    /// Optional checksums and chunked bodies are off, because not all of MinIO, Ceph, R2 and others support them. The signature covers the body.
-    /// </remarks>
-    private static AmazonS3Config ClientConfigOf(ConfigValues config)
-    {
-        var (region, accelerates) = (config.GetString(StoreConfig.Region), config.GetBoolean(StoreConfig.Accelerates));
-        var client = new AmazonS3Config
-        {
-            DefaultConfigurationMode = DefaultConfigurationMode.Standard,
-            RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
-            ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
-            ForcePathStyle = config.GetBoolean(StoreConfig.PathStyle) && !accelerates,
-            UseAccelerateEndpoint = accelerates,
-            MaxErrorRetry = config.GetInt(StoreConfig.Retries),
-            ThrottleRetries = false,
-            Timeout = Patience,
-            ConnectTimeout = ConnectPatience,
+            Bucket = config.GetString(StoreConfig.Bucket),
+            Prefix = "",
+            Url = Given(StoreConfig.Url),
+            Region = config.Settings.GetValueOrDefault(StoreConfig.Region) is null ? null : Given(StoreConfig.Region),
+            PathStyle = config.GetBoolean(StoreConfig.PathStyle),
+            Accelerates = config.GetBoolean(StoreConfig.Accelerates),
+            Proxy = proxy,
+            ProxyLogin = user.Length > 0
+                ? new NetworkCredential(user, config.Find(StoreConfig.ProxyPassword) ?? Uri.UnescapeDataString(login[^1]))
+                : null,
+            KeyId = Given(StoreConfig.KeyId),
+            Secret = Given(StoreConfig.Secret),
+            IsAnonymous = SinkConfig.ClassName(config.GetString(StoreConfig.Provider)) == "AnonymousCredentialsProvider",
+            Acl = Given(StoreConfig.Acl),
+            Encryption = Given(StoreConfig.Encryption),
+            KmsKey = Given(StoreConfig.KmsKey),
+            CustomerKey = Given(StoreConfig.CustomerKey),
+            Retries = config.GetInt(StoreConfig.Retries),
+            AttemptPatience = Patience,
         };
-        if (config.Find(StoreConfig.Url) is { Length: > 0 } url)
-        {
-            client.ServiceURL = url;
-            client.AuthenticationRegion = region;
-        }
-        else
-        {
-            client.RegionEndpoint = RegionEndpoint.GetBySystemName(region);
-        }
+        return settings.KeyId is null == settings.Secret is null
+            ? settings
+            : throw new ConfigException($"{StoreConfig.KeyId} and {StoreConfig.Secret} belong together.");
 
-        if (config.Find(StoreConfig.ProxyUrl) is { Length: > 0 } proxy)
-        {
-            var at = new Uri(proxy);
-            (client.ProxyHost, client.ProxyPort) = (at.Host, at.Port);
-            var user = config.Find(StoreConfig.ProxyUser) ?? Uri.UnescapeDataString(at.UserInfo.Split(':')[0]);
-            if (user.Length > 0)
-            {
-                client.ProxyCredentials = new System.Net.NetworkCredential(
-                    user,
-                    config.Find(StoreConfig.ProxyPassword)
-                        ?? Uri.UnescapeDataString(at.UserInfo[(at.UserInfo.IndexOf(':', StringComparison.Ordinal) + 1)..]));
-            }
-        }
-
-        return client;
+        string? Given(string name) => config.Find(name) is { Length: > 0 } value ? value : null;
     }
-
-    /// <returns>Null to let Amazon's client find the credentials itself.</returns>
-    private static AWSCredentials? CredentialsOf(ConfigValues config) => (config.Find(StoreConfig.KeyId), config.Find(StoreConfig.Secret)) switch
-    {
-        ({ Length: > 0 } id, { Length: > 0 } secret) => new BasicAWSCredentials(id, secret),
-        ({ Length: > 0 }, _) => throw new ConfigException($"{StoreConfig.KeyId} needs {StoreConfig.Secret}."),
-        (_, { Length: > 0 }) => throw new ConfigException($"{StoreConfig.Secret} needs {StoreConfig.KeyId}."),
-        _ => SinkConfig.ClassName(config.GetString(StoreConfig.Provider)) == "AnonymousCredentialsProvider" ? new AnonymousAWSCredentials() : null,
-    };
 
     [LoggerMessage(
         Level = LogLevel.Warning,

@@ -35,9 +35,9 @@ internal sealed partial class ObjectTags
         ];
         try
         {
-            await store.TagAsync(key, tags, cancellation);
+            await store.Bucket.TagAsync(key, tags, cancellation);
         }
-        catch (ConnectException e) when (!_isNeeded)
+        catch (IOException e) when (!_isNeeded)
         {
             HasNoTags(_log, key, e.Message);
         }

@@ -1,0 +1,161 @@
+using Amazon;
+using Amazon.Runtime;
+using Amazon.S3;
+
+namespace Milena.ObjectStorage;
+
+/// <summary>Sends the requests of a bucket to its region, limits their time, and explains their errors. Thread-safe.</summary>
+/// <remarks>Amazon's library is loaded by the first request, so that programs start without it.</remarks>
+internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : IDisposable
+{
+    /// <summary>The default of Amazon's own tools. Many other stores know no other region.</summary>
+    private const string SecondGuess = "us-east-1";
+
+    /// <summary>Transfers slower than this time out.</summary>
+    private const double LeastBytesPerSecond = 50_000;
+
+    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);
+
+    private readonly S3Errors _errors = new(settings, names);
+    private readonly Dictionary<string, AmazonS3Client> _clients = [];
+    private volatile string _region = settings.Region ?? S3Settings.DefaultRegion;
+
+    /// <summary>True while no region is set and the store has not accepted one.</summary>
+    private volatile bool _isGuess = settings.Region is null;
+
+    public string Where => _errors.Where(_region);
+
+    /// <param name="request">Makes a new request each time, because it is called again for another region.</param>
+    /// <param name="bytes">The most bytes that the request transfers. Larger requests get a longer timeout.</param>
+    public async Task<T> AskAsync<T>(Func<AmazonS3Client, CancellationToken, Task<T>> request, long bytes, CancellationToken cancellation)
+    {
+        var isGuess = _isGuess;
+        var first = _region;
+        string? named;
+        try
+        {
+            return await AskInAsync(first).ConfigureAwait(false);
+        }
+        catch (S3Exception e) when (_errors.MayBeAboutRegion(e))
+        {
+            named = S3Errors.RegionNamedBy(e);
+            if (named is null && isGuess)
+            {
+                try
+                {
+                    return await AskInAsync(SecondGuess).ConfigureAwait(false);
+                }
+                catch (S3Exception second) when (_errors.MayBeAboutRegion(second))
+                {
+                    // If this answer names no region either, the first error is reported.
+                    named = S3Errors.RegionNamedBy(second);
+                }
+            }
+
+            if (named is null || named == first)
+            {
+                throw;
+            }
+        }
+
+        return await AskInAsync(named).ConfigureAwait(false);
+
+        async Task<T> AskInAsync(string region)
+        {
+            try
+            {
+                var answer = await WithinAsync(stop => request(ClientOf(region), stop), region, bytes, cancellation).ConfigureAwait(false);
+                Keep(region);
+                return answer;
+            }
+            catch (FileNotFoundException)
+            {
+                // A store that looks for an object has accepted the region.
+                Keep(region);
+                throw;
+            }
+        }
+    }
+
+    /// <summary>Reads the body of an answer, with a timeout of its own.</summary>
+    public Task<T> ReadAsync<T>(Func<CancellationToken, Task<T>> read, long bytes, CancellationToken cancellation) =>
+        WithinAsync(read, _region, bytes, cancellation);
+
+    public void Dispose()
+    {
+        lock (_clients)
+        {
+            foreach (var client in _clients.Values)
+            {
+                client.Dispose();
+            }
+        }
+    }
+
+    private void Keep(string region) => (_region, _isGuess) = (region, false);
+
+    private async Task<T> WithinAsync<T>(Func<CancellationToken, Task<T>> work, string region, long bytes, CancellationToken cancellation)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var patience = settings.Patience is { } least ? least + TimeSpan.FromSeconds(bytes / LeastBytesPerSecond) : Timeout.InfiniteTimeSpan;
+        stop.CancelAfter(patience);
+        try
+        {
+            return await work(stop.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (stop.IsCancellationRequested && !cancellation.IsCancellationRequested)
+        {
+            throw _errors.Silence(region, patience, e);
+        }
+        catch (Exception e)
+            when (!(e is OperationCanceledException && cancellation.IsCancellationRequested) && _errors.Explain(region, e) is { } reason)
+        {
+            throw reason;
+        }
+    }
+
+    private AmazonS3Client ClientOf(string region)
+    {
+        lock (_clients)
+        {
+            return _clients.TryGetValue(region, out var client) ? client : _clients[region] = Connect(region);
+        }
+    }
+
+    private AmazonS3Client Connect(string region)
+    {
+        var config = new AmazonS3Config
+        {
+            DefaultConfigurationMode = DefaultConfigurationMode.Standard,
+            RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
+            ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
+            ForcePathStyle = settings.PathStyle && !settings.Accelerates,
+            UseAccelerateEndpoint = settings.Accelerates,
+            MaxErrorRetry = settings.Retries,
+            ThrottleRetries = false,
+            ConnectTimeout = ConnectPatience,
+        };
+        if (settings.AttemptPatience is { } patience)
+        {
+            config.Timeout = patience;
+        }
+
+        if (settings.Url is { } url)
+        {
+            (config.ServiceURL, config.AuthenticationRegion) = (url, region);
+        }
+        else
+        {
+            config.RegionEndpoint = RegionEndpoint.GetBySystemName(region);
+        }
+
+        if (settings.Proxy is { } proxy)
+        {
+            (config.ProxyHost, config.ProxyPort, config.ProxyCredentials) = (proxy.Host, proxy.Port, settings.ProxyLogin);
+        }
+
+        return settings.KeyId is { } id ? new AmazonS3Client(new BasicAWSCredentials(id, settings.Secret), config)
+            : settings.IsAnonymous ? new AmazonS3Client(new AnonymousAWSCredentials(), config)
+            : new AmazonS3Client(config);
+    }
+}

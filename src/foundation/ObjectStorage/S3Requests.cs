@@ -1,0 +1,77 @@
+using System.Security.Cryptography;
+using Amazon.S3;
+using Amazon.S3.Model;
+
+namespace Milena.ObjectStorage;
+
+/// <summary>Makes the requests that write objects, with their checksum, access list and encryption. A request is sent only once.</summary>
+/// <remarks>
+/// Buckets with Object Lock refuse a body without a checksum. <c>Content-MD5</c> is the one that all stores know; older ones refuse the headers
+/// <c>x-amz-checksum-*</c> and chunked bodies.
+/// </remarks>
+internal sealed class S3Requests(S3Settings settings)
+{
+    private S3CannedACL? Acl => settings.Acl is { } acl ? S3CannedACL.FindValue(acl) : null;
+
+    private ServerSideEncryptionMethod? Encryption =>
+        settings is { Encryption: { } method, CustomerKey: null } ? ServerSideEncryptionMethod.FindValue(method) : null;
+
+    private string? KmsKey =>
+        ServerSideEncryptionMethod.AWSKMS.Value.Equals(settings.Encryption, StringComparison.OrdinalIgnoreCase) ? settings.KmsKey : null;
+
+    private ServerSideEncryptionCustomerMethod? CustomerMethod => settings.CustomerKey is null ? null : ServerSideEncryptionCustomerMethod.AES256;
+
+    /// <param name="ifMatch">Write only if the object has this ETag.</param>
+    /// <param name="ifNoneMatch"><c>*</c> to write only if there is no object.</param>
+    public PutObjectRequest Put(string name, ArraySegment<byte> bytes, string? ifMatch = null, string? ifNoneMatch = null) => new()
+    {
+        BucketName = settings.Bucket,
+        Key = settings.Prefix + name,
+        InputStream = StreamOf(bytes),
+        MD5Digest = ChecksumOf(bytes),
+        UseChunkEncoding = false,
+        IfMatch = ifMatch,
+        IfNoneMatch = ifNoneMatch,
+        CannedACL = Acl,
+        ServerSideEncryptionMethod = Encryption,
+        ServerSideEncryptionKeyManagementServiceKeyId = KmsKey,
+        ServerSideEncryptionCustomerMethod = CustomerMethod,
+        ServerSideEncryptionCustomerProvidedKey = settings.CustomerKey,
+    };
+
+    public InitiateMultipartUploadRequest Begin(string name) => new()
+    {
+        BucketName = settings.Bucket,
+        Key = settings.Prefix + name,
+        CannedACL = Acl,
+        ServerSideEncryptionMethod = Encryption,
+        ServerSideEncryptionKeyManagementServiceKeyId = KmsKey,
+        ServerSideEncryptionCustomerMethod = CustomerMethod,
+        ServerSideEncryptionCustomerProvidedKey = settings.CustomerKey,
+    };
+
+    /// <param name="number">From 1.</param>
+    public UploadPartRequest Part(string name, string upload, int number, ArraySegment<byte> bytes) => new()
+    {
+        BucketName = settings.Bucket,
+        Key = settings.Prefix + name,
+        UploadId = upload,
+        PartNumber = number,
+        PartSize = bytes.Count,
+        InputStream = StreamOf(bytes),
+        MD5Digest = ChecksumOf(bytes),
+        UseChunkEncoding = false,
+        ServerSideEncryptionCustomerMethod = CustomerMethod,
+        ServerSideEncryptionCustomerProvidedKey = settings.CustomerKey,
+    };
+
+    public CompleteMultipartUploadRequest Complete(string name, string upload, List<PartETag> parts) =>
+        new() { BucketName = settings.Bucket, Key = settings.Prefix + name, UploadId = upload, PartETags = parts };
+
+    public AbortMultipartUploadRequest Abort(string name, string upload) =>
+        new() { BucketName = settings.Bucket, Key = settings.Prefix + name, UploadId = upload };
+
+    private static string ChecksumOf(ArraySegment<byte> bytes) => Convert.ToBase64String(MD5.HashData(bytes));
+
+    private static MemoryStream StreamOf(ArraySegment<byte> bytes) => new(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
+}
