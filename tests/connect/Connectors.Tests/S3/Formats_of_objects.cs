@@ -108,6 +108,23 @@ public sealed class Formats_of_objects(ObjectServer server) : IClassFixture<Obje
     }
 
     [SkippableFact]
+    public async Task Parquet_takes_the_end_of_a_day_and_rejects_a_date_after_year_9999()
+    {
+        // A default is the value of a field that has none.
+        static SinkRecord Far(long offset, Schema type, int number)
+        {
+            var schema = Schema.OfStruct("Far", new Field("at", type.WithDefault(number)));
+            return Records.Of(offset, schema, new Struct(schema));
+        }
+
+        using var bucket = await server.CreateBucketAsync();
+        await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "1"), ("format.class", Parquet));
+        await sink.PutAsync(Far(0, LogicalTypes.DateSchema, 6_585_322), Far(1, LogicalTypes.TimeSchema, 86_400_000));
+        Assert.Matches("20000-01-01.*Avro", Assert.Single(sink.Rejected).Cause);
+        Assert.EndsWith("+0000000001.snappy.parquet", Assert.Single(await bucket.KeysAsync()), StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
     public async Task A_value_without_fields_is_no_row_of_Parquet_and_stops_no_other_record()
     {
         using var bucket = await server.CreateBucketAsync();

@@ -36,6 +36,9 @@ internal sealed class ParquetFormat(string codec) : RecordFormat
 
         protected override int MostDigits => ParquetRow.DecimalDigits;
 
+        /// <summary>The Parquet library writes dates and timestamps only from .NET's types.</summary>
+        protected override bool TakesAllYears => false;
+
         protected override void Check(Schema schema) => _ = new ParquetRow(schema);
 
         protected override async Task WriteAsync(Schema schema, Rows rows, ObjectUpload to, CancellationToken cancellation)

@@ -136,7 +136,7 @@ internal sealed class ParquetRow
         (LogicalTypes.Time, SchemaType.Int32) =>
             new ParquetColumn<int>(
                 new TimeDataField(name, TimeUnitPrecision.Millis, isOptional),
-                value => (int)(((TimeOnly)value).Ticks / TimeSpan.TicksPerMillisecond)),
+                value => value as int? ?? (int)(((TimeOnly)value).Ticks / TimeSpan.TicksPerMillisecond)),
         (LogicalTypes.Timestamp, SchemaType.Int64) =>
             new ParquetColumn<DateTime>(new DateTimeDataField(name, DateTimeFormat.DateAndTime, isNullable: isOptional), value => (DateTime)value),
         (LogicalTypes.Decimal, SchemaType.Bytes) => DecimalColumnOf(name, LogicalTypes.ScaleOf(schema), isOptional),

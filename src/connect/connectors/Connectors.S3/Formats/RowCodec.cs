@@ -39,8 +39,9 @@ internal static class RowCodec
     /// Null if unknown. Otherwise values are checked against it now, because it is too late to reject one when the object is complete.
     /// </param>
     /// <param name="mostDigits">The maximum precision of decimals.</param>
+    /// <param name="takesAllYears">Whether dates and timestamps outside the years 1 to 9999 are taken. They come as numbers.</param>
     /// <exception cref="DataException">The value does not fit its schema, or there is no such value in Connect's data model.</exception>
-    public static void Write(IBufferWriter<byte> to, Schema? schema, object? value, int mostDigits, int depth = 0)
+    public static void Write(IBufferWriter<byte> to, Schema? schema, object? value, int mostDigits, bool takesAllYears, int depth = 0)
     {
         if (depth > MostNested)
         {
@@ -63,6 +64,9 @@ internal static class RowCodec
             case short number:
                 PutNumber(to, Tag.Int16, number);
                 break;
+            case int or long when !takesAllYears && schema?.Name is LogicalTypes.Date or LogicalTypes.Timestamp:
+                throw new DataException(
+                    $"{new PlainJson { Times = JsonTimes.Text }.ToText(schema, value)} is outside the years 1 to 9999. JSON and Avro take it.");
             case int number:
                 PutNumber(to, Tag.Int32, number);
                 break;
@@ -117,7 +121,7 @@ internal static class RowCodec
                         ?? (field.Schema.IsOptional
                             ? null
                             : throw new DataException($"The field '{field.Name}' has no value, and its schema is not optional."));
-                    Write(to, field.Schema, item, mostDigits, depth + 1);
+                    Write(to, field.Schema, item, mostDigits, takesAllYears, depth + 1);
                 }
 
                 break;
@@ -125,8 +129,8 @@ internal static class RowCodec
                 PutNumber(to, Tag.Map, map.Count);
                 foreach (var (key, item) in map)
                 {
-                    Write(to, schema?.KeySchema, key, mostDigits, depth + 1);
-                    Write(to, schema?.ValueSchema, item, mostDigits, depth + 1);
+                    Write(to, schema?.KeySchema, key, mostDigits, takesAllYears, depth + 1);
+                    Write(to, schema?.ValueSchema, item, mostDigits, takesAllYears, depth + 1);
                 }
 
                 break;
@@ -134,7 +138,7 @@ internal static class RowCodec
                 PutNumber(to, Tag.List, list.Count);
                 foreach (var item in list)
                 {
-                    Write(to, schema?.ValueSchema, item, mostDigits, depth + 1);
+                    Write(to, schema?.ValueSchema, item, mostDigits, takesAllYears, depth + 1);
                 }
 
                 break;

@@ -14,6 +14,8 @@ internal abstract class TableContent : ObjectContent
     /// <summary>The maximum precision of decimals.</summary>
     protected abstract int MostDigits { get; }
 
+    protected virtual bool TakesAllYears => true;
+
     public sealed override bool Takes(Schema? schema) => schema is null || (_guessed is null && (_given?.Equals(schema) ?? true));
 
     public sealed override void Add(Schema? schema, object? value, IBufferWriter<byte> to)
@@ -30,7 +32,7 @@ internal abstract class TableContent : ObjectContent
                 Check(schema);
             }
 
-            RowCodec.Write(to, schema, value, MostDigits);
+            RowCodec.Write(to, schema, value, MostDigits, TakesAllYears);
             _given = schema;
             return;
         }
@@ -43,7 +45,7 @@ internal abstract class TableContent : ObjectContent
             Check(SchemaGuess.Complete(guessed));
         }
 
-        RowCodec.Write(to, null, value, MostDigits);
+        RowCodec.Write(to, null, value, MostDigits, TakesAllYears);
         _guessed = guessed;
     }
 
