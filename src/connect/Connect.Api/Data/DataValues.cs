@@ -62,9 +62,9 @@ public static class DataValues
     private static bool IsOfType(Schema schema, object value) => (schema.Name, schema.Type) switch
     {
         (LogicalTypes.Decimal, SchemaType.Bytes) => value is BigDecimal,
-        (LogicalTypes.Date, SchemaType.Int32) => value is DateOnly,
-        (LogicalTypes.Time, SchemaType.Int32) => value is TimeOnly,
-        (LogicalTypes.Timestamp, SchemaType.Int64) => value is DateTime,
+        (LogicalTypes.Date, SchemaType.Int32) => value is DateOnly || LogicalTypes.IsWide(schema, value),
+        (LogicalTypes.Time, SchemaType.Int32) => value is TimeOnly || LogicalTypes.IsWide(schema, value),
+        (LogicalTypes.Timestamp, SchemaType.Int64) => value is DateTime || LogicalTypes.IsWide(schema, value),
         (_, SchemaType.Int8) => value is sbyte,
         (_, SchemaType.Int16) => value is short,
         (_, SchemaType.Int32) => value is int,

@@ -6,6 +6,10 @@ namespace Milena.Connect.Api;
 /// <summary>
 /// Types whose schema has a name that Kafka Connect knows. Their values are .NET types; converters write them as the underlying type.
 /// </summary>
+/// <remarks>
+/// A value that the .NET type cannot hold stays the underlying number: dates and timestamps outside of the years 1 to 9999, and the time 24:00.
+/// <see cref="WideTime"/> reads and makes dates and timestamps of both forms.
+/// </remarks>
 public static class LogicalTypes
 {
     /// <summary>A <see cref="BigDecimal"/>, in bytes.</summary>
@@ -19,6 +23,9 @@ public static class LogicalTypes
 
     /// <summary>A <see cref="DateTime"/> in UTC, in an int64 of milliseconds since 1970.</summary>
     public const string Timestamp = "org.apache.kafka.connect.data.Timestamp";
+
+    /// <summary>The value of <see cref="Time"/> for 24:00.</summary>
+    public const int EndOfDay = 86_400_000;
 
     private const string Scale = "scale";
 
@@ -35,6 +42,20 @@ public static class LogicalTypes
         Parameters = new ReadOnlyDictionary<string, string>(
             new Dictionary<string, string> { [Scale] = scale.ToString(CultureInfo.InvariantCulture) }),
     };
+
+    /// <summary>Whether a value is the number of a date, time or timestamp that its .NET type cannot hold.</summary>
+    public static bool IsWide(Schema? schema, object? value) =>
+        value is int or long && (schema?.Name == Time ? value is EndOfDay : WideTime.Of(schema, value) is { FitsDateTime: false });
+
+    /// <summary>Whether a connector may write JSON without schemas, where only the underlying bytes and numbers of these types remain.</summary>
+    /// <param name="settings">The connector's. Where they name no converter, the worker's counts, which by default writes such JSON.</param>
+    public static bool MayLoseSchemas(IReadOnlyDictionary<string, string?> settings)
+    {
+        var hasSchemas = bool.TryParse(settings.GetValueOrDefault("value.converter.schemas.enable"), out var given) ? given : (bool?)null;
+        return settings.GetValueOrDefault("value.converter") is { } converter
+            ? converter.EndsWith("JsonConverter", StringComparison.Ordinal) && hasSchemas == false
+            : hasSchemas != true;
+    }
 
     /// <exception cref="DataException">The schema has no scale.</exception>
     public static int ScaleOf(Schema schema) =>

@@ -13,6 +13,7 @@ internal static class LogicalValues
         LogicalTypes.Decimal => value is BigDecimal number
             ? number.WithScale(LogicalTypes.ScaleOf(schema)).Unscaled.ToByteArray(isBigEndian: true)
             : throw Wrong(schema, value),
+        LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp when LogicalTypes.IsWide(schema, value) => value,
         LogicalTypes.Date =>
             value is DateOnly date ? date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber : throw Wrong(schema, value),
         LogicalTypes.Time => value is TimeOnly time ? (int)(time.Ticks / TimeSpan.TicksPerMillisecond) : throw Wrong(schema, value),
@@ -29,6 +30,7 @@ internal static class LogicalValues
             return (schema.Name, value) switch
             {
                 (LogicalTypes.Decimal, byte[] bytes) => new BigDecimal(new BigInteger(bytes, isBigEndian: true), LogicalTypes.ScaleOf(schema)),
+                (LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) when LogicalTypes.IsWide(schema, value) => value,
                 (LogicalTypes.Date, int days) => DateOnly.FromDateTime(DateTime.UnixEpoch.AddDays(days)),
                 (LogicalTypes.Time, int milliseconds) => new TimeOnly(checked(milliseconds * TimeSpan.TicksPerMillisecond)),
                 (LogicalTypes.Timestamp, long milliseconds) => DateTime.UnixEpoch.AddTicks(checked(milliseconds * TimeSpan.TicksPerMillisecond)),

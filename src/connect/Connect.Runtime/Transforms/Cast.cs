@@ -69,7 +69,7 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
 
         if (_whole is { } type)
         {
-            return With(record, schema is null ? null : Derive(schema, old => Renamed(old, Retyped(old, type))), Casting.To(type, data));
+            return With(record, schema is null ? null : Derive(schema, old => Renamed(old, Retyped(old, type))), To(type, schema, data));
         }
 
         if (schema is null)
@@ -97,11 +97,16 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
         for (var i = 0; i < schema.Fields.Count; i++)
         {
             var name = schema.Fields[i].Name;
-            result[name] = _fields.TryGetValue(name, out var to) ? Casting.To(to, ValueOf(from, i)) : ValueOf(from, i);
+            result[name] = _fields.TryGetValue(name, out var to) ? To(to, schema.Fields[i].Schema, ValueOf(from, i)) : ValueOf(from, i);
         }
 
         return With(record, casted, result);
     }
+
+    /// <summary>Only its schema tells a time that .NET's types cannot hold from a number.</summary>
+    private static object? To(SchemaType type, Schema? schema, object? value) => type == SchemaType.String && LogicalTypes.IsWide(schema, value)
+        ? WideTime.Of(schema, value)?.ToString(value is int ? "" : $"'T'{JavaText.TimeFormat}") ?? "24:00:00.000Z"
+        : Casting.To(type, value);
 
     private static SchemaType TypeOf(string text) => Enum.TryParse<SchemaType>(text.Trim(), ignoreCase: true, out var type) && Targets.Contains(type)
         ? type

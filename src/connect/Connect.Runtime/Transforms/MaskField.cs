@@ -56,8 +56,10 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
         var (from, result) = (AsStruct(data, Purpose), new Struct(schema));
         for (var i = 0; i < schema.Fields.Count; i++)
         {
-            var name = schema.Fields[i].Name;
-            result[name] = _fields.Contains(name) ? Masked(ValueOf(from, i)) : ValueOf(from, i);
+            var ((name, type), value) = (schema.Fields[i], ValueOf(from, i));
+            result[name] = !_fields.Contains(name) ? value
+                : LogicalTypes.IsWide(type, value) ? LogicalValues.ToLogical(type, value is int ? (object)0 : 0L)
+                : Masked(value);
         }
 
         return With(record, schema, result);

@@ -74,13 +74,13 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
 
         if (_field.Length == 0)
         {
-            return With(record, schema is null ? null : Derive(schema, TargetOf), Converted(data));
+            return With(record, schema is null ? null : Derive(schema, TargetOf), Converted(schema, data));
         }
 
         if (schema is null)
         {
             var map = AsMap(data, Purpose).ToDictionary();
-            map[_field] = Converted(map.GetValueOrDefault(_field));
+            map[_field] = Converted(null, map.GetValueOrDefault(_field));
             return With(record, null, map);
         }
 
@@ -97,7 +97,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
         for (var i = 0; i < schema.Fields.Count; i++)
         {
             var name = schema.Fields[i].Name;
-            result[name] = name == _field ? Converted(ValueOf(from, i)) : ValueOf(from, i);
+            result[name] = name == _field ? Converted(schema.Fields[i].Schema, ValueOf(from, i)) : ValueOf(from, i);
         }
 
         return With(record, changed, result);
@@ -140,11 +140,28 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
     /// <summary>An int64 of nanoseconds ends in the year 2262. Later times are clamped to it, as in Java.</summary>
     private static long NanosecondsOf(long ticks) => (long)Int128.Clamp((Int128)ticks * TimeSpan.NanosecondsPerTick, long.MinValue, long.MaxValue);
 
-    private object? Converted(object? value)
+    /// <summary>Converts a time that no <see cref="DateTime"/> holds.</summary>
+    private object Converted(WideTime time) => _target switch
+    {
+        "string" => throw new DataException($"A format writes only the years 1 to 9999, and not {time}. The transform Cast writes all."),
+        "unix" => long.CreateSaturating(_ticks == 0 ? time.Ticks * TimeSpan.NanosecondsPerTick : time.Ticks / _ticks),
+        "date" => time.Count(TimeSpan.TicksPerDay) is var days && (time.IsInfinite || days == (int)days)
+            ? time.ToDate()
+            : throw new DataException($"{time} is too far away for a Date. The type Timestamp holds it."),
+        "time" => TimeOnly.FromDateTime(time.Folded),
+        _ => time.ToTimestamp(),
+    };
+
+    private object? Converted(Schema? schema, object? value)
     {
         if (value is null)
         {
             return null;
+        }
+
+        if (WideTime.Of(schema, value) is { FitsDateTime: false } wide)
+        {
+            return Converted(wide);
         }
 
         var time = value switch
@@ -152,6 +169,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
             DateTime one => one,
             DateOnly date => date.ToDateTime(TimeOnly.MinValue, DateTimeKind.Utc),
             TimeOnly one => DateTime.UnixEpoch.Add(one.ToTimeSpan()),
+            LogicalTypes.EndOfDay when schema?.Name == LogicalTypes.Time => DateTime.UnixEpoch.AddDays(1),
             long number => OfUnix(number),
             string text => (_format ?? throw new DataException("A text is read with the setting 'format', which is missing.")).Parse(text),
             _ => throw new DataException($"TimestampConverter does not support {value.GetType().Name} objects as timestamps"),

@@ -146,7 +146,7 @@ public sealed class JsonConverterTests
     [InlineData("""{"schema":{"type":"int8"},"payload":300}""", "300")]
     [InlineData("""{"schema":{"type":"int8"},"payload":null}""", "required INT8")]
     [InlineData("""{"schema":{"type":"struct","fields":[{"type":"int8"}]},"payload":{}}""", "field name")]
-    [InlineData("""{"schema":{"type":"int64","name":"org.apache.kafka.connect.data.Timestamp"},"payload":9223372036854775807}""", "Timestamp")]
+    [InlineData("""{"schema":{"type":"int32","name":"org.apache.kafka.connect.data.Time"},"payload":86400001}""", "Time")]
     public void What_cannot_be_read_says_why(string json, string reason) =>
         Assert.Contains(reason, Assert.Throws<DataException>(() => Create().Read(Encoding.UTF8.GetBytes(json))).Message, StringComparison.Ordinal);
 
