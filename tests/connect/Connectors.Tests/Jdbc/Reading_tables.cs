@@ -34,7 +34,7 @@ public class Reading_tables(DatabaseServers servers)
         var records = await source.ReadAsync(3);
 
         Assert.Equal(["customers", "orders", "sales"], records.Select(record => record.Topic).Order());
-        Assert.Equal(3, source.Told.Count);
+        Assert.Equal(3, source.Told.Keys.Count(subject => subject != "types"));
         Assert.Contains(source.Told.Values, told => told.Contains("mode=timestamp+incrementing", StringComparison.Ordinal));
         Assert.Contains(source.Told.Values, told => told.Contains("mode=incrementing", StringComparison.Ordinal));
         Assert.Contains(source.Told.Values, told => told.Contains("mode=bulk", StringComparison.Ordinal));

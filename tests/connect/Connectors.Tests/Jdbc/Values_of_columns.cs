@@ -79,7 +79,9 @@ public class Values_of_columns(DatabaseServers servers)
     {
         foreach (var kind in new[] { "mariadb", "postgresql", "sqlite" })
         {
-            Assert.Equal(new DateTime(2024, 7, 1, 10, 0, 0), (await ReadAsync(kind, "born TIMESTAMP NULL", "'2024-07-01 12:00:00'", ("db.timezone", "Europe/Oslo")))["born"]);
+            var column = kind == "mariadb" ? "born DATETIME" : "born TIMESTAMP";
+            var row = await ReadAsync(kind, column, "'2024-07-01 12:00:00'", ("db.timezone", "Europe/Oslo"));
+            Assert.Equal(new DateTime(2024, 7, 1, 10, 0, 0), row["born"]);
             Assert.Equal("1719828000000000", (await ReadAsync(kind, "born TIMESTAMP NULL", "'2024-07-01 10:00:00'", ("timestamp.granularity", "micros_string")))["born"]);
         }
     }

@@ -31,6 +31,8 @@ internal readonly record struct ColumnType(ColumnKind Kind, int Precision = 0, i
     /// <summary>The decimals of columns that have no limit: their topics need one.</summary>
     public const int ScaleWithoutLimit = 38;
 
+    public bool IsNumber => Kind is >= ColumnKind.Int8 and <= ColumnKind.Decimal;
+
     public static ColumnType Decimal(TypeName type) =>
         type.First is { } precision ? new(ColumnKind.Decimal, precision, type.Second ?? 0) : new(ColumnKind.Decimal, 0, ScaleWithoutLimit);
 

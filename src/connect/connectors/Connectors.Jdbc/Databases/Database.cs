@@ -15,6 +15,9 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
     public const string Quoting = "quote.sql.identifiers";
     public const string Zone = "db.timezone";
 
+    /// <summary>A statement for connections that write; null for none.</summary>
+    public string? BeforeWriting { get; private init; }
+
     /// <exception cref="ConfigException">The URL is wrong, or its database is not known.</exception>
     public static Database From(ConfigValues config)
     {
@@ -23,9 +26,9 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
         var ignored = new List<string>();
         Dialect dialect;
         DbConnectionStringBuilder builder;
-        if (JdbcUrl.IsOne(text))
+        var url = JdbcUrl.IsOne(text) ? JdbcUrl.Parse(text) : null;
+        if (url is not null)
         {
-            var url = JdbcUrl.Parse(text);
             dialect = Dialects.OfScheme(url.Scheme, quotes);
             builder = dialect.BuildConnection(url, ignored);
         }
@@ -43,7 +46,7 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
         }
 
         dialect.Complete(builder, config.Find(User), config.Find(Secret));
-        return new Database(dialect, builder.ConnectionString, dialect.Describe(builder), ignored);
+        return new Database(dialect, builder.ConnectionString, dialect.Describe(builder), ignored) { BeforeWriting = dialect.BeforeWriting(url) };
     }
 
     /// <summary>Without the connection string, which has a password.</summary>
@@ -55,8 +58,7 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
         var connection = Dialect.Factory.CreateConnection()!;
         try
         {
-            connection.ConnectionString = ConnectionString;
-            await connection.OpenAsync(cancellation);
+            await Dialect.OpenAsync(connection, ConnectionString, cancellation);
             return connection;
         }
         catch (Exception e)

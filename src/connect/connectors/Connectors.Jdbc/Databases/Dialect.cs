@@ -22,6 +22,14 @@ internal abstract class Dialect
     /// <summary>Whether the server says of a query's column, and not only of a table's, that it is never null.</summary>
     public virtual bool KnowsNullsOfQueries => false;
 
+    /// <summary>Whether a column keeps a value that is not of its type.</summary>
+    public virtual bool KeepsAnyValue => false;
+
+    /// <summary>Whether the server takes a time with its offset from UTC. If not, its sessions are in UTC.</summary>
+    public virtual bool ReadsOffsets => true;
+
+    public virtual bool HoldsZeroBytes => true;
+
     /// <summary>A statement for connections that read; null for none.</summary>
     public virtual string? BeforeReading => null;
 
@@ -56,6 +64,17 @@ internal abstract class Dialect
 
     /// <summary>Names the server and the database.</summary>
     public abstract string Describe(DbConnectionStringBuilder connection);
+
+    /// <summary>Opens a connection, and sets what source and sink rely on in its session.</summary>
+    public virtual Task OpenAsync(DbConnection connection, string connectionString, CancellationToken cancellation)
+    {
+        connection.ConnectionString = connectionString;
+        return connection.OpenAsync(cancellation);
+    }
+
+    /// <inheritdoc cref="Database.BeforeWriting"/>
+    /// <param name="url">Null for a connection string of .NET.</param>
+    public virtual string? BeforeWriting(JdbcUrl? url) => null;
 
     /// <param name="level">As <c>transaction.isolation.mode</c> has it, with spaces: READ COMMITTED.</param>
     /// <returns>Null where it has no meaning.</returns>
@@ -122,6 +141,9 @@ internal abstract class Dialect
 
     public abstract ColumnType Classify(TypeName type);
 
+    /// <summary>What stands after SELECT for a column, so that the driver gets its whole value.</summary>
+    public virtual string Select(Column column) => column.Formula ?? Quote(column.Name);
+
     /// <summary>Says how the columns of a command's result are to be sent.</summary>
     public virtual void Expect(DbCommand command, IReadOnlyList<Column> columns)
     {
@@ -131,12 +153,18 @@ internal abstract class Dialect
     public virtual string ReadNumber(DbDataReader reader, int ordinal) => Convert.ToString(reader.GetValue(ordinal), CultureInfo.InvariantCulture) ?? "";
 
     /// <returns>Null for a date that does not exist, such as MySQL's 0000-00-00.</returns>
-    public virtual DateTime? ReadTime(DbDataReader reader, int ordinal) => reader.GetValue(ordinal) switch
+    public virtual WideTime? ReadTime(DbDataReader reader, int ordinal) => (WideTime)(reader.GetValue(ordinal) switch
     {
         DateTimeOffset moment => moment.UtcDateTime,
         DateOnly date => date.ToDateTime(TimeOnly.MinValue),
         var value => Convert.ToDateTime(value, CultureInfo.InvariantCulture),
-    };
+    });
+
+    /// <summary>The time since midnight. It may be 24:00, and in MySQL any duration.</summary>
+    public virtual TimeSpan ReadTimeOfDay(DbDataReader reader, int ordinal) => reader.GetFieldValue<TimeSpan>(ordinal);
+
+    /// <summary>Columns whose times can be compared with each other, in place of those that tell the time of the last change.</summary>
+    public virtual IReadOnlyList<Column> Align(IReadOnlyList<Column> times) => times;
 
     /// <summary>Whether a column may tell the time of the last change.</summary>
     public virtual bool IsTime(ColumnKind kind) => kind is ColumnKind.Timestamp or ColumnKind.Moment or ColumnKind.Date;
@@ -149,7 +177,8 @@ internal abstract class Dialect
     /// <summary>A column's time in a form that can be compared with <see cref="SetTime"/>.</summary>
     public virtual string TimeIn(string quotedColumn) => quotedColumn;
 
-    public virtual void SetTime(DbParameter parameter, DateTime time, string columnType) => parameter.Value = time;
+    public virtual void SetTime(DbParameter parameter, WideTime time, string columnType) =>
+        parameter.Value = DateTime.SpecifyKind(time.Clamped, DateTimeKind.Unspecified);
 
     /// <summary>Ends a query after so many rows.</summary>
     public virtual string Limit(int rows) => string.Create(CultureInfo.InvariantCulture, $" LIMIT {rows}");
@@ -164,7 +193,15 @@ internal abstract class Dialect
     /// <param name="values">One for each key and then for each other column, ready to be written after VALUES.</param>
     public abstract string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values);
 
-    /// <param name="value">As its schema has it, but for moments: they are <see cref="DateTimeOffset"/>s in the time zone <c>db.timezone</c>.</param>
+    /// <summary>Whether columns hold this NaN or infinity.</summary>
+    public virtual bool Holds(double notFinite) => false;
+
+    /// <summary>Writes a date or time that the driver's own types cannot hold.</summary>
+    /// <param name="offset">Of the time from UTC; null for a date.</param>
+    /// <returns>Null where the database has no such year.</returns>
+    public virtual string? WriteTime(WideTime time, TimeSpan? offset) => null;
+
+    /// <param name="value">As its schema has it, or as <see cref="ColumnWriter"/> has fitted it: moments are <see cref="DateTimeOffset"/>s.</param>
     public virtual void SetValue(DbParameter parameter, Schema schema, object? value) => parameter.Value = value switch
     {
         null => DBNull.Value,

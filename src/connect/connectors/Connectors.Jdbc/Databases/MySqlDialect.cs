@@ -11,13 +11,21 @@ internal sealed class MySqlDialect : Dialect
     /// <summary>Seconds after which an idle connection is probed, so that a server that vanished is noticed.</summary>
     private const uint KeepAliveSeconds = 60;
 
+    /// <summary>A variable of each session, with the time zone that the server gave it.</summary>
+    private const string ServerZone = "@milena_zone";
+
+    /// <summary>The property by which MySQL's Java driver leaves a server's lenient mode as it is.</summary>
+    private const string RefusesCutValues = "jdbccomplianttruncation";
+
     public override string Name => "MySQL";
 
     public override DbProviderFactory Factory => MySqlConnectorFactory.Instance;
 
     public override bool KnowsNullsOfQueries => true;
 
-    // By default it gives up after a minute in which a reader takes no rows, and topics may be slower.
+    public override bool ReadsOffsets => false;
+
+    // By default the server gives up after a minute in which a client takes no rows, and topics may be slower.
     public override string? BeforeReading => "SET SESSION net_write_timeout = 86400";
 
     public override string? LongestMessageSql => "SELECT @@max_allowed_packet";
@@ -46,6 +54,9 @@ internal sealed class MySqlDialect : Dialect
         WHERE TABLE_SCHEMA = COALESCE(@catalog, @schema, DATABASE()) AND TABLE_NAME = @name
         ORDER BY ORDINAL_POSITION
         """;
+
+    /// <summary>The SQL for what the server's own clock shows at a time in UTC.</summary>
+    public static string ByServerClock(string time) => $"CONVERT_TZ({time}, '+00:00', {ServerZone})";
 
     public override DbConnectionStringBuilder BuildConnection(JdbcUrl url, ICollection<string> ignored)
     {
@@ -91,6 +102,8 @@ internal sealed class MySqlDialect : Dialect
                 case "usecompression":
                     connection.UseCompression = IsTrue(value);
                     break;
+                case RefusesCutValues:
+                    break;
                 default:
                     ignored.Add(name);
                     break;
@@ -118,6 +131,36 @@ internal sealed class MySqlDialect : Dialect
         var mine = (MySqlConnectionStringBuilder)connection;
         return $"{Name} at {mine.Server}:{mine.Port}/{mine.Database}";
     }
+
+    /// <remarks>
+    /// Only a session in UTC has one text for each TIMESTAMP: a local clock repeats an hour in autumn and skips one in spring.
+    /// The driver escapes values by itself, and must be told before it connects whether the server reads backslashes as escapes.
+    /// </remarks>
+    public override async Task OpenAsync(DbConnection connection, string connectionString, CancellationToken cancellation)
+    {
+        await base.OpenAsync(connection, connectionString, cancellation);
+        await using var command = connection.CreateCommand();
+        command.CommandText = "SELECT @@sql_mode";
+        var mode = (string)(await command.ExecuteScalarAsync(cancellation))!;
+        command.CommandText = $"SET {ServerZone} = @@time_zone, time_zone = '+00:00'";
+        var builder = new MySqlConnectionStringBuilder(connectionString);
+        if (builder.NoBackslashEscapes != mode.Contains("NO_BACKSLASH_ESCAPES", StringComparison.Ordinal))
+        {
+            builder.NoBackslashEscapes = !builder.NoBackslashEscapes;
+            await connection.CloseAsync();
+            await base.OpenAsync(connection, builder.ConnectionString, cancellation);
+
+            // The second connection may have reached another server of the list.
+            command.CommandText += $", sql_mode = '{mode}'";
+        }
+
+        await command.ExecuteNonQueryAsync(cancellation);
+    }
+
+    /// <remarks>A lenient server cuts values that do not fit their columns, and only warns.</remarks>
+    public override string? BeforeWriting(JdbcUrl? url) => url?.Properties.GetValueOrDefault(RefusesCutValues) is { } value && !IsTrue(value)
+        ? null
+        : "SET sql_mode = TRIM(LEADING ',' FROM CONCAT(@@sql_mode, ',STRICT_TRANS_TABLES'))";
 
     public override string? SetIsolation(string level) => $"SET SESSION TRANSACTION ISOLATION LEVEL {level}";
 
@@ -156,30 +199,43 @@ internal sealed class MySqlDialect : Dialect
         "bit" => type.First is null or 1 ? ColumnKind.Int8 : ColumnKind.Bytes,
         "date" or "year" => ColumnKind.Date,
         "time" => ColumnKind.Time,
-        "datetime" or "timestamp" => ColumnKind.Timestamp,
+        "datetime" => ColumnKind.Timestamp,
+        "timestamp" => ColumnKind.Moment,
         "binary" or "varbinary" or "tinyblob" or "blob" or "mediumblob" or "longblob" => ColumnKind.Bytes,
         "geometry" or "point" or "linestring" or "polygon" or "multipoint" or "multilinestring" or "multipolygon" or "geometrycollection" or "vector" => ColumnKind.Bytes,
         _ => ColumnKind.String,
     };
 
+    /// <remarks>The server writes six digits of a FLOAT, and all digits of a DOUBLE.</remarks>
+    public override string Select(Column column) =>
+        TypeName.Parse(column.Type).Word == "float" ? $"{base.Select(column)} + 0e0" : base.Select(column);
+
     public override string ReadNumber(DbDataReader reader, int ordinal) =>
         reader.GetFieldType(ordinal) == typeof(decimal) ? ((MySqlDataReader)reader).GetMySqlDecimal(ordinal).ToString() : base.ReadNumber(reader, ordinal);
 
-    public override DateTime? ReadTime(DbDataReader reader, int ordinal) => reader.GetValue(ordinal) switch
+    public override WideTime? ReadTime(DbDataReader reader, int ordinal) => reader.GetValue(ordinal) switch
     {
-        MySqlDateTime time => time.IsValidDateTime ? time.GetDateTime() : null,
-        var value and (short or int) => Convert.ToInt32(value, CultureInfo.InvariantCulture) is var year and > 0 ? new DateTime(year, 1, 1) : null,
+        MySqlDateTime { Month: 0 } or MySqlDateTime { Day: 0 } or (short)0 or 0 => null,
+        MySqlDateTime time =>
+            WideTime.OfDate(time.Year, time.Month, time.Day) + new TimeSpan(0, time.Hour, time.Minute, time.Second, 0, time.Microsecond),
+        var year and (short or int) => WideTime.OfDate(Convert.ToInt32(year, CultureInfo.InvariantCulture), 1, 1),
         _ => base.ReadTime(reader, ordinal),
     };
 
+    /// <remarks>A DATETIME beside a TIMESTAMP mostly holds the server's local time, so both are compared by that clock.</remarks>
+    public override IReadOnlyList<Column> Align(IReadOnlyList<Column> times) => times.All(column => IsMoment(column.Type))
+        ? times
+        : [.. times.Select(time => IsMoment(time.Type) ? time with { Type = "datetime", Formula = ByServerClock(Quote(time.Name)) } : time)];
+
     /// <remarks>
     /// Whole seconds: rows that are written in the same second as a query would have the time of rows that it has read already.
-    /// The server tells columns of the type TIMESTAMP in its own time, and most others hold that too. A time ahead of them would let each query read the second that is still being written.
+    /// Most DATETIME columns hold the server's local time. A time ahead of a column would let each query read the second that is still being written.
     /// </remarks>
     public override string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly)
     {
-        var now = TypeName.Parse(columnType).Word == "timestamp" || (zone is null && !isEarly) ? "CURRENT_TIMESTAMP"
-            : zone is null ? "CAST(IF(CURRENT_TIMESTAMP < UTC_TIMESTAMP, CURRENT_TIMESTAMP, UTC_TIMESTAMP) AS DATETIME)"
+        var local = ByServerClock("UTC_TIMESTAMP");
+        var now = IsMoment(columnType) ? "UTC_TIMESTAMP"
+            : zone is null ? (isEarly ? $"CAST(LEAST({local}, UTC_TIMESTAMP) AS DATETIME)" : local)
             : string.Create(CultureInfo.InvariantCulture, $"(UTC_TIMESTAMP + INTERVAL {(int)zone.GetUtcOffset(DateTime.UtcNow).TotalMinutes} MINUTE)");
         return delay == TimeSpan.Zero ? now : string.Create(CultureInfo.InvariantCulture, $"({now} - INTERVAL {(long)delay.TotalMicroseconds} MICROSECOND)");
     }
@@ -207,7 +263,12 @@ internal sealed class MySqlDialect : Dialect
     public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values) =>
         $"{Insert(table, keys.Concat(others), values)} ON DUPLICATE KEY UPDATE {string.Join(", ", (others.Count > 0 ? others : keys).Select(column => $"{column} = VALUES({column})"))}";
 
+    public override string? WriteTime(WideTime time, TimeSpan? offset) =>
+        time.Year is >= 0 and <= 9999 ? time.ToString(offset is null ? "" : " HH:mm:ss.ffffff") : null;
+
     public override bool IsMissingTable(DbException error) => error is MySqlException { ErrorCode: MySqlErrorCode.NoSuchTable };
+
+    private static bool IsMoment(string columnType) => TypeName.Parse(columnType).Word == "timestamp";
 
     private static bool IsTrue(string value) => value.Equals("true", StringComparison.OrdinalIgnoreCase);
 

@@ -8,9 +8,14 @@ namespace Milena.Connectors.Jdbc;
 
 internal sealed class PostgreSqlDialect : Dialect
 {
+    /// <summary>The server counts days and microseconds from here.</summary>
+    private static readonly WideTime Epoch = new DateTime(2000, 1, 1);
+
     public override string Name => "PostgreSQL";
 
     public override DbProviderFactory Factory => NpgsqlFactory.Instance;
+
+    public override bool HoldsZeroBytes => false;
 
     protected override (char Open, char Close) Quotes => ('"', '"');
 
@@ -160,6 +165,16 @@ internal sealed class PostgreSqlDialect : Dialect
 
     public override string ReadNumber(DbDataReader reader, int ordinal) => reader.GetString(ordinal);
 
+    /// <remarks>Reads the server's own count, because the driver's types end with the years 1 and 9999.</remarks>
+    public override WideTime? ReadTime(DbDataReader reader, int ordinal) => reader.GetFieldType(ordinal) == typeof(DateOnly)
+        ? WideTime.OfDays(reader.GetFieldValue<int>(ordinal)) + TimeSpan.FromDays(Epoch.Days)
+        : reader.GetFieldValue<long>(ordinal) switch
+        {
+            long.MaxValue => WideTime.Infinity,
+            long.MinValue => WideTime.MinusInfinity,
+            var microseconds => new WideTime(Epoch.Ticks + ((Int128)microseconds * TimeSpan.TicksPerMicrosecond)),
+        };
+
     /// <remarks>
     /// Whole seconds, as columns may have: rows that are written in the same second as a query would have the time of rows that it has read already.
     /// A column without a time zone may hold the server's local time or UTC. Where the user has not said which, the later one is taken: the other would hold rows back for hours.
@@ -175,8 +190,12 @@ internal sealed class PostgreSqlDialect : Dialect
         return string.Create(CultureInfo.InvariantCulture, $"date_trunc('second', {now} - INTERVAL '{(long)delay.TotalMilliseconds} milliseconds')");
     }
 
-    public override void SetTime(DbParameter parameter, DateTime time, string columnType) =>
-        parameter.Value = DateTime.SpecifyKind(time, Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment ? DateTimeKind.Utc : DateTimeKind.Unspecified);
+    public override void SetTime(DbParameter parameter, WideTime time, string columnType)
+    {
+        var mine = (NpgsqlParameter)parameter;
+        mine.NpgsqlDbType = Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment ? NpgsqlDbType.TimestampTz : NpgsqlDbType.Timestamp;
+        mine.Value = long.CreateSaturating(new WideTime(time.Ticks - Epoch.Ticks).Count(TimeSpan.TicksPerMicrosecond));
+    }
 
     public override string? ColumnFor(Schema schema, bool isKey) => (schema.Name, schema.Type) switch
     {
@@ -199,6 +218,22 @@ internal sealed class PostgreSqlDialect : Dialect
     {
         var action = others.Count == 0 ? "NOTHING" : $"UPDATE SET {string.Join(", ", others.Select(column => $"{column} = EXCLUDED.{column}"))}";
         return $"{Insert(table, keys.Concat(others), values)} ON CONFLICT ({string.Join(", ", keys)}) DO {action}";
+    }
+
+    public override bool Holds(double notFinite) => true;
+
+    public override string? WriteTime(WideTime time, TimeSpan? offset)
+    {
+        if (time.IsInfinite)
+        {
+            return time.ToString();
+        }
+
+        var rest = offset is { } known
+            ? string.Create(CultureInfo.InvariantCulture, $" {time.Folded:HH:mm:ss.ffffff}{(known < TimeSpan.Zero ? '-' : '+')}{known:hh\\:mm}")
+            : "";
+        var (year, era) = time.Year < 1 ? (1 - time.Year, " BC") : (time.Year, "");
+        return string.Create(CultureInfo.InvariantCulture, $"{year:0000}-{time.Folded:MM-dd}{rest}{era}");
     }
 
     /// <summary>Most values go as texts without a type, which the server reads as the column's own: uuid, jsonb, enums, numbers of any length.</summary>

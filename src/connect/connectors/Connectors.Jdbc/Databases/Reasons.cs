@@ -1,8 +1,20 @@
+using Milena.Connect.Api;
+
 namespace Milena.Connectors.Jdbc;
 
 internal static class Reasons
 {
+    private const int LongestValue = 100;
+
     /// <summary>What drivers say, with the cause that some of them keep within.</summary>
     public static string Of(Exception error) =>
         error.InnerException is { } inner && !error.Message.Contains(inner.Message, StringComparison.Ordinal) ? $"{error.Message.TrimEnd()} {Of(inner)}" : error.Message;
+
+    /// <summary>A value for a message. A long one is cut.</summary>
+    public static string Show(object? value)
+    {
+        var text = value is byte[] bytes ? Convert.ToHexString(bytes, 0, Math.Min(bytes.Length, LongestValue)) : JavaText.Of(value);
+        var shown = string.Concat(text.EnumerateRunes().Take(LongestValue));
+        return shown.Replace("\0", "\\0", StringComparison.Ordinal) + (shown.Length < text.Length ? "…" : "");
+    }
 }

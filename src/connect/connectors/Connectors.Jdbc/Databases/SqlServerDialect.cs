@@ -11,6 +11,9 @@ internal sealed class SqlServerDialect : Dialect
 {
     private const int InvalidObjectName = 208;
 
+    /// <summary>Stands for the name of a type that a user has written in .NET.</summary>
+    private const string AssemblyType = "assembly";
+
     /// <summary>Lost connections, timeouts, deadlocks, and what Azure says while it moves a database.</summary>
     private static readonly HashSet<int> PassingErrors = [-2, -1, 2, 20, 53, 64, 121, 233, 258, 596, 1205, 1222, 10053, 10054, 10060, 10061, 40143, 40197, 40501, 40540, 40613, 49918, 49919, 49920];
 
@@ -34,12 +37,19 @@ internal sealed class SqlServerDialect : Dialect
 
     protected override string IncarnationSql => "SELECT OBJECT_ID(@whole)";
 
+    /// <remarks>
+    /// Types written in .NET, the spatial ones among them, have no system type. Their columns count as nullable: a topic that began without
+    /// them accepts only optional fields.
+    /// </remarks>
     protected override string ColumnsSql =>
-        """
-        SELECT c.name, CASE WHEN t.name IN ('decimal', 'numeric') THEN CONCAT(t.name, '(', c.precision, ',', c.scale, ')') ELSE t.name END,
-          c.is_nullable, CASE WHEN k.column_id IS NULL THEN 0 ELSE 1 END, c.is_identity, 0
+        $"""
+        SELECT c.name,
+          CASE WHEN t.name IN ('decimal', 'numeric') THEN CONCAT(t.name, '(', c.precision, ',', c.scale, ')') WHEN t.name IS NOT NULL THEN t.name
+            WHEN u.name IN ('geography', 'geometry', 'hierarchyid') THEN u.name ELSE '{AssemblyType}' END,
+          CASE WHEN t.name IS NULL THEN 1 ELSE c.is_nullable END, CASE WHEN k.column_id IS NULL THEN 0 ELSE 1 END, c.is_identity, 0
         FROM sys.columns c
-          JOIN sys.types t ON t.user_type_id = c.system_type_id
+          LEFT JOIN sys.types t ON t.user_type_id = c.system_type_id
+          LEFT JOIN sys.types u ON u.user_type_id = c.user_type_id
           LEFT JOIN (
             SELECT x.object_id, x.column_id FROM sys.indexes i JOIN sys.index_columns x ON x.object_id = i.object_id AND x.index_id = i.index_id WHERE i.is_primary_key = 1
           ) k ON k.object_id = c.object_id AND k.column_id = c.column_id
@@ -116,6 +126,22 @@ internal sealed class SqlServerDialect : Dialect
 
     public override string? SetIsolation(string level) => $"SET TRANSACTION ISOLATION LEVEL {level}";
 
+    /// <remarks>The driver names a type written in .NET with its database and schema: <c>shop.sys.geography</c>.</remarks>
+    public override string TypeOf(DbColumn column) => base.TypeOf(column).Split('.') switch
+    {
+        [.., "sys", var name] => name,
+        [var name] => name,
+        _ => AssemblyType,
+    };
+
+    /// <remarks>The driver would need the assemblies of these types.</remarks>
+    public override string Select(Column column) => column.Type switch
+    {
+        "geography" or "geometry" or "hierarchyid" => $"{base.Select(column)}.ToString()",
+        AssemblyType => $"CAST({base.Select(column)} AS varbinary(max))",
+        _ => base.Select(column),
+    };
+
     public override ColumnType Classify(TypeName type) => type.Name switch
     {
         "bit" => ColumnKind.Int8,
@@ -132,7 +158,7 @@ internal sealed class SqlServerDialect : Dialect
         "time" => ColumnKind.Time,
         "datetime" or "datetime2" or "smalldatetime" => ColumnKind.Timestamp,
         "datetimeoffset" => ColumnKind.Moment,
-        "binary" or "varbinary" or "image" or "timestamp" or "rowversion" => ColumnKind.Bytes,
+        "binary" or "varbinary" or "image" or "timestamp" or "rowversion" or AssemblyType => ColumnKind.Bytes,
         _ => ColumnKind.String,
     };
 
@@ -148,11 +174,11 @@ internal sealed class SqlServerDialect : Dialect
         return string.Create(CultureInfo.InvariantCulture, $"CAST(DATEADD(second, -{(long)delay.TotalSeconds}, DATEADD(millisecond, -{delay.Milliseconds + 500}, {now})) AS {type})");
     }
 
-    public override void SetTime(DbParameter parameter, DateTime time, string columnType)
+    public override void SetTime(DbParameter parameter, WideTime time, string columnType)
     {
         // The old type counts in 1/300 s: a finer value would never equal it.
         parameter.DbType = columnType == "datetime" ? DbType.DateTime : Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment ? DbType.DateTimeOffset : DbType.DateTime2;
-        parameter.Value = parameter.DbType == DbType.DateTimeOffset ? new DateTimeOffset(DateTime.SpecifyKind(time, DateTimeKind.Utc)) : time;
+        parameter.Value = parameter.DbType == DbType.DateTimeOffset ? new DateTimeOffset(time.Clamped) : (object)time.Clamped;
     }
 
     public override string Limit(int rows) => string.Create(CultureInfo.InvariantCulture, $" OFFSET 0 ROWS FETCH NEXT {rows} ROWS ONLY");

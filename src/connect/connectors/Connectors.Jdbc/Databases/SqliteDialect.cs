@@ -8,7 +8,8 @@ namespace Milena.Connectors.Jdbc;
 /// <summary>SQLite keeps any value in any column, so that the declared types are no more than hints.</summary>
 internal sealed class SqliteDialect : Dialect
 {
-    private const string TimeFormat = "yyyy-MM-dd HH:mm:ss.fff";
+    private const string ClockFormat = " HH:mm:ss.fff";
+    private const string TimeFormat = "yyyy-MM-dd" + ClockFormat;
     private const int Error = 1;
     private const int Busy = 5;
     private const int Locked = 6;
@@ -19,6 +20,8 @@ internal sealed class SqliteDialect : Dialect
     public override DbProviderFactory Factory => SqliteFactory.Instance;
 
     public override bool ReadsInPages => true;
+
+    public override bool KeepsAnyValue => true;
 
     protected override (char Open, char Close) Quotes => ('"', '"');
 
@@ -86,13 +89,20 @@ internal sealed class SqliteDialect : Dialect
 
     public override bool IsTime(ColumnKind kind) => kind is ColumnKind.String or ColumnKind.Int64 || base.IsTime(kind);
 
-    public override DateTime? ReadTime(DbDataReader reader, int ordinal) => reader.GetValue(ordinal) switch
+    public override WideTime? ReadTime(DbDataReader reader, int ordinal) => reader.GetValue(ordinal) switch
     {
         // SQLite's Java driver writes milliseconds since 1970.
-        long milliseconds => DateTime.UnixEpoch.AddMilliseconds(milliseconds),
-        string text => DateTime.Parse(text, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal | DateTimeStyles.AssumeUniversal),
+        long milliseconds => WideTime.OfMilliseconds(milliseconds),
+        string text when WideTime.TryParse(text, out var time, out var offset) => time - (offset ?? TimeSpan.Zero),
+        string text =>
+            (WideTime)DateTime.Parse(text, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal | DateTimeStyles.AssumeUniversal),
         _ => base.ReadTime(reader, ordinal),
     };
+
+    public override TimeSpan ReadTimeOfDay(DbDataReader reader, int ordinal) =>
+        reader.GetString(ordinal) is var text && text.TrimEnd('0', ':', '.') == "24"
+            ? TimeSpan.FromDays(1)
+            : TimeOnly.Parse(text, CultureInfo.InvariantCulture).ToTimeSpan();
 
     public override string TimeIn(string quotedColumn) =>
         $"CASE typeof({quotedColumn}) WHEN 'integer' THEN strftime('%Y-%m-%d %H:%M:%f', {quotedColumn} / 1000.0, 'unixepoch') ELSE strftime('%Y-%m-%d %H:%M:%f', {quotedColumn}) END";
@@ -101,8 +111,8 @@ internal sealed class SqliteDialect : Dialect
     public override string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly) =>
         string.Create(CultureInfo.InvariantCulture, $"strftime('%Y-%m-%d %H:%M:%S.000', 'now', '{((zone?.GetUtcOffset(DateTime.UtcNow) ?? TimeSpan.Zero) - delay).TotalSeconds:+0.000;-0.000} seconds')");
 
-    public override void SetTime(DbParameter parameter, DateTime time, string columnType) =>
-        parameter.Value = time.AddTicks(TimeSpan.TicksPerMillisecond / 2).ToString(TimeFormat, CultureInfo.InvariantCulture);
+    public override void SetTime(DbParameter parameter, WideTime time, string columnType) =>
+        parameter.Value = (time + new TimeSpan(TimeSpan.TicksPerMillisecond / 2)).ToString(ClockFormat);
 
     public override string? ColumnFor(Schema schema, bool isKey) => (schema.Name, schema.Type) switch
     {
@@ -120,6 +130,10 @@ internal sealed class SqliteDialect : Dialect
         var action = others.Count == 0 ? "NOTHING" : $"UPDATE SET {string.Join(", ", others.Select(column => $"{column} = excluded.{column}"))}";
         return $"{Insert(table, keys.Concat(others), values)} ON CONFLICT ({string.Join(", ", keys)}) DO {action}";
     }
+
+    public override bool Holds(double notFinite) => !double.IsNaN(notFinite);
+
+    public override string? WriteTime(WideTime time, TimeSpan? offset) => time.ToString(offset is null ? "" : ClockFormat);
 
     public override void SetValue(DbParameter parameter, Schema schema, object? value)
     {

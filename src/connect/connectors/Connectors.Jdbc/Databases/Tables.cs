@@ -28,4 +28,8 @@ internal sealed record TableEntry(TableName Name, string Type, Reach Reach);
 /// <param name="Type">As the database writes it, in small letters: <c>decimal(10,2) unsigned</c>.</param>
 /// <param name="IsAutoIncrement">Whether the database counts it up by itself.</param>
 /// <param name="IsTouched">Whether the database sets it to the time of each change.</param>
-internal sealed record Column(string Name, string Type, bool IsNullable, bool IsKey = false, bool IsAutoIncrement = false, bool IsTouched = false);
+internal sealed record Column(string Name, string Type, bool IsNullable, bool IsKey = false, bool IsAutoIncrement = false, bool IsTouched = false)
+{
+    /// <summary>The SQL that computes a column which the table does not have; null for the table's own.</summary>
+    public string? Formula { get; init; }
+}

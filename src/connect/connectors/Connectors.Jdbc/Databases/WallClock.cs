@@ -15,15 +15,17 @@ internal sealed record WallClock(TimeZoneInfo? Zone)
 
     public static string? FindProblem(string name) => string.IsNullOrWhiteSpace(name) || Find(name.Trim()) is not null ? null : "Invalid time zone identifier";
 
-    public DateTime ToUtc(DateTime time)
+    public WideTime ToUtc(WideTime time)
     {
-        time = DateTime.SpecifyKind(time, DateTimeKind.Unspecified);
+        var shown = DateTime.SpecifyKind(time.Folded, DateTimeKind.Unspecified);
 
-        // An hour that a clock leaps over in spring is in no time zone, and in some databases.
-        return Used.IsInvalidTime(time) ? DateTime.SpecifyKind(time - Used.BaseUtcOffset, DateTimeKind.Utc) : TimeZoneInfo.ConvertTimeToUtc(time, Used);
+        // The hour that clocks skip in spring is in no time zone, but a database may hold it.
+        return time - (Used.IsInvalidTime(shown) ? Used.BaseUtcOffset : Used.GetUtcOffset(shown));
     }
 
-    public DateTimeOffset FromUtc(DateTime time) => TimeZoneInfo.ConvertTime(new DateTimeOffset(DateTime.SpecifyKind(time, DateTimeKind.Utc)), Used);
+    public WideTime FromUtc(WideTime moment) => moment + OffsetAt(moment);
+
+    public TimeSpan OffsetAt(WideTime moment) => Used.GetUtcOffset(moment.Folded);
 
     private static TimeZoneInfo? Find(string name)
     {

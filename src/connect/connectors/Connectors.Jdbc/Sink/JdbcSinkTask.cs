@@ -28,7 +28,7 @@ internal sealed class JdbcSinkTask : SinkTask
     public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         (_context, _database, _settings) = (context, Database.From(config), SinkSettings.From(config));
-        (_maker, _tables) = (new RowMaker(_settings, _database.Dialect), new TableKeeper(_settings, _database.Dialect));
+        (_maker, _tables) = (new RowMaker(_settings, _database.Dialect), new TableKeeper(_settings, _database.Dialect, context));
         _writer = new RowWriter(_database.Dialect, _tables);
         _offsets = config.GetBoolean(SinkSettings.ExactlyOnceKey) ? new OffsetTable(_database.Dialect, config.GetString(SinkSettings.OffsetTableKey), context.ConnectorName) : null;
         var limit = config.Find(SinkSettings.RetriesKey) is null ? (int?)null : config.GetInt(SinkSettings.RetriesKey);
@@ -241,7 +241,7 @@ internal sealed class JdbcSinkTask : SinkTask
             await transaction.RollbackAsync(Savepoint, cancellation);
             if (rows.Count == 1)
             {
-                rejected.Add(new Rejected(rows[0].Record, e));
+                rejected.Add(new Rejected(rows[0].Record, await _writer.ExplainAsync(connection, rows[0], e, cancellation)));
                 return;
             }
 
@@ -297,9 +297,15 @@ internal sealed class JdbcSinkTask : SinkTask
         try
         {
             _connection = await _database.OpenAsync(cancellation);
+            await using var command = _connection.CreateCommand();
+            if (_database.BeforeWriting is { } statement)
+            {
+                command.CommandText = statement;
+                await command.ExecuteNonQueryAsync(cancellation);
+            }
+
             if (_database.Dialect.LongestMessageSql is { } question)
             {
-                await using var command = _connection.CreateCommand();
                 command.CommandText = question;
                 _writer.LongestMessage = Convert.ToInt64(await command.ExecuteScalarAsync(cancellation), CultureInfo.InvariantCulture);
             }

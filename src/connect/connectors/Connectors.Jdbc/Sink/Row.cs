@@ -137,9 +137,8 @@ internal sealed class RowMaker(SinkSettings settings, Dialect dialect)
     /// <summary>Values with parts of their own are written as JSON.</summary>
     private static Schema ColumnSchema(Schema schema) => schema.Type is SchemaType.Struct or SchemaType.Array or SchemaType.Map ? Schema.String with { IsOptional = schema.IsOptional } : schema;
 
-    private object? ToColumn(object? value) => value switch
+    private static object? ToColumn(object? value) => value switch
     {
-        DateTime time => settings.Clock.FromUtc(time),
         Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> => JsonText.Of(value),
         _ => value,
     };

@@ -32,7 +32,7 @@ internal sealed class RowWriter(Dialect dialect, TableKeeper tables)
         {
             foreach (var row in rows)
             {
-                if (await StatementOfAsync(connection, row, cancellation) is not { } statement)
+                if (await StatementOfAsync(connection, row, cancellation) is not ({ } statement, var columns))
                 {
                     continue;
                 }
@@ -44,7 +44,7 @@ internal sealed class RowWriter(Dialect dialect, TableKeeper tables)
                 }
 
                 command.Parameters.Clear();
-                SetValues(command.Parameters, row);
+                SetValues(command.Parameters, row, columns);
                 await command.ExecuteNonQueryAsync(cancellation);
             }
         }
@@ -57,6 +57,28 @@ internal sealed class RowWriter(Dialect dialect, TableKeeper tables)
         }
     }
 
+    /// <summary>Adds the cure to the server's error about a value that does not fit, and the value where the error names its column.</summary>
+    public async Task<Exception> ExplainAsync(DbConnection connection, Row row, Exception error, CancellationToken cancellation)
+    {
+        // The class 22 is SQL's "data exception". MySQL's "Data truncated" keeps the state of a warning.
+        if (error is not DbException { SqlState: ['2', '2', ..] or "01000" })
+        {
+            return error;
+        }
+
+        var (_, columns) = await StatementOfAsync(connection, row, cancellation);
+        foreach (var (column, value) in columns.Zip(row.Values))
+        {
+            if (error.Message.Contains($"column '{column.Name}'", StringComparison.Ordinal)
+                || error.Message.Contains($".`{column.Name}` at", StringComparison.Ordinal))
+            {
+                return column.Refuse(value, $"{error.Message}.", error);
+            }
+        }
+
+        return new DataException($"{row.Table} refuses a value: {error.Message}. {ColumnWriter.Cure}", error);
+    }
+
     private async Task SendAsync(DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, CancellationToken cancellation)
     {
         await using var batch = connection.CreateBatch();
@@ -64,7 +86,7 @@ internal sealed class RowWriter(Dialect dialect, TableKeeper tables)
         var content = 0L;
         foreach (var row in rows)
         {
-            if (await StatementOfAsync(connection, row, cancellation) is not { } statement)
+            if (await StatementOfAsync(connection, row, cancellation) is not ({ } statement, var columns))
             {
                 continue;
             }
@@ -84,7 +106,7 @@ internal sealed class RowWriter(Dialect dialect, TableKeeper tables)
 
             var command = batch.CreateBatchCommand();
             command.CommandText = statement;
-            SetValues(command.Parameters, row);
+            SetValues(command.Parameters, row, columns);
             batch.BatchCommands.Add(command);
             content += size;
         }
@@ -104,17 +126,19 @@ internal sealed class RowWriter(Dialect dialect, TableKeeper tables)
     };
 
     /// <summary>The tables have been prepared before the transaction, which their changes would end.</summary>
-    private async ValueTask<string?> StatementOfAsync(DbConnection connection, Row row, CancellationToken cancellation) =>
-        await tables.PrepareAsync(connection, row, cancellation) is { } statements ? row.IsDelete ? statements.Delete : statements.Write : null;
+    private async ValueTask<(string? Sql, IReadOnlyList<ColumnWriter> Columns)> StatementOfAsync(
+        DbConnection connection, Row row, CancellationToken cancellation) =>
+        await tables.PrepareAsync(connection, row, cancellation) is { } statements
+            ? (row.IsDelete ? statements.Delete : statements.Write, statements.Columns)
+            : (null, []);
 
-    private void SetValues(DbParameterCollection parameters, Row row)
+    private void SetValues(DbParameterCollection parameters, Row row, IReadOnlyList<ColumnWriter> columns)
     {
-        var columns = row.IsDelete ? row.Shape.Keys : row.Shape.All;
-        foreach (var (column, index) in columns.Select((column, index) => (column, index)))
+        for (var index = 0; index < (row.IsDelete ? row.Shape.Keys.Count : columns.Count); index++)
         {
             var parameter = dialect.Factory.CreateParameter()!;
             parameter.ParameterName = $"@p{index}";
-            dialect.SetValue(parameter, column.Schema, row.Values[index]);
+            columns[index].Set(parameter, row.Values[index]);
             parameters.Add(parameter);
         }
     }

@@ -6,10 +6,11 @@ namespace Milena.Connectors.Jdbc;
 /// <summary>The statements for rows of one shape.</summary>
 /// <param name="Write">Null where nothing but a key is known, and no row is written by it.</param>
 /// <param name="Delete">Null without a key.</param>
-internal sealed record TableStatements(string? Write, string? Delete);
+/// <param name="Columns">In the order of a row's values.</param>
+internal sealed record TableStatements(string? Write, string? Delete, IReadOnlyList<ColumnWriter> Columns);
 
 /// <summary>Knows the tables, and creates or extends them where the user wants that.</summary>
-internal sealed class TableKeeper(SinkSettings settings, Dialect dialect)
+internal sealed class TableKeeper(SinkSettings settings, Dialect dialect, IPluginContext context)
 {
     private readonly Dictionary<(TableName Table, RowShape Shape), TableStatements?> _statements = [];
 
@@ -86,7 +87,8 @@ internal sealed class TableKeeper(SinkSettings settings, Dialect dialect)
             InsertMode.Upsert => dialect.Upsert(name, keys, others, values),
             _ => others.Count == 0 ? null : $"UPDATE {name} SET {string.Join(", ", others.Select((column, index) => $"{column} = @p{keys.Count + index}"))} WHERE {where}",
         };
-        return new TableStatements(write, keys.Count == 0 ? null : $"DELETE FROM {name} WHERE {where}");
+        var writers = shape.All.Select(field => new ColumnWriter(dialect, table, Find(columns, field.Name)!, field.Schema, settings.Clock, context));
+        return new TableStatements(write, keys.Count == 0 ? null : $"DELETE FROM {name} WHERE {where}", [.. writers]);
     }
 
     private async Task<IReadOnlyList<Column>> ChangeAsync(DbConnection connection, TableName table, string statement, RowShape shape, CancellationToken cancellation)

@@ -2,6 +2,8 @@ using System.Collections.ObjectModel;
 using System.Data.Common;
 using System.Globalization;
 using System.Numerics;
+using System.Text;
+using System.Text.Unicode;
 using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
@@ -10,6 +12,9 @@ namespace Milena.Connectors.Jdbc;
 internal sealed class ColumnReader
 {
     private const int LongDigits = 18;
+
+    /// <summary>A double gives back every decimal number of so many digits.</summary>
+    private const int DoubleDigits = 15;
 
     private readonly Dialect _dialect;
     private readonly Column _column;
@@ -44,26 +49,33 @@ internal sealed class ColumnReader
         }
         catch (Exception e) when (e is FormatException or OverflowException or InvalidCastException or ArgumentException or DataException)
         {
-            throw new DataException($"The column '{_column.Name}' ({_column.Type}) holds a value that is no {Field.Schema}: {e.Message} A {SourceConfig.Query} with CAST can change its type.", e);
+            var cure = TypeName.Parse(_column.Type) switch
+            {
+                { Word: "bigint", IsUnsigned: true } => $"{SourceConfig.UnsignedLongs}=decimal holds it.",
+                { Word: "time" } when Field.Schema.Name is not null => $"{SourceConfig.Types}={SourceSettings.Plain} makes texts of durations.",
+                _ => $"A {SourceConfig.Query} with CAST can change its type.",
+            };
+            throw new DataException($"The column '{_column.Name}' ({_column.Type}) holds a value that is no {Field.Schema}: {e.Message} {cure}", e);
         }
     }
 
     private (Schema Schema, Func<DbDataReader, object?> Read) Map(ColumnType type) => type.Kind switch
     {
         ColumnKind.Boolean => (Schema.Boolean, row => Convert.ToBoolean(Value(row), CultureInfo.InvariantCulture)),
-        ColumnKind.Int8 => (Schema.Int8, row => Value(row) is bool flag ? (sbyte)(flag ? 1 : 0) : Convert.ToSByte(Value(row), CultureInfo.InvariantCulture)),
-        ColumnKind.Int16 => (Schema.Int16, row => Convert.ToInt16(Value(row), CultureInfo.InvariantCulture)),
-        ColumnKind.Int32 => (Schema.Int32, row => Convert.ToInt32(Value(row), CultureInfo.InvariantCulture)),
-        ColumnKind.Int64 => (Schema.Int64, row => Convert.ToInt64(Value(row), CultureInfo.InvariantCulture)),
+        ColumnKind.Int8 => (Schema.Int8, ReadWhole<sbyte>),
+        ColumnKind.Int16 => (Schema.Int16, ReadWhole<short>),
+        ColumnKind.Int32 => (Schema.Int32, ReadWhole<int>),
+        ColumnKind.Int64 => (Schema.Int64, ReadWhole<long>),
         ColumnKind.Float32 => (Schema.Float32, row => Convert.ToSingle(Value(row), CultureInfo.InvariantCulture)),
         ColumnKind.Float64 => (Schema.Float64, row => Convert.ToDouble(Value(row), CultureInfo.InvariantCulture)),
         ColumnKind.Decimal => MapNumber(type),
         ColumnKind.Bytes => (Schema.Bytes, ReadBytes),
-        ColumnKind.Date => (LogicalTypes.DateSchema, row => DateOnly.FromDateTime(_dialect.ReadTime(row, _ordinal) ?? WithoutDate())),
+        ColumnKind.Date when SourceSettings.IsPlain(_settings.Config) => (Schema.String, row => FindTime(row)?.ToString("")),
+        ColumnKind.Date => (LogicalTypes.DateSchema, row => Finite(_dialect.ReadTime(row, _ordinal) ?? WithoutDate).ToDate()),
+        ColumnKind.Time when SourceSettings.IsPlain(_settings.Config) => (Schema.String, row => TextOf(_dialect.ReadTimeOfDay(row, _ordinal))),
         ColumnKind.Time => (LogicalTypes.TimeSchema, ReadTimeOfDay),
-        ColumnKind.Timestamp => MapTime(row => _dialect.ReadTime(row, _ordinal) is { } time ? _settings.Clock.ToUtc(time) : null),
-        ColumnKind.Moment => MapTime(row => _dialect.ReadTime(row, _ordinal) is { } time ? DateTime.SpecifyKind(time, DateTimeKind.Utc) : null),
-        _ => (Schema.String, row => Value(row) is string text ? text : Convert.ToString(Value(row), CultureInfo.InvariantCulture)),
+        ColumnKind.Timestamp or ColumnKind.Moment => MapTime(isMoment: type.Kind == ColumnKind.Moment),
+        _ => (Schema.String, ReadText),
     };
 
     private object Value(DbDataReader row) => row.GetValue(_ordinal);
@@ -89,6 +101,13 @@ internal sealed class ColumnReader
             return (Schema.Float64, row => double.Parse(_dialect.ReadNumber(row, _ordinal), CultureInfo.InvariantCulture));
         }
 
+        if (mapping == NumberMapping.Plain)
+        {
+            return precision is > 0 and <= DoubleDigits
+                ? (Schema.Float64, row => double.Parse(_dialect.ReadNumber(row, _ordinal), CultureInfo.InvariantCulture))
+                : (Schema.String, row => _dialect.ReadNumber(row, _ordinal));
+        }
+
         var schema = LogicalTypes.DecimalSchema(scale);
         schema = schema with
         {
@@ -99,40 +118,75 @@ internal sealed class ColumnReader
         BigInteger Whole(DbDataReader row) => BigDecimal.Parse(_dialect.ReadNumber(row, _ordinal)).WithScale(0).Unscaled;
     }
 
-    private (Schema Schema, Func<DbDataReader, object?> Read) MapTime(Func<DbDataReader, DateTime?> read)
+    private (Schema Schema, Func<DbDataReader, object?> Read) MapTime(bool isMoment)
     {
         return _settings.Granularity switch
         {
-            "micros_long" => (Schema.Int64, row => Ticks(row) / TimeSpan.TicksPerMicrosecond),
-            "micros_string" => (Schema.String, row => (Ticks(row) / TimeSpan.TicksPerMicrosecond).ToString(CultureInfo.InvariantCulture)),
-            "nanos_long" => (Schema.Int64, row => checked(Ticks(row) * TimeSpan.NanosecondsPerTick)),
-            "nanos_string" => (Schema.String, row => ((BigInteger)Ticks(row) * TimeSpan.NanosecondsPerTick).ToString(CultureInfo.InvariantCulture)),
-            "micros_iso_datetime_string" => (Schema.String, row => Local(row).ToString("yyyy-MM-dd'T'HH:mm:ss.ffffff", CultureInfo.InvariantCulture)),
-            "nanos_iso_datetime_string" => (Schema.String, row => Local(row).ToString("yyyy-MM-dd'T'HH:mm:ss.fffffff", CultureInfo.InvariantCulture) + "00"),
-            _ => (LogicalTypes.TimestampSchema, row => read(row) ?? (_column.IsNullable ? null : DateTime.UnixEpoch)),
+            "micros_long" => (Schema.Int64, row => ToInt64(Moment(row).Ticks / TimeSpan.TicksPerMicrosecond)),
+            "micros_string" => (Schema.String, row => (Moment(row).Ticks / TimeSpan.TicksPerMicrosecond).ToString(CultureInfo.InvariantCulture)),
+            "nanos_long" => (Schema.Int64, row => ToInt64(Moment(row).Ticks * TimeSpan.NanosecondsPerTick)),
+            "nanos_string" => (Schema.String, row => (Moment(row).Ticks * TimeSpan.NanosecondsPerTick).ToString(CultureInfo.InvariantCulture)),
+            "micros_iso_datetime_string" => (Schema.String, row => _settings.Clock.FromUtc(Moment(row)).ToString("'T'HH:mm:ss.ffffff")),
+            "nanos_iso_datetime_string" => (Schema.String, row => _settings.Clock.FromUtc(Moment(row)).ToString("'T'HH:mm:ss.fffffff'00'")),
+            SourceSettings.Plain => (Schema.String, row => FindTime(row)?.ToString(isMoment ? "'T'HH:mm:ss.FFFFFFF'Z'" : "'T'HH:mm:ss.FFFFFFF")),
+            _ => (LogicalTypes.TimestampSchema, row => (FindMoment(row) ?? (_column.IsNullable ? default(WideTime?) : WithoutDate))?.ToTimestamp()),
         };
 
-        long Ticks(DbDataReader row) => ((read(row) ?? WithoutDate()) - DateTime.UnixEpoch).Ticks;
+        WideTime? FindMoment(DbDataReader row) => _dialect.ReadTime(row, _ordinal) switch
+        {
+            null => default(WideTime?),
+            { } time when isMoment => Finite(time),
+            { IsInfinite: true } time => (WideTime)_settings.Clock.ToUtc(Finite(time)).Clamped,
+            { } time => _settings.Clock.ToUtc(time),
+        };
 
-        DateTimeOffset Local(DbDataReader row) => _settings.Clock.FromUtc(read(row) ?? WithoutDate());
+        WideTime Moment(DbDataReader row) => FindMoment(row) ?? WithoutDate;
+
+        static long ToInt64(Int128 count) => count == (long)count ? (long)count : throw new DataException($"{count} has too many digits.");
     }
 
-    /// <summary>MySQL's 0000-00-00, where a value is needed.</summary>
-    private static DateTime WithoutDate() => DateTime.UnixEpoch;
+    /// <summary>Stands for MySQL's 0000-00-00 where a value is needed: 1970-01-01.</summary>
+    private static WideTime WithoutDate => default;
 
-    private object ReadTimeOfDay(DbDataReader row) => Value(row) switch
+    /// <summary>PostgreSQL's infinite times become the first and the last time that nearly every sink holds.</summary>
+    private static WideTime Finite(WideTime time) => time.IsInfinite ? time.Clamped : time;
+
+    private static string TextOf(TimeSpan time) => time < TimeSpan.Zero
+        ? $"-{TextOf(-time)}"
+        : string.Create(CultureInfo.InvariantCulture, $"{(long)time.TotalHours:00}:{new TimeOnly(time.Ticks % TimeSpan.TicksPerHour):mm:ss.FFFFFFF}");
+
+    private WideTime? FindTime(DbDataReader row) => _dialect.ReadTime(row, _ordinal) ?? (_column.IsNullable ? default(WideTime?) : WithoutDate);
+
+    private object ReadTimeOfDay(DbDataReader row) => _dialect.ReadTimeOfDay(row, _ordinal) switch
     {
-        TimeOnly time => time,
-        TimeSpan time when time >= TimeSpan.Zero && time < TimeSpan.FromDays(1) => TimeOnly.FromTimeSpan(time),
-        TimeSpan time => throw new DataException($"{time} is a duration and no time of day."),
-        DateTime time => TimeOnly.FromDateTime(time),
-        var value => TimeOnly.Parse(Convert.ToString(value, CultureInfo.InvariantCulture)!, CultureInfo.InvariantCulture),
+        { Ticks: TimeSpan.TicksPerDay } => LogicalTypes.EndOfDay,
+        { Ticks: >= 0 and < TimeSpan.TicksPerDay } time => TimeOnly.FromTimeSpan(time),
+        var time => throw new DataException($"{TextOf(time)} is a duration and no time of day."),
+    };
+
+    /// <remarks>SQLite keeps fractions and texts in columns of whole numbers.</remarks>
+    private object ReadWhole<T>(DbDataReader row)
+        where T : IBinaryInteger<T> => Value(row) switch
+        {
+            T same => same,
+            (bool or byte or ushort or uint or ulong and <= long.MaxValue) and var other =>
+                T.CreateChecked(Convert.ToInt64(other, CultureInfo.InvariantCulture)),
+            var other => T.TryParse(Convert.ToString(other, CultureInfo.InvariantCulture), CultureInfo.InvariantCulture, out var number)
+                ? number
+                : throw new DataException($"{Reasons.Show(other)} is no whole number in its range."),
+        };
+
+    private object? ReadText(DbDataReader row) => Value(row) switch
+    {
+        byte[] bytes when Utf8.IsValid(bytes) => Encoding.UTF8.GetString(bytes),
+        byte[] bytes => throw new DataException($"The bytes {Reasons.Show(bytes)} are no text."),
+        var value => Convert.ToString(value, CultureInfo.InvariantCulture),
     };
 
     private object ReadBytes(DbDataReader row) => Value(row) switch
     {
         byte[] bytes => bytes,
-        string text => System.Text.Encoding.UTF8.GetBytes(text),
+        string text => Encoding.UTF8.GetBytes(text),
 
         // MySQL's BIT(n), the first bit first.
         ulong bits => new BigInteger(bits).ToByteArray(isUnsigned: true, isBigEndian: true),

@@ -34,7 +34,7 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             throw new ConfigException($"The column {other.Name} of {table} is {other.Type}, and {SourceConfig.Times} needs a time.");
         }
 
-        choice = null;
+        (choice, times) = (null, dialect.Align(times));
         var mode = settings.Mode;
         if (mode is null)
         {

@@ -33,6 +33,7 @@ internal static class SourceConfig
     public const string Numbers = "numeric.mapping";
     public const string OldNumbers = "numeric.precision.mapping";
     public const string UnsignedLongs = "bigint.unsigned.mapping";
+    public const string Types = "milena.column.types";
     public const string Isolation = "transaction.isolation.mode";
 
     /// <summary>What a task is given: its tables with their topics.</summary>
@@ -66,14 +67,18 @@ internal static class SourceConfig
         new(PollEvery, ConfigType.Int, "How often to look for new rows in each table: every 5 s, unless something else is given.") { Group = "Connector", Importance = ConfigImportance.High, FindProblem = AtLeast(0) },
         new(BatchRows, ConfigType.Int, "The most rows that are handed on at once.") { Default = "1000", Group = "Connector", Importance = ConfigImportance.Low, FindProblem = AtLeast(1) },
         new(Delay, ConfigType.Long, "How old a change must be before it is read, so that transactions that began earlier have ended.") { Default = "0", Group = "Connector", FindProblem = AtLeast(0) },
-        new(Granularity, ConfigType.String, "How times are written.")
+        new(Granularity, ConfigType.String, "How timestamps are written. Left out, connect_logical.")
         {
-            Default = "connect_logical", Group = "Connector", Importance = ConfigImportance.Low,
+            Group = "Connector", Importance = ConfigImportance.Low,
             AllowedValues = ["connect_logical", "micros_long", "micros_string", "micros_iso_datetime_string", "nanos_long", "nanos_string", "nanos_iso_datetime_string"],
         },
         new(Numbers, ConfigType.String, "What becomes of decimal numbers: bytes with all digits (none), or whole and floating-point numbers where they fit.")
         {
             Group = "Connector", Importance = ConfigImportance.Low, AllowedValues = ["none", "precision_only", "best_fit", "best_fit_eager_double"],
+        },
+        new(Types, ConfigType.String, "Decimals, dates and times in Connect's types (connect, if left out), or as plain numbers and texts.")
+        {
+            Group = "Connector", AllowedValues = ["connect", "plain"],
         },
         new(OldNumbers, ConfigType.Boolean, "True means numeric.mapping=precision_only.") { Default = "false", Group = "Connector", Importance = ConfigImportance.Low },
         new(UnsignedLongs, ConfigType.String, "MySQL's BIGINT UNSIGNED becomes an int64 (long), or a decimal that also holds its numbers above 9223372036854775807.")

@@ -18,6 +18,9 @@ internal enum NumberMapping
     PrecisionOnly,
     BestFit,
     BestFitEagerDouble,
+
+    /// <summary>Numbers where they keep all digits, and otherwise texts.</summary>
+    Plain,
 }
 
 /// <summary>The settings of a source's task.</summary>
@@ -25,7 +28,11 @@ internal enum NumberMapping
 /// <param name="PollEvery">Null where the user has not said it.</param>
 internal sealed record SourceSettings(ConfigValues Config, ReadMode? Mode, TimeSpan? PollEvery, string? Query, string Suffix, int BatchRows, TimeSpan Delay, NumberMapping Numbers, string Granularity, WallClock Clock)
 {
+    public const string Plain = "plain";
+
     public static readonly TimeSpan UsualPoll = TimeSpan.FromSeconds(5);
+
+    public static bool IsPlain(ConfigValues config) => Plain.Equals(config.Find(SourceConfig.Types), StringComparison.OrdinalIgnoreCase);
 
     public static SourceSettings From(ConfigValues config) => new(
         config,
@@ -48,9 +55,10 @@ internal sealed record SourceSettings(ConfigValues Config, ReadMode? Mode, TimeS
             "best_fit" => NumberMapping.BestFit,
             "best_fit_eager_double" => NumberMapping.BestFitEagerDouble,
             null when config.GetBoolean(SourceConfig.OldNumbers) => NumberMapping.PrecisionOnly,
+            null when IsPlain(config) => NumberMapping.Plain,
             _ => NumberMapping.None,
         },
-        config.GetString(SourceConfig.Granularity).ToLowerInvariant(),
+        config.Find(SourceConfig.Granularity)?.ToLowerInvariant() ?? (IsPlain(config) ? Plain : "connect_logical"),
         WallClock.Of(config.Find(Database.Zone)));
 
     /// <returns>Null where tables are read.</returns>

@@ -6,7 +6,7 @@ namespace Milena.Connectors.Jdbc;
 /// <summary>How far a table has been read, kept in the form of Confluent's connector.</summary>
 /// <param name="Time">In UTC; null before the first one.</param>
 /// <param name="Counter">Null before the first one.</param>
-internal sealed record TablePosition(DateTime? Time, long? Counter)
+internal sealed record TablePosition(WideTime? Time, long? Counter)
 {
     public const string TableKey = "table";
     public const string QueryKey = "query";
@@ -20,14 +20,21 @@ internal sealed record TablePosition(DateTime? Time, long? Counter)
 
     private const string IncarnationKey = "milena_table";
     private const string RowKey = "milena_row";
+    private const string ShiftKey = "milena_shift_ms";
 
     public static readonly TablePosition Start = new(null, null);
+
+    /// <summary>How offsets hold PostgreSQL's -infinity. Rows that really have this time come again after a restart.</summary>
+    private static readonly WideTime StoredMinusInfinity = DateTime.MinValue;
 
     /// <summary>What the database said of the table when the counter was read. Null where unknown, as in offsets that a user has set.</summary>
     public string? Incarnation { get; init; }
 
     /// <summary>The <see cref="RowPrint"/> of the row that had the counter, or of the nearest one before it. Null where unknown.</summary>
     public long? Row { get; init; }
+
+    /// <summary>How much earlier than <see cref="Time"/> the offset's timestamp is: see <see cref="ServerClock"/>. Null where unknown.</summary>
+    public TimeSpan? Shift { get; init; }
 
     /// <exception cref="ConnectException">A part is no number.</exception>
     public static TablePosition From(IReadOnlyDictionary<string, object?>? offset)
@@ -37,17 +44,20 @@ internal sealed record TablePosition(DateTime? Time, long? Counter)
             return Start;
         }
 
-        DateTime? time = null;
+        WideTime? time = null;
+        TimeSpan? shift = NumberOf(offset, ShiftKey) is { } shiftMs ? TimeSpan.FromMilliseconds(shiftMs) : null;
         if (NumberOf(offset, TimeKey) is { } milliseconds)
         {
-            var moment = DateTimeOffset.FromUnixTimeMilliseconds(milliseconds).UtcDateTime;
-            time = NumberOf(offset, NanosKey) is { } nanos ? moment.AddTicks(-(moment.Ticks % TimeSpan.TicksPerSecond) + (nanos / NanosPerTick)) : moment;
+            var moment = WideTime.OfMilliseconds(milliseconds);
+            moment = NumberOf(offset, NanosKey) is { } nanos ? moment + new TimeSpan((nanos / NanosPerTick) - FractionOf(moment)) : moment;
+            time = moment == StoredMinusInfinity ? WideTime.MinusInfinity : moment + (shift ?? TimeSpan.Zero);
         }
 
         return new TablePosition(time, NumberOf(offset, CounterKey))
         {
             Incarnation = offset.GetValueOrDefault(IncarnationKey) as string,
             Row = NumberOf(offset, RowKey),
+            Shift = shift,
         };
     }
 
@@ -61,8 +71,12 @@ internal sealed record TablePosition(DateTime? Time, long? Counter)
 
         if (Time is { } time)
         {
-            offset[TimeKey] = new DateTimeOffset(time).ToUnixTimeMilliseconds();
-            offset[NanosKey] = time.Ticks % TimeSpan.TicksPerSecond * NanosPerTick;
+            var stored = time == WideTime.MinusInfinity ? StoredMinusInfinity : time - (Shift ?? TimeSpan.Zero);
+            (offset[TimeKey], offset[NanosKey]) = (stored.Milliseconds, FractionOf(stored) * NanosPerTick);
+            if (Shift is { } shift)
+            {
+                offset[ShiftKey] = (long)shift.TotalMilliseconds;
+            }
         }
 
         if (Incarnation is not null)
@@ -87,6 +101,8 @@ internal sealed record TablePosition(DateTime? Time, long? Counter)
 
         static Dictionary<string, object?> Versioned(TableName table) => new() { ["protocol"] = "1", [TableKey] = table.ToString() };
     }
+
+    private static long FractionOf(WideTime time) => time.Folded.Ticks % TimeSpan.TicksPerSecond;
 
     private static long? NumberOf(IReadOnlyDictionary<string, object?> offset, string name)
     {

@@ -14,7 +14,7 @@ internal static class TableQuery
     public static DbCommand Create(DbConnection connection, Dialect dialect, SourceSettings settings, string from, IReadOnlyList<Column> columns, Cursor cursor, TablePosition position, int? limit)
     {
         var command = connection.CreateCommand();
-        var text = new StringBuilder($"SELECT {string.Join(", ", columns.Select(column => dialect.Quote(column.Name)))} FROM {from}");
+        var text = new StringBuilder($"SELECT {string.Join(", ", columns.Select(dialect.Select))} FROM {from}");
         var counter = cursor.Counter is null ? null : dialect.Quote(cursor.Counter.Name);
         if (cursor.Times.Count > 0)
         {
@@ -35,7 +35,8 @@ internal static class TableQuery
                     text.Append($" AND {time} > {Time}");
                 }
 
-                dialect.SetTime(Add(Time), dialect.Classify(TypeName.Parse(type)).Kind == ColumnKind.Moment ? last : settings.Clock.FromUtc(last).DateTime, type);
+                var isMoment = dialect.Classify(TypeName.Parse(type)).Kind == ColumnKind.Moment;
+                dialect.SetTime(Add(Time), isMoment ? last : settings.Clock.FromUtc(last), type);
             }
 
             text.Append($" ORDER BY {time}{(counter is null ? "" : ", " + counter)}");
@@ -56,7 +57,7 @@ internal static class TableQuery
         dialect.Expect(command, columns);
         return command;
 
-        string TimeOf(Column column) => dialect.TimeIn(dialect.Quote(column.Name));
+        string TimeOf(Column column) => dialect.TimeIn(dialect.Select(column));
 
         DbParameter Add(string name)
         {
@@ -72,7 +73,7 @@ internal static class TableQuery
         DbConnection connection, Dialect dialect, string from, IReadOnlyList<Column> columns, Column counter, long value)
     {
         var command = connection.CreateCommand();
-        var (names, name) = (string.Join(", ", columns.Select(column => dialect.Quote(column.Name))), dialect.Quote(counter.Name));
+        var (names, name) = (string.Join(", ", columns.Select(dialect.Select)), dialect.Quote(counter.Name));
         var wanted = $"COALESCE((SELECT MAX({name}) FROM {from} WHERE {name} <= {Counter}), (SELECT MAX({name}) FROM {from}))";
         command.CommandText = $"SELECT {names} FROM {from} WHERE {name} = {wanted}";
         var parameter = command.CreateParameter();

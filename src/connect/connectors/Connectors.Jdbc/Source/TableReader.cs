@@ -23,13 +23,17 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
     private DbDataReader? _rows;
     private List<ColumnReader> _columns = [];
     private Schema _schema = Schema.OfStruct(null);
+
+    /// <summary>The columns of the running query: those of the table, and then the computed times.</summary>
+    private List<Column> _selected = [];
+    private bool _knowsServerClock;
     private int _counterAt;
     private int _countOfPage;
     private RowPrint _print;
     private bool _isMissing;
 
     /// <summary>The last row, where only the next one tells whether its time is complete.</summary>
-    private (Struct Value, DateTime? Time)? _waiting;
+    private (Struct Value, WideTime? Time)? _waiting;
 
     /// <summary>For the next call, where this one has rows to return.</summary>
     private ExceptionDispatchInfo? _failure;
@@ -159,6 +163,11 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
             context.Tell($"mode of {Name}", _choice = choice);
         }
 
+        if (!_knowsServerClock && _dialect is MySqlDialect && cursor.Times.Count > 0 && IsMoment(cursor.Times[0]))
+        {
+            (_position, _knowsServerClock) = (await ServerClock.SettleAsync(connection, _position, settings.Clock, cancellation), true);
+        }
+
         if (cursor.Times.Count > 0 && _position.Time is null && settings.Config.Find(SourceConfig.Initial) is not null)
         {
             _position = _position with { Time = await InitialTimeAsync(connection, cursor, cancellation) };
@@ -177,12 +186,30 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         }
 
         var limit = _dialect.ReadsInPages && cursor.IsExact ? settings.BatchRows : (int?)null;
-        _command = TableQuery.Create(connection, _dialect, settings, From, columns, cursor, _position, limit);
+        _selected = [.. columns, .. cursor.Times.Where(time => time.Formula is not null)];
+        _command = TableQuery.Create(connection, _dialect, settings, From, _selected, cursor, _position, limit);
         var schema = Schema.OfStruct(table?.Name, [.. _columns.Select(column => column.Field)]);
-        _schema = schema.Equals(_schema) ? _schema : schema;
+        if (!schema.Equals(_schema))
+        {
+            _schema = schema;
+            TellOfTypes();
+        }
+
         _counterAt = cursor.Counter is null ? -1 : columns.ToList().IndexOf(cursor.Counter);
         _countOfPage = 0;
         return _rows = await _command.ExecuteReaderAsync(cancellation);
+    }
+
+    private void TellOfTypes()
+    {
+        if (settings.Config.Find(SourceConfig.Types) is null && _schema.Fields.Any(field => field.Schema.Name is not null)
+            && LogicalTypes.MayLoseSchemas(settings.Config.Settings))
+        {
+            context.Tell(
+                "types",
+                "JSON without a schema has decimals as Base64, and dates and times as numbers. "
+                + $"{SourceConfig.Types}={SourceSettings.Plain} makes them readable, which changes the form of the records.");
+        }
     }
 
     /// <summary>A table that was made again may count from its beginning. It counts on if it has the row that was read last.</summary>
@@ -279,7 +306,7 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
 
         if (_waiting is { } before)
         {
-            _position = before.Time is not null && time > before.Time ? new TablePosition(before.Time, null) : _position;
+            _position = time?.Ticks > before.Time?.Ticks ? _position with { Time = before.Time, Counter = null } : _position;
             records.Add(Record(before.Value));
         }
 
@@ -290,7 +317,7 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
     {
         if (_waiting is { } last)
         {
-            _position = last.Time is null ? _position : new TablePosition(last.Time, null);
+            _position = last.Time is null ? _position : _position with { Time = last.Time, Counter = null };
             records.Add(Record(last.Value));
             _waiting = null;
         }
@@ -306,20 +333,23 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
     private SourceRecord Record(Struct value) => new(partition, _cursor!.Mode == ReadMode.Bulk ? new Dictionary<string, object?>() : _position.ToOffset(), topic, _schema, value);
 
     /// <summary>The first of the times that is not null, in UTC.</summary>
-    private DateTime? TimeOf(DbDataReader row)
+    private WideTime? TimeOf(DbDataReader row)
     {
         foreach (var column in _cursor!.Times)
         {
-            var at = _columns.FindIndex(one => one.Field.Name == column.Name);
+            var at = _selected.IndexOf(column);
             if (!row.IsDBNull(at))
             {
-                var time = _dialect.ReadTime(row, at);
-                return time is not { } known ? null : _dialect.Classify(TypeName.Parse(column.Type)).Kind == ColumnKind.Moment ? DateTime.SpecifyKind(known, DateTimeKind.Utc) : settings.Clock.ToUtc(known);
+                return _dialect.ReadTime(row, at) is { } time ? InUtc(time, column) : null;
             }
         }
 
         return null;
     }
+
+    private bool IsMoment(Column column) => _dialect.Classify(TypeName.Parse(column.Type)).Kind == ColumnKind.Moment;
+
+    private WideTime InUtc(WideTime time, Column column) => IsMoment(column) ? time : settings.Clock.ToUtc(time);
 
     private async Task<IReadOnlyList<Column>> DescribeQueryAsync(DbConnection connection, CancellationToken cancellation)
     {
@@ -331,19 +361,18 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         return [.. (await reader.GetColumnSchemaAsync(cancellation)).Select(column => new Column(column.ColumnName, _dialect.TypeOf(column), !_dialect.KnowsNullsOfQueries || column.AllowDBNull != false))];
     }
 
-    private async Task<DateTime> InitialTimeAsync(DbConnection connection, Cursor cursor, CancellationToken cancellation)
+    private async Task<WideTime> InitialTimeAsync(DbConnection connection, Cursor cursor, CancellationToken cancellation)
     {
         var initial = settings.Config.GetLong(SourceConfig.Initial);
         if (initial != -1)
         {
-            return DateTimeOffset.FromUnixTimeMilliseconds(initial).UtcDateTime;
+            return WideTime.OfMilliseconds(initial);
         }
 
         await using var command = connection.CreateCommand();
         command.CommandText = $"SELECT {_dialect.Now(cursor.Times[0].Type, TimeSpan.Zero, settings.Clock.Zone, isEarly: !cursor.Times[0].IsTouched)}";
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         await reader.ReadAsync(cancellation);
-        var now = _dialect.ReadTime(reader, 0) ?? DateTime.UtcNow;
-        return _dialect.Classify(TypeName.Parse(cursor.Times[0].Type)).Kind == ColumnKind.Moment ? DateTime.SpecifyKind(now, DateTimeKind.Utc) : settings.Clock.ToUtc(now);
+        return InUtc(_dialect.ReadTime(reader, 0) ?? DateTime.UtcNow, cursor.Times[0]);
     }
 }

@@ -1,0 +1,218 @@
+using System.Data.Common;
+using System.Globalization;
+using System.Numerics;
+using System.Text;
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Jdbc;
+
+/// <summary>Fits one field's values to the column that the table has. Databases round and cut in silence, so this class refuses or tells.</summary>
+internal sealed class ColumnWriter(Dialect dialect, TableName table, Column column, Schema schema, WallClock clock, IPluginContext context)
+{
+    public const string Cure = $"Change the column's type with ALTER TABLE, or leave the field out with {SinkSettings.FieldsKey}.";
+
+    /// <summary>MySQL reads 20260131 as a date. It would read a smaller number, which counts days since 1970, as another date.</summary>
+    private const long LeastDateInDigits = 10_000_000;
+
+    private readonly TypeName _name = TypeName.Parse(column.Type);
+    private readonly ColumnType _type = dialect.Classify(TypeName.Parse(column.Type));
+    private bool _hasTold;
+
+    public string Name => column.Name;
+
+    /// <summary>MySQL's YEAR, which the source reads as the first day of that year.</summary>
+    private bool IsYear => _name.Word == "year";
+
+    /// <exception cref="DataException">The column cannot hold the value.</exception>
+    public void Set(DbParameter parameter, object? value) => dialect.SetValue(parameter, schema, value switch
+    {
+        DateOnly date when IsYear => date.Year,
+        null or DateOnly => value,
+        _ when WideTime.Of(schema, value) is { } time => value is int ? Written(time, null, value) : FitMoment(time, value),
+        int when schema.Name == LogicalTypes.Time => "24:00:00",
+        string text => FitText(text),
+        sbyte or short or int or long or float or double or BigDecimal => FitNumber(value),
+        _ => value,
+    });
+
+    public DataException Refuse(object? value, string reason, Exception? cause = null)
+    {
+        var shown = WideTime.Of(schema, value)?.ToString(schema.Name == LogicalTypes.Date ? "" : "'T'HH:mm:ss.FFFFFFF'Z'") ?? Reasons.Show(value);
+        return new DataException($"The column '{Name}' ({column.Type}) of {table} cannot hold {shown}: {reason} {Cure}", cause);
+    }
+
+    private static BigDecimal Exact(object number) =>
+        number as BigDecimal? ?? BigDecimal.Parse(Convert.ToString(number, CultureInfo.InvariantCulture)!);
+
+    private static bool HasMoreDecimals(BigDecimal number, int scale) =>
+        number.Scale > scale && !(number.Unscaled % BigInteger.Pow(10, number.Scale - scale)).IsZero;
+
+    private object FitMoment(WideTime moment, object value)
+    {
+        var offset = _type.Kind == ColumnKind.Moment && !dialect.ReadsOffsets ? TimeSpan.Zero : clock.OffsetAt(moment);
+        var local = moment + offset;
+        if (moment.FitsDateTime && local.FitsDateTime)
+        {
+            return new DateTimeOffset(local.Clamped.Ticks, offset);
+        }
+
+        if (!moment.FitsDateTime || dialect.WriteTime(local, offset) is not null)
+        {
+            return Written(local, offset, value);
+        }
+
+        // The end of the year 9999 often means "still valid", and only the time zone has moved it out of range.
+        Tell($"holds its closest time in place of {local}");
+        return new DateTimeOffset(local.Clamped.Ticks, TimeSpan.Zero);
+    }
+
+    private object FitText(string text)
+    {
+        if (_type.IsNumber && !dialect.KeepsAnyValue && BigDecimal.TryParse(text, out var number))
+        {
+            return FitNumber(number);
+        }
+
+        if (_type.Kind is ColumnKind.Date or ColumnKind.Timestamp or ColumnKind.Moment && !dialect.KeepsAnyValue
+            && WideTime.TryParse(text, out var time, out var offset))
+        {
+            return FitTimeText(text, time, offset);
+        }
+
+        // PostgreSQL refuses such a text too, but names neither it nor the column.
+        if (_name is { Word: "character", First: { } most } && text.Length > most && !dialect.KeepsAnyValue
+            && text.TrimEnd(' ').EnumerateRunes().Count() > most)
+        {
+            throw Refuse(text, "The text is too long.");
+        }
+
+        if (!dialect.HoldsZeroBytes && text.Contains('\0'))
+        {
+            throw Refuse(text, $"{dialect.Name} has no zero bytes in texts.");
+        }
+
+        // Half of a surrogate pair has no UTF-8. The encoder replaces it.
+        if (text.AsSpan().ContainsAnyInRange('\ud800', '\udfff')
+            && Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) is var whole && whole != text)
+        {
+            Tell("holds U+FFFD in place of half a character, such as a cut emoji");
+            return whole;
+        }
+
+        return text;
+    }
+
+    /// <summary>A text stays as it is where the server reads it rightly.</summary>
+    private object FitTimeText(string text, WideTime time, TimeSpan? offset)
+    {
+        if (_type.Kind == ColumnKind.Date)
+        {
+            return IsYear ? time.Year : time.FitsDateTime ? text : Written(time, null, text);
+        }
+
+        if (offset is null && _type.Kind == ColumnKind.Timestamp)
+        {
+            return time.FitsDateTime ? text : Written(time, TimeSpan.Zero, text);
+        }
+
+        return dialect.ReadsOffsets && time.FitsDateTime ? text : FitMoment(offset is { } known ? time - known : clock.ToUtc(time), text);
+    }
+
+    private string Written(WideTime time, TimeSpan? offset, object value) =>
+        dialect.WriteTime(time, offset) ?? throw Refuse(value, $"{dialect.Name} has no such year.");
+
+    private object FitNumber(object value)
+    {
+        if (value is float or double && Convert.ToDouble(value, CultureInfo.InvariantCulture) is var number && !double.IsFinite(number))
+        {
+            return dialect.Holds(number) ? value : throw Refuse(value, $"{dialect.Name} has no such number.");
+        }
+
+        var isWhole = value is sbyte or short or int or long;
+        return _type.Kind switch
+        {
+            ColumnKind.Float32 or ColumnKind.Float64 => FitFloat(value),
+            _ when dialect.KeepsAnyValue => _type.IsNumber && value is BigDecimal exact && !IsInt64(exact) ? FitFloat(value) : value,
+            ColumnKind.Decimal => FitDecimal(value),
+            _ when _type.IsNumber && !isWhole => FitWhole(value),
+            ColumnKind.Date when isWhole && !IsYear
+                && Convert.ToInt64(value, CultureInfo.InvariantCulture) is not 0 and < LeastDateInDigits =>
+                throw Refuse(value, "A number without a schema is no date. A converter that keeps schemas brings dates."),
+            _ => value,
+        };
+
+        static bool IsInt64(BigDecimal number) => long.TryParse(number.ToString(), CultureInfo.InvariantCulture, out _);
+    }
+
+    private BigDecimal FitWhole(object value) => HasMoreDecimals(Exact(value), 0)
+        ? throw Refuse(value, "The decimals would be lost.")
+        : (value as BigDecimal?)?.WithScale(0) ?? new BigDecimal(new BigInteger(Convert.ToDouble(value, CultureInfo.InvariantCulture)), 0);
+
+    private object FitDecimal(object value)
+    {
+        var number = Exact(value);
+        var digits = _type.Precision - _type.Scale + number.Scale;
+        if (_type.Precision > 0 && BigInteger.Abs(number.Unscaled) >= BigInteger.Pow(10, Math.Max(digits, 0)))
+        {
+            throw Refuse(number, "The number has too many digits.");
+        }
+
+        if (_type.Precision > 0 && HasMoreDecimals(number, _type.Scale))
+        {
+            if (_type.Scale == 0)
+            {
+                throw Refuse(number, "The decimals would be lost.");
+            }
+
+            Tell($"rounds numbers such as {Reasons.Show(number)}");
+        }
+
+        // PostgreSQL would keep 15 digits of a double.
+        return value is float or double ? number : value;
+    }
+
+    private object FitFloat(object value)
+    {
+        var isSingle = _type.Kind == ColumnKind.Float32;
+        if (value is float single)
+        {
+            // MySQL reads the shortest text of the largest float as a double that is out of range.
+            return isSingle ? (double)single : value;
+        }
+
+        if (value is double && !isSingle)
+        {
+            return value;
+        }
+
+        var exact = Exact(value);
+        var stored = double.Parse(exact.ToString(), CultureInfo.InvariantCulture) is var wide && isSingle ? (object)(float)wide : wide;
+        if (stored is float.PositiveInfinity or float.NegativeInfinity or double.PositiveInfinity or double.NegativeInfinity)
+        {
+            throw Refuse(value, "The number is out of range.");
+        }
+
+        var kept = Exact(stored);
+        var scale = Math.Max(exact.Scale, kept.Scale);
+        if (exact.WithScale(scale) != kept.WithScale(scale))
+        {
+            if (value is long && !isSingle)
+            {
+                throw Refuse(value, "The last digits would be lost.");
+            }
+
+            Tell($"rounds numbers such as {Reasons.Show(value)}");
+        }
+
+        return value;
+    }
+
+    private void Tell(string change)
+    {
+        if (!_hasTold)
+        {
+            _hasTold = true;
+            context.Tell($"column {table}.{Name}", $"The column '{Name}' ({column.Type}) of {table} {change}.");
+        }
+    }
+}
