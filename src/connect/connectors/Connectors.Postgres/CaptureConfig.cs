@@ -185,9 +185,10 @@ internal static class CaptureConfig
         },
         new(
             Times, ConfigType.String,
-            "The unit of dates and times: that of the column, microseconds for all times of day, or Connect's own types in milliseconds.")
+            "The unit of dates and times: that of the column, microseconds for all times of day, Connect's own types in milliseconds, "
+            + "or texts of ISO 8601.")
         {
-            Default = "adaptive", Group = Records, AllowedValues = ["adaptive", "adaptive_time_microseconds", "connect"],
+            Default = "adaptive", Group = Records, AllowedValues = ["adaptive", "adaptive_time_microseconds", "connect", "isostring"],
         },
         new(Intervals, ConfigType.String, "What becomes of INTERVAL: microseconds, with months of 30.4375 days, or texts such as P1Y2M3DT4H5M6.7S.")
         {

@@ -23,6 +23,14 @@ public sealed class PostgresConnector : SourceConnector
         _settings = config.Settings;
         var ignored = CaptureConfig.WithoutEffect.Where(name => config.Settings.GetValueOrDefault(name) is not null).ToList();
         context.Tell("settings", ignored.Count == 0 ? null : $"These settings have no effect: {string.Join(", ", ignored)}.");
+        var isUnreadable = LogicalTypes.MayLoseSchemas(config.Settings)
+            && !(config.Settings.ContainsKey(CaptureConfig.Decimals) && config.Settings.ContainsKey(CaptureConfig.Times));
+        context.Tell(
+            "types",
+            isUnreadable
+                ? $"JSON without a schema has decimals as Base64, and dates and times as numbers. {CaptureConfig.Decimals}=string and "
+                    + $"{CaptureConfig.Times}=isostring make them readable, which changes the form of the records."
+                : null);
         return Task.CompletedTask;
     }
 

@@ -119,6 +119,39 @@ public sealed class Capturing_unusual_tables(DatabaseServers servers)
         Assert.Equal("__debezium-heartbeat.shop", Assert.Single(await database.ReadAsync(1)).Topic);
     }
 
+    [SkippableTheory]
+    [InlineData("connect", "-735160|86400000|9224318015999999|-0043-03-15T12:00:00Z", "6585322|00:00:00.000Z|-63517824000000|+20000-01-01T00:00:00Z")]
+    [InlineData(
+        "isostring", "-0043-03-15Z|24:00:00Z|+294276-12-31T23:59:59.999999Z|-0043-03-15T12:00:00Z",
+        "+20000-01-01Z|00:00:00Z|-0043-03-15T00:00:00Z|+20000-01-01T00:00:00Z")]
+    public async Task Times_beyond_the_years_1_to_9999_keep_their_values(string mode, string row, string change)
+    {
+        await using var database = new CapturedDatabase(servers, ("time.precision.mode", mode));
+        database.Run(
+            "CREATE TABLE t (a DATE, b TIME, c TIMESTAMP, d TIMESTAMPTZ)",
+            "INSERT INTO t VALUES ('0044-03-15 BC', '24:00', '294276-12-31 23:59:59.999999', '0044-03-15 12:00+00 BC')");
+        await database.StartAsync();
+        var records = await database.ReadAsync(1);
+
+        database.Run("INSERT INTO t VALUES ('20000-01-01', '00:00', '0044-03-15 BC', '20000-01-01 00:00+00')");
+
+        Assert.Equal([row, change], records.Concat(await database.ReadAsync(1)).Select(record => (Struct)((Struct)record.Value!)["after"]!)
+            .Select(after => string.Join('|', after.Schema.Fields.Select(field => JavaText.Of(after[field.Name])))));
+        Assert.Contains("decimal.handling.mode=string", database.Notes["types"], StringComparison.Ordinal);
+    }
+
+    [SkippableTheory]
+    [InlineData("TIMESTAMP", "294276-12-31 00:00:00", "time.precision.mode")]
+    [InlineData("INTERVAL", "P178000000Y", "interval.handling.mode")]
+    public async Task A_time_with_more_microseconds_than_an_int64_holds_is_named(string type, string value, string cure)
+    {
+        await using var database = new CapturedDatabase(servers);
+        database.Run($"CREATE TABLE t (a {type})", $"INSERT INTO t VALUES ('{value}')");
+        await database.StartAsync();
+
+        Assert.Matches($"{value}.*{cure}", (await Assert.ThrowsAsync<ConnectException>(() => database.ReadAsync(1))).Message);
+    }
+
     [SkippableFact]
     public async Task Changes_need_no_right_to_the_schema()
     {

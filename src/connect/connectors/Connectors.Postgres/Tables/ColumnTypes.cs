@@ -210,39 +210,37 @@ internal sealed class ColumnTypes(CaptureSettings settings)
         var isMilliseconds = modifier is >= 0 and <= 3;
         return (settings.Times, name) switch
         {
-            ("connect", "date") => new ColumnType(
-                LogicalTypes.DateSchema,
-                text => DateOnly.FromDayNumber(
-                    Math.Clamp(
-                            TimeText.Days(text) + (long)DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber, 0,
-                            DateOnly.MaxValue.DayNumber) is var day
-                        ? (int)day
-                        : 0),
-                DateOnly.FromDateTime(DateTime.UnixEpoch)),
+            ("connect", "date") => new ColumnType(LogicalTypes.DateSchema, text => TimeText.Finite(text).ToDate(), default(WideTime).ToDate()),
             ("connect", "time") => new ColumnType(
                 LogicalTypes.TimeSchema,
-                text => new TimeOnly(Math.Min(TimeText.Time(text), TimeText.MicrosPerDay - 1) * TimeSpan.TicksPerMicrosecond), TimeOnly.MinValue),
+                text => TimeText.Time(text) is var micros and < TimeText.MicrosPerDay
+                    ? new TimeOnly(micros * TimeSpan.TicksPerMicrosecond)
+                    : LogicalTypes.EndOfDay,
+                TimeOnly.MinValue),
             ("connect", _) => new ColumnType(
-                LogicalTypes.TimestampSchema,
-                text => DateTime.UnixEpoch.AddMilliseconds(
-                    Math.Clamp(
-                        TimeText.TimestampMs(text), DateTimeOffset.MinValue.ToUnixTimeMilliseconds(),
-                        DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())),
-                DateTime.UnixEpoch),
-            (_, "date") => new ColumnType(Named(Schema.Int32, "io.debezium.time.Date"), text => TimeText.Days(text), 0),
+                LogicalTypes.TimestampSchema, text => WideTime.OfMilliseconds(TimeText.Finite(text).Milliseconds).ToTimestamp(), DateTime.UnixEpoch),
+            ("isostring", "date") =>
+                new ColumnType(Named(Schema.String, "io.debezium.time.IsoDate"), text => TimeText.Read(text).ToString("'Z'"), "1970-01-01Z"),
+            ("isostring", "time") => new ColumnType(Named(Schema.String, "io.debezium.time.IsoTime"), text => $"{text}Z", "00:00:00Z"),
+            ("isostring", _) =>
+                new ColumnType(Named(Schema.String, "io.debezium.time.IsoTimestamp"), TimeText.ZonedTimestamp, "1970-01-01T00:00:00Z"),
+            (_, "date") => new ColumnType(Named(Schema.Int32, "io.debezium.time.Date"), text => TimeText.Read(text).Days, 0),
             ("adaptive", "time") when isMilliseconds =>
                 new ColumnType(Named(Schema.Int32, "io.debezium.time.Time"), text => (int)(TimeText.Time(text) / 1000), 0),
             (_, "time") => new ColumnType(Named(Schema.Int64, "io.debezium.time.MicroTime"), text => TimeText.Time(text), 0L),
-            _ when isMilliseconds => new ColumnType(Named(Schema.Int64, "io.debezium.time.Timestamp"), text => TimeText.TimestampMs(text), 0L),
-            _ => new ColumnType(Named(Schema.Int64, "io.debezium.time.MicroTimestamp"), text => TimeText.Timestamp(text), 0L),
+            _ when isMilliseconds => new ColumnType(Named(Schema.Int64, "io.debezium.time.Timestamp"), text => TimeText.Read(text).Milliseconds, 0L),
+            _ => new ColumnType(Named(Schema.Int64, "io.debezium.time.MicroTimestamp"), text => TimeText.Microseconds(text), 0L),
         };
     }
 
     private static object ReadDuration(string text)
     {
         var (years, months, days, hours, minutes, seconds) = TimeText.Interval(text);
-        return (long)((((((((years * 12m) + months) * DaysPerMonth) + days) * 24) + hours) * 60 + minutes) * 60_000_000)
+        var micros = decimal.Truncate((((((((years * 12m) + months) * DaysPerMonth) + days) * 24) + hours) * 60 + minutes) * 60_000_000)
             + (long)(seconds * 1_000_000);
+        return micros is >= long.MinValue and <= long.MaxValue
+            ? (long)micros
+            : throw new DataException($"{text} has more microseconds than an int64 holds: {CaptureConfig.Intervals}=string can write it.");
     }
 
     private static object WriteInterval(string text)

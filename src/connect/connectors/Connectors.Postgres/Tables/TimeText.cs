@@ -12,23 +12,20 @@ internal static partial class TimeText
 {
     public const long MicrosPerDay = 86_400_000_000;
 
-    /// <summary>The values that PostgreSQL's Java driver, and so Debezium, uses for infinite times.</summary>
-    private const long Infinity = 9_223_372_036_825_200_000;
-    private const long MinusInfinity = -9_223_372_036_832_400_000;
+    /// <summary>A date or a timestamp. The session gives those with a time zone in UTC.</summary>
+    public static WideTime Read(string text) =>
+        WideTime.TryParse(text, out var time, out _) ? time : throw new DataException($"'{text}' is no time.");
 
-    /// <summary>Days since 1970.</summary>
-    public static int Days(string text) => text switch
+    /// <summary>Microseconds since 1970. Debezium gives infinite times the same numbers in every unit.</summary>
+    public static long Microseconds(string text) => Read(text) switch
     {
-        "infinity" => int.MaxValue,
-        "-infinity" => int.MinValue,
-        _ => DaysOf(text.EndsWith(" BC", StringComparison.Ordinal) ? text[..^3] : text, text.EndsWith(" BC", StringComparison.Ordinal)),
+        { IsInfinite: true } time => time.Milliseconds,
+        var time when time.Count(TimeSpan.TicksPerMicrosecond) is var count && count <= long.MaxValue => (long)count,
+        _ => throw new DataException($"{text} has more microseconds than an int64 holds: {CaptureConfig.Times}=connect or isostring can write it."),
     };
 
-    /// <summary>Microseconds since 1970.</summary>
-    public static long Timestamp(string text) => Divide(text, 1);
-
-    /// <summary>Milliseconds since 1970.</summary>
-    public static long TimestampMs(string text) => Divide(text, 1000);
+    /// <summary>Infinite times become the first and the last time that nearly every sink holds.</summary>
+    public static WideTime Finite(string text) => Read(text) is var time && time.IsInfinite ? time.Clamped : time;
 
     /// <summary>Microseconds since midnight. 24:00:00 is valid.</summary>
     public static long Time(string text)
@@ -48,49 +45,21 @@ internal static partial class TimeText
         return $"{new TimeOnly(micros * 10).ToString("HH:mm:ss.FFFFFF", CultureInfo.InvariantCulture)}Z";
     }
 
-    /// <summary>Formats a timestamp, which the session gives in UTC: <c>2020-01-31T23:59:59.5Z</c>.</summary>
-    public static string ZonedTimestamp(string text) =>
-        text.EndsWith("infinity", StringComparison.Ordinal) ? text
-        : text.EndsWith("+00 BC", StringComparison.Ordinal) ? $"-{text[..^6].Replace(' ', 'T')}Z"
-        : $"{text[..^3].Replace(' ', 'T')}Z";
+    /// <summary>Formats a timestamp as ISO 8601 in UTC: <c>2020-01-31T23:59:59.5Z</c>.</summary>
+    public static string ZonedTimestamp(string text) => Read(text).ToString("'T'HH:mm:ss.FFFFFF'Z'");
 
     /// <summary>The parts of an interval such as <c>P1Y2M3DT4H5M6.7S</c>. Each may be negative.</summary>
-    public static (int Years, int Months, int Days, int Hours, int Minutes, decimal Seconds) Interval(string text)
+    public static (int Years, int Months, int Days, long Hours, int Minutes, decimal Seconds) Interval(string text)
     {
         var match = IntervalParts().Match(text);
         return match.Success
-            ? ((int)Part(1), (int)Part(2), (int)Part(3), (int)Part(4), (int)Part(5), Part(6))
+            ? ((int)Part(1), (int)Part(2), (int)Part(3), (long)Part(4), (int)Part(5), Part(6))
             : throw new DataException($"'{text}' is no interval.");
 
         decimal Part(int group) =>
             match.Groups[group] is { Success: true } part
                 ? decimal.Parse(part.ValueSpan, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture)
                 : 0;
-    }
-
-    private static long Divide(string text, long by)
-    {
-        if (text.EndsWith("infinity", StringComparison.Ordinal))
-        {
-            return text[0] == '-' ? MinusInfinity : Infinity;
-        }
-
-        var isBeforeChrist = text.EndsWith(" BC", StringComparison.Ordinal);
-        var space = text.IndexOf(' ');
-        var micros = (DaysOf(text[..space], isBeforeChrist) * MicrosPerDay) + Time(isBeforeChrist ? text[(space + 1)..^3] : text[(space + 1)..]);
-        return (long)Math.Floor((decimal)micros / by);
-    }
-
-    /// <summary>Days since 1970. It counts in years that start in March, so that a leap day is the last day of its year.</summary>
-    private static int DaysOf(string date, bool isBeforeChrist)
-    {
-        var parts = date.Split('-');
-        var (year, month, day) = (Number(parts[0]), Number(parts[1]), Number(parts[2]));
-        year = (isBeforeChrist ? 1 - year : year) - (month <= 2 ? 1 : 0);
-        var era = (int)Math.Floor(year / 400.0);
-        var ofEra = year - (era * 400);
-        var ofYear = (((153 * (month + (month > 2 ? -3 : 9))) + 2) / 5) + day - 1;
-        return (era * 146_097) + (ofEra * 365) + (ofEra / 4) - (ofEra / 100) + ofYear - 719_468;
     }
 
     private static int Number(ReadOnlySpan<char> text) => int.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
