@@ -19,6 +19,7 @@ public sealed class ClickHouseSinkConnector : SinkConnector
     internal const string ServerSettings = "clickhouseSettings";
     internal const string SkipsMissingTables = "suppressTableExistenceException";
     internal const string CreatesTables = "auto.create";
+    internal const string ClampsTimes = "milena.clamp.times";
 
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
 
@@ -60,6 +61,10 @@ public sealed class ClickHouseSinkConnector : SinkConnector
             Default = "false", Group = "Tables", Importance = ConfigImportance.Low
         },
         new(CreatesTables, ConfigType.Boolean, "Create tables that are missing. The records need a schema.") { Default = "false", Group = "Tables" },
+        new(ClampsTimes, ConfigType.Boolean, "Write the closest date or time that a column holds, rather than refuse the record.")
+        {
+            Default = "false", Group = "Tables", Importance = ConfigImportance.Low
+        },
         new(
             ExactlyOnce,
             ConfigType.Boolean,

@@ -23,6 +23,7 @@ internal sealed class ClickHouseSinkTask : SinkTask
     private ClickHouseServer _server = null!;
     private TableCatalog _tables = null!;
     private ValueWriter? _writer;
+    private Action<string, string>? _tellClamped;
     private bool _skipsMissingTables;
     private bool _createsTables;
     private bool _isWaiting;
@@ -36,6 +37,11 @@ internal sealed class ClickHouseSinkTask : SinkTask
         _tables = new TableCatalog(_server, TimeSpan.FromSeconds(config.GetLong(ClickHouseSinkConnector.RefreshEvery)));
         (_skipsMissingTables, _createsTables) =
             (config.GetBoolean(ClickHouseSinkConnector.SkipsMissingTables), config.GetBoolean(ClickHouseSinkConnector.CreatesTables));
+        if (config.GetBoolean(ClickHouseSinkConnector.ClampsTimes))
+        {
+            _tellClamped = (column, sentence) => context.Tell($"times of {column}", sentence);
+        }
+
         foreach (var (topic, table) in ClickHouseSinkConnector.PairsOf(config, ClickHouseSinkConnector.TableMap))
         {
             _names[topic] = table;
@@ -53,7 +59,7 @@ internal sealed class ClickHouseSinkTask : SinkTask
 
         try
         {
-            _writer ??= new ValueWriter(await _server.HasSettingAsync(NamedTuples, cancellation));
+            _writer ??= new ValueWriter(await _server.HasSettingAsync(NamedTuples, cancellation), _tellClamped);
             await WriteAsync([.. records.Where(record => !record.IsTombstone && !_written.Contains(record.Origin))], cancellation);
         }
         catch (Exception e)
@@ -156,7 +162,7 @@ internal sealed class ClickHouseSinkTask : SinkTask
 
         return known.Count == 0
             ? throw new DataException($"No field has a column in the table {name}, which has {string.Join(", ", table.Columns.Keys)}.")
-            : new Row(record, name, string.Join(", ", known.Select(one => Sql.Name(one.Column))), _writer!.Write(known));
+            : new Row(record, name, string.Join(", ", known.Select(one => Sql.Name(one.Column))), _writer!.Write(known, record.ValueSchema));
     }
 
     private void TellWithoutColumn(string table, string field)

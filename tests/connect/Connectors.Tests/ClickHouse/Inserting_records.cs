@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
+using System.Text.RegularExpressions;
 using Milena.Connect.Api;
 using Milena.Connectors.ClickHouse;
 using Milena.Connectors.Tests.Mqtt;
@@ -42,6 +43,45 @@ public class Inserting_records(ClickHouseProcess server) : IClassFixture<ClickHo
         Assert.Contains(sink.Rejected, one => one.Cause.Contains("The column 'id' is of the type UInt8: 256 is not between 0 and 255.", StringComparison.Ordinal));
         Assert.Contains(sink.Rejected, one => one.Cause.Contains("Unknown element", StringComparison.Ordinal));
         Assert.EndsWith("left out: colour, other", sink.Told["columns of `odd` name\\"], StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task Times_that_their_columns_cannot_hold_are_refused_or_clamped()
+    {
+        await using var sink = await StartAsync();
+        await using var clamping = await StartAsync(("milena.clamp.times", "true"));
+        await server.RunAsync("CREATE TABLE far (id Int64, d Date, t DateTime) ENGINE = Memory");
+        (string, object?)[] values =
+        [
+            ("d", new DateOnly(9999, 12, 31)), ("d", "2200-01-01"), ("d", -7305L), ("t", new DateTime(2200, 1, 1)), ("t", "1950-01-01 00:00:00"),
+        ];
+        SinkRecord[] records = [.. values.Select((value, id) => Record("far", ("id", (long)id), value))];
+
+        await sink.PutAsync([.. records, Record("far", ("id", 5L), ("d", "2105-12-31"), ("t", "2105-12-31T00:00:00Z"))]);
+        Assert.Equal("2105-12-31\t4291660800", await server.RunAsync("SELECT d, toUInt32(t) FROM far"));
+        Assert.Equal(
+            ["9999-12-31", "2200-01-01", "1950-01-01", "2200-01-01", "1950-01-01"],
+            sink.Rejected.Select(one => Regex.Match(one.Cause, @"(\d{4}-\d\d-\d\d).*milena.clamp.times").Groups[1].Value));
+
+        await clamping.PutAsync(records);
+        Assert.Equal(
+            "49672\t0\n49672\t0\n0\t0\n0\t4291747199\n0\t0",
+            await server.RunAsync("SELECT toUInt16(d), toUInt32(t) FROM far WHERE id < 5 ORDER BY id"));
+        Assert.Contains("9999-12-31", clamping.Told["times of d"], StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task A_timestamp_before_the_year_1_is_not_taken_for_another_unit()
+    {
+        var schema = Schema.OfStruct("Sale", new Field("at", Schema.OfArray(LogicalTypes.TimestampSchema)));
+        await using var sink = await StartAsync();
+        await server.RunAsync("CREATE TABLE ancient (at Array(DateTime)) ENGINE = Memory");
+
+        await sink.PutAsync(
+            new SinkRecord(new RecordOrigin("ancient", 0, 0), null, null, schema,
+                new Struct(schema) { ["at"] = new object?[] { -62_135_769_600_000L } }));
+
+        Assert.Contains("0000-12-30", Assert.Single(sink.Rejected).Cause, StringComparison.Ordinal);
     }
 
     [SkippableFact]

@@ -7,7 +7,7 @@ internal static class TableMaker
 {
     private const int MostDigits = 38;
 
-    /// <param name="hasMaps">Whether the server supports maps, and times with fractions of a second.</param>
+    /// <param name="hasMaps">Whether the server supports maps, dates before 1970, and times with fractions of a second.</param>
     public static string StatementFor(string table, Schema schema, bool hasMaps) =>
         $"CREATE TABLE IF NOT EXISTS {Sql.Name(table)} "
         + $"({string.Join(", ", schema.Fields.Select(field => $"{Sql.Name(field.Name)} {TypeOf(field.Schema, hasMaps)}"))}) ENGINE = "
@@ -18,7 +18,7 @@ internal static class TableMaker
         var type = (schema.Name, schema.Type) switch
         {
             (LogicalTypes.Decimal, _) => $"Decimal({MostDigits}, {Math.Clamp(LogicalTypes.ScaleOf(schema), 0, MostDigits)})",
-            (LogicalTypes.Date, _) => "Date",
+            (LogicalTypes.Date, _) => hasMaps ? "Date32" : "Date",
             (LogicalTypes.Timestamp, _) => hasMaps ? "DateTime64(3, 'UTC')" : "DateTime",
             (_, SchemaType.Int8) => "Int8",
             (_, SchemaType.Int16) => "Int16",

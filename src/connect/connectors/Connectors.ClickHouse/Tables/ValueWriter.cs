@@ -10,9 +10,10 @@ namespace Milena.Connectors.ClickHouse;
 /// <summary>Writes values in <c>JSONEachRow</c> as the types of their columns require.</summary>
 /// <remarks>The server would truncate numbers that are too large, and treat a missing value as zero. Such values are refused here.</remarks>
 /// <param name="namesElements">Whether the server reads tuples whose elements have names as objects: newer ones do.</param>
-internal sealed class ValueWriter(bool namesElements)
+/// <param name="tellClamped">See <see cref="TimeWriter"/>.</param>
+internal sealed class ValueWriter(bool namesElements, Action<string, string>? tellClamped = null)
 {
-    private const int MostDays = 1_000_000;
+    private readonly TimeWriter _times = new(isNewServer: namesElements, tellClamped);
 
     /// <summary>For values whose column does not give their parts a type.</summary>
     private static readonly PlainJson Untyped = new()
@@ -26,7 +27,7 @@ internal sealed class ValueWriter(bool namesElements)
 
     /// <summary>Writes one row as a line of JSON. The columns must be those of the table.</summary>
     /// <exception cref="DataException">A value does not fit its column.</exception>
-    public byte[] Write(IEnumerable<(string Column, ColumnType Type, object? Value)> fields)
+    public byte[] Write(IEnumerable<(string Column, ColumnType Type, object? Value)> fields, Schema? schema = null)
     {
         var line = new ArrayBufferWriter<byte>(256);
         using (var json = new Utf8JsonWriter(line, PlainJson.WriterOptions))
@@ -37,7 +38,7 @@ internal sealed class ValueWriter(bool namesElements)
                 json.WritePropertyName(column);
                 try
                 {
-                    Write(json, type, value);
+                    Write(json, column, type, schema?.FieldOf(column)?.Schema, value);
                 }
                 catch (Exception e) when (e is DataException or FormatException or OverflowException or InvalidCastException or ArgumentException)
                 {
@@ -52,7 +53,7 @@ internal sealed class ValueWriter(bool namesElements)
         return line.WrittenSpan.ToArray();
     }
 
-    private void Write(Utf8JsonWriter json, ColumnType type, object? value)
+    private void Write(Utf8JsonWriter json, string column, ColumnType type, Schema? schema, object? value)
     {
         if (value is null)
         {
@@ -71,7 +72,7 @@ internal sealed class ValueWriter(bool namesElements)
                 json.WriteStartArray();
                 foreach (var item in value as IReadOnlyList<object?> ?? throw Misfit(value))
                 {
-                    Write(json, type.Parts[0].Type, item);
+                    Write(json, column, type.Parts[0].Type, schema?.ValueSchema, item);
                 }
 
                 json.WriteEndArray();
@@ -81,13 +82,13 @@ internal sealed class ValueWriter(bool namesElements)
                 foreach (var (key, item) in FieldsOf(value) ?? throw Misfit(value))
                 {
                     json.WritePropertyName(key);
-                    Write(json, type.Parts[1].Type, item);
+                    Write(json, column, type.Parts[1].Type, PartOf(schema, key), item);
                 }
 
                 json.WriteEndObject();
                 break;
             case "Tuple":
-                WriteTuple(json, type, value);
+                WriteTuple(json, column, type, schema, value);
                 break;
             case "Bool":
                 json.WriteBooleanValue(value as bool? ?? !IntegerOf(value).IsZero);
@@ -105,11 +106,8 @@ internal sealed class ValueWriter(bool namesElements)
             case "Decimal" or "Decimal32" or "Decimal64" or "Decimal128" or "Decimal256":
                 json.WriteRawValue(DecimalOf(value).WithScale(int.Parse(type.Arguments[^1], CultureInfo.InvariantCulture)).ToString());
                 break;
-            case "DateTime" or "DateTime32" or "DateTime64":
-                json.WriteStringValue(TimeOf(type, value));
-                break;
-            case "Date" or "Date32":
-                json.WriteStringValue(value as string ?? DateOf(value).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture));
+            case "DateTime" or "DateTime32" or "DateTime64" or "Date" or "Date32":
+                json.WriteStringValue(_times.Write(column, type, WideTime.Of(schema, value) ?? value, IntegerOf));
                 break;
             case "String" or "FixedString" or "UUID" or "IPv4" or "IPv6" or "Enum8" or "Enum16":
                 WriteText(json, value);
@@ -132,7 +130,7 @@ internal sealed class ValueWriter(bool namesElements)
         }
     }
 
-    private void WriteTuple(Utf8JsonWriter json, ColumnType type, object value)
+    private void WriteTuple(Utf8JsonWriter json, string column, ColumnType type, Schema? schema, object value)
     {
         var isObject = namesElements && type.Parts[0].Name is not null;
         var (list, fields) = (value as IReadOnlyList<object?>, FieldsOf(value)?.ToDictionary());
@@ -158,7 +156,8 @@ internal sealed class ValueWriter(bool namesElements)
             }
 
             // Unnamed elements are looked up by their number, starting at 1.
-            Write(json, part, list is not null ? list[index] : fields!.GetValueOrDefault(name ?? (index + 1).ToString(CultureInfo.InvariantCulture)));
+            var key = name ?? (index + 1).ToString(CultureInfo.InvariantCulture);
+            Write(json, column, part, PartOf(schema, key), list is not null ? list[index] : fields!.GetValueOrDefault(key));
         }
 
         if (isObject)
@@ -216,40 +215,7 @@ internal sealed class ValueWriter(bool namesElements)
         _ => null,
     };
 
-    /// <summary>Times carry their zone, so that neither the server's nor the column's changes them.</summary>
-    private static string TimeOf(ColumnType type, object value)
-    {
-        if (value is string text)
-        {
-            return text;
-        }
-
-        var digits = type.Name == "DateTime64" ? int.Parse(type.Arguments[0], CultureInfo.InvariantCulture) : 0;
-        var time = value switch
-        {
-            DateTime exact => exact,
-            DateOnly day => day.ToDateTime(default),
-            // Read numbers as ClickHouse does: as seconds, or in the fraction of a second that the column uses.
-            _ when IntegerOf(value) is var number && (digits > 0 || number <= uint.MaxValue) =>
-                DateTime.UnixEpoch.AddTicks((long)(number * TimeSpan.TicksPerSecond / BigInteger.Pow(10, digits))),
-            // The number is too large for the seconds of a DateTime, so it is in milliseconds, as in JSON without a schema.
-            _ => DateTime.UnixEpoch.AddMilliseconds((long)IntegerOf(value)),
-        };
-        return time.ToString(
-            $"yyyy-MM-dd'T'HH:mm:ss{(digits > 0 ? "." + new string('f', Math.Min(digits, 7)) : "")}'Z'", CultureInfo.InvariantCulture);
-    }
-
-    /// <summary>
-    /// JSON without a schema gives dates as days since 1970, and times in milliseconds. A number too large for days is read as milliseconds.
-    /// </summary>
-    private static DateOnly DateOf(object value) => value switch
-    {
-        DateOnly day => day,
-        DateTime time => DateOnly.FromDateTime(time),
-        _ when IntegerOf(value) is var number && BigInteger.Abs(number) > MostDays =>
-            DateOnly.FromDateTime(DateTime.UnixEpoch.AddMilliseconds((long)number)),
-        _ => DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays((int)IntegerOf(value)),
-    };
+    private static Schema? PartOf(Schema? schema, string name) => schema?.ValueSchema ?? schema?.FieldOf(name)?.Schema;
 
     private static BigDecimal DecimalOf(object value) => value switch
     {

@@ -1,0 +1,82 @@
+using System.Globalization;
+using System.Numerics;
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.ClickHouse;
+
+/// <summary>Writes values for columns of dates and times. The server would store another time in place of one that is out of range.</summary>
+/// <param name="isNewServer">Older servers end <c>Date</c> and <c>DateTime</c> with the year 2105.</param>
+/// <param name="tellClamped">Takes a column and a sentence about a time that was clamped. Null to refuse such times.</param>
+internal sealed class TimeWriter(bool isNewServer, Action<string, string>? tellClamped)
+{
+    /// <summary>Beyond 9999-12-31, which many tables hold. As milliseconds, this is still the first hour of 1970.</summary>
+    private const int MostDays = 3_000_000;
+
+    private readonly HashSet<string> _told = [];
+
+    /// <summary>Times carry their zone, so that neither the server's nor the column's changes them. Texts in range stay as they are.</summary>
+    /// <param name="wholeOf">Reads a value that is no time as a number.</param>
+    /// <exception cref="DataException">The time is out of the column's range.</exception>
+    public string Write(string column, ColumnType type, object value, Func<object, BigInteger> wholeOf)
+    {
+        var isDate = type.Name is "Date" or "Date32";
+        var digits = type.Name == "DateTime64" ? int.Parse(type.Arguments[0], CultureInfo.InvariantCulture) : 0;
+        WideTime time;
+        if (value is not string text)
+        {
+            time = value as WideTime? ?? (isDate ? DateOf(wholeOf(value)) : TimeOf(wholeOf(value), digits));
+        }
+        else if (WideTime.TryParse(text, out time, out var offset))
+        {
+            time -= isDate ? TimeSpan.Zero : offset ?? TimeSpan.Zero;
+        }
+        else
+        {
+            // The server knows more ways to write a time.
+            return text;
+        }
+
+        var format = isDate ? "" : $"'T'HH:mm:ss{(digits > 0 ? "." + new string('f', Math.Min(digits, 7)) : "")}'Z'";
+        var (first, end) = RangeOf(type.Name, digits);
+        var closest = new WideTime(Int128.Clamp(time.Ticks, first.Ticks, end.Ticks - 1));
+        if (closest == time)
+        {
+            return value as string ?? time.ToString(format);
+        }
+
+        var problem = $"{time.ToString(format)} is not between {first.ToString(format)} and {new WideTime(end.Ticks - 1).ToString(format)}.";
+        if (tellClamped is null)
+        {
+            throw new DataException($"{problem} Give the column a wider type, or set {ClickHouseSinkConnector.ClampsTimes}=true.");
+        }
+
+        if (_told.Add(column))
+        {
+            tellClamped(column, $"The column '{column}' gets the closest time that it holds: {problem}");
+        }
+
+        return closest.ToString(format);
+    }
+
+    /// <summary>JSON without a schema gives dates as days since 1970. A number too large for days is read as milliseconds.</summary>
+    private static WideTime DateOf(BigInteger number) =>
+        BigInteger.Abs(number) > MostDays ? WideTime.OfMilliseconds((long)number) : WideTime.OfDays((int)number);
+
+    /// <summary>
+    /// Reads numbers as ClickHouse does: as seconds, or in the fraction of a second that the column uses. A number too large for the seconds of
+    /// a DateTime is in milliseconds, as in JSON without a schema.
+    /// </summary>
+    private static WideTime TimeOf(BigInteger number, int digits) => digits > 0 || number <= uint.MaxValue
+        ? new WideTime((Int128)(number * TimeSpan.TicksPerSecond / BigInteger.Pow(10, digits)))
+        : WideTime.OfMilliseconds((long)number);
+
+    /// <returns>The end is exclusive.</returns>
+    private (WideTime First, WideTime End) RangeOf(string type, int digits) => type switch
+    {
+        "DateTime64" when digits == 9 => (new DateTime(1900, 1, 1), new DateTime(2262, 4, 11, 23, 47, 16)),
+        "DateTime64" or "Date32" => (new DateTime(1900, 1, 1), new DateTime(2300, 1, 1)),
+        _ when !isNewServer => (DateTime.UnixEpoch, new DateTime(2106, 1, 1)),
+        "Date" => (DateTime.UnixEpoch, WideTime.OfDays(ushort.MaxValue + 1)),
+        _ => (DateTime.UnixEpoch, WideTime.OfMilliseconds((uint.MaxValue + 1L) * 1000)),
+    };
+}
