@@ -74,7 +74,7 @@ public class Times_of_change(DatabaseServers servers)
         database.Run(
             "CREATE TABLE sales (id INT PRIMARY KEY, updated_at TIMESTAMP NULL, created_at DATETIME NOT NULL)",
             "INSERT INTO sales VALUES (1, NOW() - INTERVAL 3 MINUTE, NOW() - INTERVAL 1 DAY)");
-        await using var source = await new TestSource(database.Url).StartAsync();
+        await using var source = await new TestSource(database.Url, ("db.timezone", "UTC")).StartAsync();
         Assert.Equal([1], Ids(await source.ReadAsync(1)));
 
         database.Run("INSERT INTO sales VALUES (2, NULL, NOW() - INTERVAL 2 MINUTE), (3, NOW() - INTERVAL 1 MINUTE, NOW() - INTERVAL 1 DAY)");

@@ -14,6 +14,9 @@ internal sealed class MySqlDialect : Dialect
     /// <summary>A variable of each session, with the time zone that the server gave it.</summary>
     private const string ServerZone = "@milena_zone";
 
+    /// <summary>The type of a TIMESTAMP that is read by the server's clock.</summary>
+    private const string LocalTime = "datetime local";
+
     /// <summary>The property by which MySQL's Java driver leaves a server's lenient mode as it is.</summary>
     private const string RefusesCutValues = "jdbccomplianttruncation";
 
@@ -225,7 +228,7 @@ internal sealed class MySqlDialect : Dialect
     /// <remarks>A DATETIME beside a TIMESTAMP mostly holds the server's local time, so both are compared by that clock.</remarks>
     public override IReadOnlyList<Column> Align(IReadOnlyList<Column> times) => times.All(column => IsMoment(column.Type))
         ? times
-        : [.. times.Select(time => IsMoment(time.Type) ? time with { Type = "datetime", Formula = ByServerClock(Quote(time.Name)) } : time)];
+        : [.. times.Select(time => IsMoment(time.Type) ? time with { Type = LocalTime, Formula = ByServerClock(Quote(time.Name)) } : time)];
 
     /// <remarks>
     /// Whole seconds: rows that are written in the same second as a query would have the time of rows that it has read already.
@@ -235,6 +238,7 @@ internal sealed class MySqlDialect : Dialect
     {
         var local = ByServerClock("UTC_TIMESTAMP");
         var now = IsMoment(columnType) ? "UTC_TIMESTAMP"
+            : columnType == LocalTime ? local
             : zone is null ? (isEarly ? $"CAST(LEAST({local}, UTC_TIMESTAMP) AS DATETIME)" : local)
             : string.Create(CultureInfo.InvariantCulture, $"(UTC_TIMESTAMP + INTERVAL {(int)zone.GetUtcOffset(DateTime.UtcNow).TotalMinutes} MINUTE)");
         return delay == TimeSpan.Zero ? now : string.Create(CultureInfo.InvariantCulture, $"({now} - INTERVAL {(long)delay.TotalMicroseconds} MICROSECOND)");
