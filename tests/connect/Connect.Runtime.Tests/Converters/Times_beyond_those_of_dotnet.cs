@@ -27,6 +27,18 @@ public sealed class Times_beyond_those_of_dotnet
     }
 
     [Fact]
+    public async Task Protobuf_takes_them_but_for_dates()
+    {
+        var converter = new RegistryInMemory().Start<ProtobufConverter>();
+        var value = new Struct(Times) { ["day"] = DateOnly.MaxValue, ["hour"] = Far["hour"], ["at"] = Far["at"] };
+
+        Assert.Equal(JavaText.Of(value), JavaText.Of((await converter.ReadAsync(await converter.WriteAsync(Times, value))).Value));
+
+        var refused = await Assert.ThrowsAsync<DataException>(async () => await converter.WriteAsync(Times, Far));
+        Assert.Matches("6585322.*Avro", refused.Message);
+    }
+
+    [Fact]
     public void Transforms_do_not_take_them_for_numbers()
     {
         Assert.Equal(

@@ -104,6 +104,8 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
             DateOnly date => (DataKind.Date, date.DayNumber - EpochDay, 0),
             TimeOnly time => (DataKind.Time, time.Ticks / TimeSpan.TicksPerMillisecond, (int)(time.Ticks % TimeSpan.TicksPerMillisecond)),
             DateTime moment => (DataKind.Timestamp, LogicalValues.MillisecondsOf(moment), (int)(moment.Ticks % TimeSpan.TicksPerMillisecond)),
+            int wide when type.Kind is DataKind.Date or DataKind.Time => (type.Kind, wide, 0),
+            long wide when type.Kind is DataKind.Timestamp => (type.Kind, wide, 0),
             _ => ((DataKind?)null, 0L, 0),
         };
         return kind;
