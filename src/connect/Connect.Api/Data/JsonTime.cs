@@ -3,75 +3,45 @@ using System.Text.Json;
 
 namespace Milena.Connect.Api;
 
-/// <summary>Writes dates, times of day and timestamps for <see cref="PlainJson"/>.</summary>
-/// <remarks>
-/// Kafka's types reach further than .NET's: before year 1, after year 9999, and to 24:00. Such a value is given as the number of its logical type.
-/// </remarks>
+/// <summary>Writes dates, times of day and timestamps for <see cref="PlainJson"/>, also those that are given as their number.</summary>
 internal static class JsonTime
 {
-    private const long MsPerDay = TimeSpan.MillisecondsPerDay;
-
-    /// <summary>The Gregorian calendar repeats after 400 years.</summary>
-    private const int DaysPer400Years = 146_097;
-
-    private static readonly DateOnly Epoch = DateOnly.FromDateTime(DateTime.UnixEpoch);
-
     public static void Write(Utf8JsonWriter json, JsonTimes form, Schema? schema, object value)
     {
-        var (type, days, ticks) = Split(schema, value);
-        if (form is JsonTimes.Numbers or JsonTimes.Milliseconds)
+        var isText = form is JsonTimes.Text or JsonTimes.PaddedText;
+        if (WideTime.Of(schema, value) is not { } time)
         {
-            json.WriteNumberValue(
-                type == LogicalTypes.Date && form == JsonTimes.Numbers ? days : (days * MsPerDay) + (ticks / TimeSpan.TicksPerMillisecond));
+            WriteTimeOfDay(json, form, isText, value);
             return;
         }
 
-        json.WriteStringValue(type switch
+        var isDate = value is DateOnly or int;
+        if (isText)
         {
-            LogicalTypes.Date => DateOf(days),
-            LogicalTypes.Timestamp => $"{DateOf(days)}T{TimeOf(ticks, isPadded: false)}Z",
-            _ when (days, ticks) is (0, _) or (1, 0) => TimeOf((days * TimeSpan.TicksPerDay) + ticks, form == JsonTimes.PaddedText),
-            _ => throw new DataException(
-                $"{value} milliseconds after midnight are no time of day. Declare the field as a number, or drop it with ReplaceField."),
-        });
-    }
-
-    /// <returns>The logical type, the days since 1970, and the ticks since midnight.</returns>
-    private static (string Type, long Days, long Ticks) Split(Schema? schema, object value)
-    {
-        switch (value)
-        {
-            case DateOnly date:
-                return (LogicalTypes.Date, date.DayNumber - Epoch.DayNumber, 0);
-            case TimeOnly time:
-                return (LogicalTypes.Time, 0, time.Ticks);
-            case DateTime moment:
-                return (LogicalTypes.Timestamp, DateOnly.FromDateTime(moment).DayNumber - Epoch.DayNumber, moment.TimeOfDay.Ticks);
-            default:
-                var number = Convert.ToInt64(value, CultureInfo.InvariantCulture);
-                var (days, ms) = schema!.Name == LogicalTypes.Date ? (number, 0) : FloorDivide(number, MsPerDay);
-                return (schema.Name!, days, ms * TimeSpan.TicksPerMillisecond);
+            json.WriteStringValue(time.ToString(isDate ? "" : "'T'HH:mm:ss.FFFFFFF'Z'"));
+            return;
         }
+
+        json.WriteNumberValue(isDate && form == JsonTimes.Numbers ? time.Days : time.Milliseconds);
     }
 
-    /// <summary>Years are counted as in ISO 8601: 1 BC is year 0, and a year outside 0 to 9999 has a sign.</summary>
-    private static string DateOf(long days)
+    private static void WriteTimeOfDay(Utf8JsonWriter json, JsonTimes form, bool isText, object value)
     {
-        var (cycles, rest) = FloorDivide(days, DaysPer400Years);
-        var date = Epoch.AddDays((int)rest);
-        var year = date.Year + (400 * cycles);
-        return string.Create(CultureInfo.InvariantCulture, $"{(year > 9999 ? "+" : "")}{year:0000}-{date.Month:00}-{date.Day:00}");
-    }
+        var ticks = value is TimeOnly time ? time.Ticks : (int)value * TimeSpan.TicksPerMillisecond;
+        if (!isText)
+        {
+            json.WriteNumberValue(ticks / TimeSpan.TicksPerMillisecond);
+            return;
+        }
 
-    private static string TimeOf(long ticks, bool isPadded)
-    {
-        var rest = new TimeOnly(ticks % TimeSpan.TicksPerHour).ToString(isPadded ? "mm:ss.fffffff" : "mm:ss.FFFFFFF", CultureInfo.InvariantCulture);
-        return string.Create(CultureInfo.InvariantCulture, $"{ticks / TimeSpan.TicksPerHour:00}:{rest}");
-    }
+        if (ticks is < 0 or > TimeSpan.TicksPerDay)
+        {
+            throw new DataException(
+                $"{value} milliseconds after midnight are no time of day. Declare the field as a number, or drop it with ReplaceField.");
+        }
 
-    private static (long Quotient, long Remainder) FloorDivide(long number, long divisor)
-    {
-        var (quotient, rest) = Math.DivRem(number, divisor);
-        return rest < 0 ? (quotient - 1, rest + divisor) : (quotient, rest);
+        var (hours, rest) = Math.DivRem(ticks, TimeSpan.TicksPerHour);
+        var minutes = new TimeOnly(rest).ToString(form == JsonTimes.PaddedText ? "mm:ss.fffffff" : "mm:ss.FFFFFFF", CultureInfo.InvariantCulture);
+        json.WriteStringValue(string.Create(CultureInfo.InvariantCulture, $"{hours:00}:{minutes}"));
     }
 }
