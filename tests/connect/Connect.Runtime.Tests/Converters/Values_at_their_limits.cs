@@ -24,6 +24,20 @@ public sealed class Values_at_their_limits
     }
 
     [Fact]
+    public async Task A_timestamp_beyond_the_year_9999_is_written_in_the_unit_of_the_registered_schema()
+    {
+        const long milliseconds = 300_000_000_000_000;
+        await _registry.RegisterAsync("orders-value", new(
+            SchemaFormat.Avro, """{"type":"record","name":"R","fields":[{"name":"at","type":{"type":"long","logicalType":"timestamp-micros"}}]}"""));
+        var converter = _registry.Start<AvroConverter>(("use.latest.version", "true"));
+        var schema = Schema.OfStruct("R", new Field("at", LogicalTypes.TimestampSchema));
+
+        var read = await converter.ReadAsync(await converter.WriteAsync(schema, new Struct(schema) { ["at"] = milliseconds }));
+
+        Assert.Equal(milliseconds * 1000, ((Struct)read.Value!)["at"]);
+    }
+
+    [Fact]
     public async Task A_date_is_not_written_as_a_timestamp()
     {
         await _registry.RegisterAsync("orders-value", new(SchemaFormat.Avro, """{"type":"long","logicalType":"timestamp-millis"}"""));

@@ -76,6 +76,12 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
     {
         var index = ((Struct)value).Schema.IndexOf(type.Fields[position].Name);
         field = index < 0 ? null : ((Struct)value)[index];
+        if (field is int or long && ((Struct)value).Schema.Fields[index].Schema is { Name: { } name } schema && LogicalTypes.IsWide(schema, field))
+        {
+            var kind = name == LogicalTypes.Date ? DataKind.Date : name == LogicalTypes.Time ? DataKind.Time : DataKind.Timestamp;
+            field = new FarTime(kind, field as int? ?? (long)field);
+        }
+
         return index >= 0;
     }
 
@@ -104,6 +110,7 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
             DateOnly date => (DataKind.Date, date.DayNumber - EpochDay, 0),
             TimeOnly time => (DataKind.Time, time.Ticks / TimeSpan.TicksPerMillisecond, (int)(time.Ticks % TimeSpan.TicksPerMillisecond)),
             DateTime moment => (DataKind.Timestamp, LogicalValues.MillisecondsOf(moment), (int)(moment.Ticks % TimeSpan.TicksPerMillisecond)),
+            FarTime far => (far.Kind, far.Number, 0),
             int wide when type.Kind is DataKind.Date or DataKind.Time => (type.Kind, wide, 0),
             long wide when type.Kind is DataKind.Timestamp => (type.Kind, wide, 0),
             _ => ((DataKind?)null, 0L, 0),
@@ -126,7 +133,8 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
         }
     }
 
-    public override string Describe(object value) => $"{JavaText.Of(value)} ({value.GetType().Name})";
+    public override string Describe(object value) =>
+        value is FarTime far ? $"{far.Number} ({far.Kind})" : $"{JavaText.Of(value)} ({value.GetType().Name})";
 
     private Schema BareSchemaOf(DataType type) => type.Kind switch
     {
@@ -149,4 +157,7 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
             ? known
             : _structs[type.Fields] = Schema.OfStruct(null, [.. type.Fields.Select(field => new Field(field.Name, SchemaOf(field.Type)))]),
     };
+
+    /// <summary>A date or time that Connect holds as a number. It must not be written as it is into a schema with another unit.</summary>
+    private sealed record FarTime(DataKind Kind, long Number);
 }
