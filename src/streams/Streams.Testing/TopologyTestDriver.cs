@@ -12,7 +12,7 @@ public sealed class TopologyTestDriver : IDisposable
     /// <summary>How long a call of a service may take, by the real clock.</summary>
     private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(30);
 
-    private readonly Dictionary<string, Queue<WrittenRecord>> _written = [];
+    private readonly Dictionary<string, Queue<CapturedRecord>> _written = [];
     private readonly Dictionary<string, long> _offsets = [];
     private readonly TestOutput _output = new();
     private readonly TestClock _clock;
@@ -136,7 +136,7 @@ public sealed class TopologyTestDriver : IDisposable
             {
                 if (!_written.TryGetValue(record.Topic, out var written))
                 {
-                    _written[record.Topic] = written = new Queue<WrittenRecord>();
+                    _written[record.Topic] = written = new Queue<CapturedRecord>();
                 }
 
                 written.Enqueue(record);
@@ -159,7 +159,7 @@ public sealed class TopologyTestDriver : IDisposable
         }
     }
 
-    private void Bring(WrittenRecord record)
+    private void Bring(CapturedRecord record)
     {
         var partition = new TopicPartition(record.Topic, 0);
         _offsets[record.Topic] = _offsets.GetValueOrDefault(record.Topic, -1) + 1;

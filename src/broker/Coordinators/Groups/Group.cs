@@ -17,7 +17,7 @@ internal abstract class Group(string id)
     /// <summary>The protocol that the members use with each other or with the coordinator; null until a member joins.</summary>
     public string? ProtocolType { get; set; }
 
-    public GroupOffsets Offsets { get; private set; } = new();
+    public StoredGroupOffsets Offsets { get; private set; } = new();
 
     /// <summary>
     /// When the group became empty, in UTC milliseconds since 1970, if offset retention counts from then. Null if retention counts from each commit.

@@ -14,7 +14,7 @@ public sealed partial class QuorumMachine
     private readonly Dictionary<ReplicaKey, RequestSlot> _endings = [];
 
     /// <summary>Null unless this replica leads.</summary>
-    private Leadership? _leadership;
+    private QuorumLeaderState? _leadership;
 
     /// <summary>The status of the voters, ordered by id, followed by the observers. Empty unless this replica leads.</summary>
     public IReadOnlyList<ReplicaStatus> Replicas(long nowMs)
@@ -48,7 +48,7 @@ public sealed partial class QuorumMachine
         SetElection(_election with { LeaderId = _self.Key.Id });
         Role = QuorumRole.Leader;
         _leader = null;
-        _leadership = new Leadership(Epoch, _log.EndOffset, _now);
+        _leadership = new QuorumLeaderState(Epoch, _log.EndOffset, _now);
         AppendOwn(FirstBatchOfEpoch(granting));
         AdvanceHighWatermark();
     }
@@ -90,7 +90,7 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>When to send BeginQuorumEpoch. It is repeated while a voter does not fetch, because that voter may not know the leader.</summary>
-    private long BeginDueMs(Leadership.Replica replica)
+    private long BeginDueMs(QuorumLeaderState.Replica replica)
     {
         var quietUntil = replica.HasFetched ? replica.LastFetchMs + (_settings.FetchTimeoutMs / 2) : 0;
         return replica.Begin.DueMs is { } due ? Math.Max(due, quietUntil) : long.MaxValue;

@@ -12,7 +12,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
 {
     private readonly ClusterLink _cluster;
     private readonly ConsumerOptions _options;
-    private readonly RecordDecoder<TKey, TValue> _decoder;
+    private readonly FetchedRecordReader<TKey, TValue> _decoder;
     private readonly ConsumerCore _core;
     private readonly RecordFunc<ConsumedRecord<TKey, TValue>> _read;
 
@@ -28,7 +28,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
 
     internal Consumer(ClusterLink cluster, string? group, ConsumerOptions options, ISerde<TKey> keys, ISerde<TValue> values)
     {
-        (_cluster, _options, _decoder) = (cluster, options, new RecordDecoder<TKey, TValue>(keys, values));
+        (_cluster, _options, _decoder) = (cluster, options, new FetchedRecordReader<TKey, TValue>(keys, values));
         _core = new ConsumerCore(cluster, group, options);
         _read = Read;
     }
@@ -46,14 +46,14 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// <summary>Replaces the subscription with these topics, from the next read on. A topic that does not exist yet is read once it exists.</summary>
     /// <exception cref="InvalidOperationException">Partitions were assigned by hand.</exception>
     public void Subscribe(IReadOnlyCollection<string> topics, RebalanceCallbacks? callbacks = null) =>
-        _core.Subscribe(new Subscription(_cluster, topics, pattern: null, callbacks ?? RebalanceCallbacks.None));
+        _core.Subscribe(new SubscriptionState(_cluster, topics, pattern: null, callbacks ?? RebalanceCallbacks.None));
 
     /// <summary>
     /// Reads all topics whose names match, including topics created later: they are looked for every <see cref="ClientOptions.MetadataMaxAge"/>.
     /// </summary>
     /// <exception cref="InvalidOperationException">Partitions were assigned by hand.</exception>
     public void Subscribe(Regex pattern, RebalanceCallbacks? callbacks = null) =>
-        _core.Subscribe(new Subscription(_cluster, [], pattern, callbacks ?? RebalanceCallbacks.None));
+        _core.Subscribe(new SubscriptionState(_cluster, [], pattern, callbacks ?? RebalanceCallbacks.None));
 
     /// <summary>
     /// Triggers a rebalance. Call it when the user data of this member's <see cref="Assignor"/> has changed. Groups of the newer
@@ -300,7 +300,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         var wanted = times.ToDictionary(one => one.Key, one => Math.Max(0, one.Value.ToUnixTimeMilliseconds()));
         var found = await OffsetQuery.AskAllAsync(_cluster, wanted, _options.ReadCommitted, cancellation).ConfigureAwait(false);
         return found.Where(one => one.Value.Offset >= 0)
-            .ToDictionary(one => one.Key, one => new TimedOffset(one.Value.Offset, RecordDecoder<TKey, TValue>.TimeOf(one.Value.Timestamp)));
+            .ToDictionary(one => one.Key, one => new TimedOffset(one.Value.Offset, FetchedRecordReader<TKey, TValue>.TimeOf(one.Value.Timestamp)));
     }
 
     /// <summary>Commits the processed records if auto-commit is on, and leaves the group.</summary>

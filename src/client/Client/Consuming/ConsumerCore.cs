@@ -19,8 +19,8 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     private readonly ConsumerOptions _options;
     private readonly string? _group;
     private readonly int _lane;
-    private readonly GroupCoordinator? _coordinator;
-    private readonly GroupOffsets? _offsets;
+    private readonly CoordinatorConnection? _coordinator;
+    private readonly OffsetCommitter? _offsets;
     private readonly Lock _stepping = new();
     private readonly Lock _beginning = new();
     private readonly SemaphoreSlim _committing = new(1);
@@ -28,8 +28,8 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     private readonly CancellationTokenSource _closing;
     private readonly ITimer _timer;
     private readonly ILogger _logger;
-    private Subscription? _subscription;
-    private Subscription? _followed;
+    private SubscriptionState? _subscription;
+    private SubscriptionState? _followed;
     private IGroupMember? _member;
     private Func<TopicPartition, PartitionPosition>? _beginAt;
     private bool _hasBegun;
@@ -50,8 +50,8 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         _closing = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
         if (group is not null)
         {
-            _coordinator = new GroupCoordinator(cluster, group, _lane);
-            _offsets = new GroupOffsets(cluster, _coordinator, options, () => Committer);
+            _coordinator = new CoordinatorConnection(cluster, group, _lane);
+            _offsets = new OffsetCommitter(cluster, _coordinator, options, () => Committer);
         }
 
         Fetcher = new Fetcher(cluster, options, _lane, _offsets is null ? null : _offsets.FindAsync, Tell);
@@ -119,7 +119,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     }
 
     /// <summary>Follows another subscription from the next step on; null for none.</summary>
-    public void Subscribe(Subscription? subscription)
+    public void Subscribe(SubscriptionState? subscription)
     {
         ThrowIfDisposed();
         if (subscription is not null && _subscription is null && Fetcher.Positions.Count > 0)
@@ -381,7 +381,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
     }
 
-    private async Task FollowAsync(Subscription? subscription)
+    private async Task FollowAsync(SubscriptionState? subscription)
     {
         if (subscription is null)
         {
@@ -397,7 +397,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     }
 
     /// <summary>Without a group, this consumer reads every partition there is.</summary>
-    private async Task TakeAllAsync(Subscription subscription)
+    private async Task TakeAllAsync(SubscriptionState subscription)
     {
         var (held, all) = (Held, subscription.Partitions.ToHashSet());
         // Read partitions that were added to a known topic from their start: all their records are new, and none may be skipped.
@@ -415,7 +415,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
     }
 
-    private async Task ShareAsync(Subscription subscription, IGroupMember member)
+    private async Task ShareAsync(SubscriptionState subscription, IGroupMember member)
     {
         if (_joining is { IsCompleted: true } joined)
         {
@@ -436,7 +436,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     }
 
     /// <summary>Revokes the partitions that the member must not read during the rebalance.</summary>
-    private Task PrepareAsync(Subscription subscription, IGroupMember member)
+    private Task PrepareAsync(SubscriptionState subscription, IGroupMember member)
     {
         if (member.IsLost)
         {
@@ -447,7 +447,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         return RevokeAsync(subscription, leaving);
     }
 
-    private async Task ApplyAsync(Subscription subscription, IGroupMember member, IReadOnlyCollection<TopicPartition> share)
+    private async Task ApplyAsync(SubscriptionState subscription, IGroupMember member, IReadOnlyCollection<TopicPartition> share)
     {
         var held = Held;
         var revoked = held.Except(share).ToList();
@@ -476,7 +476,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
     }
 
-    private async Task RevokeAsync(Subscription subscription, IReadOnlyCollection<TopicPartition> partitions)
+    private async Task RevokeAsync(SubscriptionState subscription, IReadOnlyCollection<TopicPartition> partitions)
     {
         if (partitions.Count == 0)
         {

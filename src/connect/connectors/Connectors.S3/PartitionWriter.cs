@@ -112,7 +112,7 @@ internal sealed class PartitionWriter(SinkParts parts) : IDisposable
             || place.Time - _began >= _rules.Interval
             || (_rules.EndsWithFolder && record.Value is not null && place.Folder != _lastFolder)
             || (isOpen
-                ? !parts.Schemas.Takes(open!.Schema, record.ValueSchema) || !open.Takes(SchemaRules.Fit(open.Schema, record))
+                ? !parts.Schemas.Takes(open!.Schema, record.ValueSchema) || !open.Takes(SchemaChangePolicy.Fit(open.Schema, record))
                 : _open.Count >= _rules.Objects);
     }
 
@@ -124,7 +124,7 @@ internal sealed class PartitionWriter(SinkParts parts) : IDisposable
         try
         {
             open ??= new OpenObject(parts.Names.NameOf(record, place.Folder), record.ValueSchema, parts.PartsOf(record), parts.Area);
-            open.Add(SchemaRules.Fit(open.Schema, record), _scratch);
+            open.Add(SchemaChangePolicy.Fit(open.Schema, record), _scratch);
             if (ends)
             {
                 // Complete the old objects only now, so that a record that cannot be written does not complete them.

@@ -14,13 +14,13 @@ internal sealed class SinkParts(ISinkTaskContext context, ConfigValues config) :
 
     public CompletionRules Rules { get; } = CompletionRules.From(config);
 
-    public SchemaRules Schemas { get; } = new(config.GetString(SinkConfig.Compatibility));
+    public SchemaChangePolicy Schemas { get; } = new(config.GetString(SinkConfig.Compatibility));
 
     public NullRules Nulls { get; } = new(config);
 
     public RecordClock Clock { get; } = RecordClock.From(config);
 
-    public Partitioner Partitioner { get; } = Partitioner.From(config);
+    public FolderPartitioner Partitioner { get; } = FolderPartitioner.From(config);
 
     public ObjectNames Names { get; } = new(config);
 

@@ -11,23 +11,23 @@ internal static class DataRefusals
 
     private const int FirstOfServer = 50000;
 
-    public static RefusedException SchemaMissing(RecordPart part) => part == RecordPart.Key
+    public static RefusedException SchemaMissing(KeyOrValue part) => part == KeyOrValue.Key
         ? new(42201, "Request includes keys but does not include key schema")
         : new(42202, "Request includes values but does not include value schema");
 
-    public static RefusedException InvalidSchema(RecordPart part, string reason, Exception? cause = null) =>
+    public static RefusedException InvalidSchema(KeyOrValue part, string reason, Exception? cause = null) =>
         new(42205, $"Invalid schema: the one of the {Name(part)}: {reason}", cause);
 
     /// <summary>The JSON is not what the format or the schema wants.</summary>
-    public static RefusedException Malformed(RecordPart part, string reason, Exception? cause = null) =>
+    public static RefusedException Malformed(KeyOrValue part, string reason, Exception? cause = null) =>
         new(StatusCodes.Status400BadRequest, $"Bad Request: the record's {Name(part)}: {reason}", cause);
 
     /// <summary>The bytes of a record are not what its format or schema says.</summary>
-    public static RefusedException Unreadable(RecordPart part, string reason, Exception? cause = null) =>
+    public static RefusedException Unreadable(KeyOrValue part, string reason, Exception? cause = null) =>
         new(40801, $"The record's {Name(part)} cannot be read: {reason}", cause);
 
     /// <summary>The registry failed to look up or register a schema.</summary>
-    public static RefusedException OfRegistry(RecordPart part, RegistryException cause) => cause.ErrorCode switch
+    public static RefusedException OfRegistry(KeyOrValue part, RegistryException cause) => cause.ErrorCode switch
     {
         // The registry did not answer. The request itself is not at fault.
         0 => new(40801, $"Schema registration or lookup failed for the {Name(part)}: {cause.Message}", cause),
@@ -42,5 +42,5 @@ internal static class DataRefusals
     /// <summary>Whether the error is temporary, so that the same request may succeed later.</summary>
     public static bool IsPassing(RegistryException error) => error.ErrorCode is 0 or >= FirstOfServer;
 
-    private static string Name(RecordPart part) => part == RecordPart.Key ? "key" : "value";
+    private static string Name(KeyOrValue part) => part == KeyOrValue.Key ? "key" : "value";
 }

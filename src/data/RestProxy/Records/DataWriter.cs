@@ -10,15 +10,15 @@ namespace Milena.RestProxy.Records;
 /// <summary>Turns JSON into the keys or the values of one format and schema. Safe for several threads.</summary>
 internal sealed class DataWriter
 {
-    private readonly RecordPart _part;
+    private readonly KeyOrValue _part;
     private readonly byte[] _frame = [];
     private readonly IJsonCodec? _codec;
     private readonly DataRules? _rules;
 
     /// <summary>For a format without schemas.</summary>
-    public DataWriter(EmbeddedFormat format, RecordPart part) => (Format, _part) = (format, part);
+    public DataWriter(EmbeddedFormat format, KeyOrValue part) => (Format, _part) = (format, part);
 
-    public DataWriter(RegisteredSchema schema, IJsonCodec codec, RecordPart part)
+    public DataWriter(RegisteredSchema schema, IJsonCodec codec, KeyOrValue part)
     {
         (Schema, _codec, _part) = (schema, codec, part);
         _rules = DataRules.Of(schema, RuleMode.Write);

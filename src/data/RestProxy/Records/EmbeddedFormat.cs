@@ -21,7 +21,7 @@ internal enum EmbeddedFormat
 }
 
 /// <summary>Which part of a record data is.</summary>
-internal enum RecordPart
+internal enum KeyOrValue
 {
     Key,
     Value,

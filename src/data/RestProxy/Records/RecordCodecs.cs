@@ -15,16 +15,16 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
 
     private static readonly DataWriter[] Plain =
     [
-        .. new[] { RecordPart.Key, RecordPart.Value }.SelectMany(
+        .. new[] { KeyOrValue.Key, KeyOrValue.Value }.SelectMany(
             part => new[] { EmbeddedFormat.Binary, EmbeddedFormat.Json, EmbeddedFormat.String }.Select(format => new DataWriter(format, part))),
     ];
 
-    private readonly BoundedCache<(string Topic, RecordPart Part, SchemaChoice Choice), DataWriter> _writers = new(CacheSize);
+    private readonly BoundedCache<(string Topic, KeyOrValue Part, SchemaChoice Choice), DataWriter> _writers = new(CacheSize);
 
     /// <summary>Finds the writer for the format and schema of a request, and registers the schema if necessary.</summary>
     /// <param name="topic">Names the subject if the request does not.</param>
     /// <exception cref="RefusedException">The schema is invalid, or the registry does not know or take it.</exception>
-    public ValueTask<DataWriter> FindWriterAsync(string topic, RecordPart part, SchemaChoice choice, CancellationToken cancellation = default)
+    public ValueTask<DataWriter> FindWriterAsync(string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation = default)
     {
         if (choice.Format is { HasSchema: false } format)
         {
@@ -43,7 +43,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     public ValueTask WriteJsonAsync(
         Utf8JsonWriter json,
         EmbeddedFormat format,
-        RecordPart part,
+        KeyOrValue part,
         byte[]? data,
         IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
         CancellationToken cancellation = default)
@@ -79,7 +79,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         }
     }
 
-    private async ValueTask<DataWriter> MakeWriterAsync(string topic, RecordPart part, SchemaChoice choice, CancellationToken cancellation)
+    private async ValueTask<DataWriter> MakeWriterAsync(string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation)
     {
         RegisteredSchema schema;
         try
@@ -108,7 +108,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         return writer;
     }
 
-    private async ValueTask<RegisteredSchema> FindSchemaAsync(string topic, RecordPart part, SchemaChoice choice, CancellationToken cancellation)
+    private async ValueTask<RegisteredSchema> FindSchemaAsync(string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation)
     {
         if (choice.Id is { } id)
         {
@@ -127,7 +127,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         return await registry.RegisterAsync(choice.SubjectFor(topic, part, named), new SchemaDefinition(format, text), cancellation: cancellation);
     }
 
-    private static ParsedSchema Parse(RecordPart part, SchemaFormat format, string text)
+    private static ParsedSchema Parse(KeyOrValue part, SchemaFormat format, string text)
     {
         try
         {
@@ -140,9 +140,9 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     }
 
     private async ValueTask WriteWithSchemaAsync(
-        Utf8JsonWriter json, RecordPart part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
+        Utf8JsonWriter json, KeyOrValue part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
     {
-        var header = FrameIn(headers, part == RecordPart.Key ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader);
+        var header = FrameIn(headers, part == KeyOrValue.Key ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader);
         if (!SchemaFrame.TryRead(header ?? data, SchemaFormat.Avro, out var frame, out var length))
         {
             throw DataRefusals.Unreadable(part, "It does not begin with the id of a schema, so it was written without a schema registry.");

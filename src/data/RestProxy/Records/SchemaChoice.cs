@@ -30,7 +30,7 @@ internal readonly record struct SchemaChoice
     internal bool IsNewest => Id is null && Version is null && Text is null;
 
     /// <exception cref="RefusedException">The strategy needs the name of a schema that is not known yet, or has none.</exception>
-    internal string SubjectFor(string topic, RecordPart part, ParsedSchema? schema)
+    internal string SubjectFor(string topic, KeyOrValue part, ParsedSchema? schema)
     {
         if (Subject is not null)
         {
@@ -39,7 +39,7 @@ internal readonly record struct SchemaChoice
 
         if (Strategy == SubjectNameStrategy.TopicName)
         {
-            return part == RecordPart.Key ? $"{topic}-key" : $"{topic}-value";
+            return part == KeyOrValue.Key ? $"{topic}-key" : $"{topic}-value";
         }
 
         var name = schema?.Name ?? throw DataRefusals.Malformed(part, schema is null

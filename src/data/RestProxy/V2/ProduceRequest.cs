@@ -34,8 +34,8 @@ internal sealed class ProduceRequest
         using var body = await ParseAsync(context);
         var fields = ReadFields(body.RootElement);
         var request = new ProduceRequest();
-        var keys = await FindWriterAsync(codecs, topic, RecordPart.Key, format, fields.KeySchema, fields.KeySchemaId, context.RequestAborted);
-        var values = await FindWriterAsync(codecs, topic, RecordPart.Value, format, fields.ValueSchema, fields.ValueSchemaId, context.RequestAborted);
+        var keys = await FindWriterAsync(codecs, topic, KeyOrValue.Key, format, fields.KeySchema, fields.KeySchemaId, context.RequestAborted);
+        var values = await FindWriterAsync(codecs, topic, KeyOrValue.Value, format, fields.ValueSchema, fields.ValueSchemaId, context.RequestAborted);
         (request.KeySchemaId, request.ValueSchemaId) = (keys?.Schema?.Id, values?.Schema?.Id);
         foreach (var record in fields.Records.EnumerateArray())
         {
@@ -92,12 +92,12 @@ internal sealed class ProduceRequest
 
     /// <returns>Null if the format needs a schema and the request has none. The records then must not have this part.</returns>
     private static async ValueTask<DataWriter?> FindWriterAsync(
-        RecordCodecs codecs, string topic, RecordPart part, EmbeddedFormat format, string? schema, int? id, CancellationToken cancellation)
+        RecordCodecs codecs, string topic, KeyOrValue part, EmbeddedFormat format, string? schema, int? id, CancellationToken cancellation)
     {
         if (schema is not null && id is not null)
         {
             throw V2Refusals.Malformed(
-                part == RecordPart.Key
+                part == KeyOrValue.Key
                     ? "Give one of key_schema and key_schema_id, not both."
                     : "Give one of value_schema and value_schema_id, not both.");
         }
@@ -134,10 +134,10 @@ internal sealed class ProduceRequest
             }
         }
 
-        _records.Add((partition, Write(key, keys, RecordPart.Key), Write(value, values, RecordPart.Value)));
+        _records.Add((partition, Write(key, keys, KeyOrValue.Key), Write(value, values, KeyOrValue.Value)));
     }
 
-    private Range? Write(JsonElement json, DataWriter? writer, RecordPart part)
+    private Range? Write(JsonElement json, DataWriter? writer, KeyOrValue part)
     {
         if (writer is null)
         {

@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.Http;
 using Milena.Client;
 using Milena.Http;
 using Milena.RestProxy.Records;
-using RecordPart = Milena.RestProxy.Records.RecordPart;
 
 namespace Milena.RestProxy.V2;
 
@@ -46,9 +45,9 @@ internal sealed class RecordsAnswer(HttpContext context, RecordCodecs codecs, Em
         _json.WriteStartObject();
         _json.WriteString("topic"u8, record.Topic);
         _json.WritePropertyName("key"u8);
-        await codecs.WriteJsonAsync(_json, format, RecordPart.Key, record.Key, record.Headers, cancellation);
+        await codecs.WriteJsonAsync(_json, format, KeyOrValue.Key, record.Key, record.Headers, cancellation);
         _json.WritePropertyName("value"u8);
-        await codecs.WriteJsonAsync(_json, format, RecordPart.Value, record.Value, record.Headers, cancellation);
+        await codecs.WriteJsonAsync(_json, format, KeyOrValue.Value, record.Value, record.Headers, cancellation);
         _json.WriteNumber("partition"u8, record.Partition);
         _json.WriteNumber("offset"u8, record.Offset);
         _json.WriteEndObject();

@@ -9,7 +9,7 @@ internal static class Deletion
     /// <exception cref="Http.RefusedException">
     /// The version is missing, was not soft-deleted first, or is referenced; or the subject's mode forbids the deletion.
     /// </exception>
-    public static Change<int> DeleteVersion(RegistryState state, string subject, int number, bool permanent)
+    public static WriteDecision<int> DeleteVersion(RegistryState state, string subject, int number, bool permanent)
     {
         var version = VersionNumber.Find(state, subject, number, withDeleted: true);
         if (version.Deleted && !permanent)
@@ -21,12 +21,12 @@ internal static class Deletion
         RequireNoReferrers(state, version, permanent);
         if (!permanent)
         {
-            return new Change<int>(
+            return new WriteDecision<int>(
                 version.Version, [.. state.LiveVersionsOf(subject).Count() == 1 ? SettingsOf(state, subject) : [], Softly(version)]);
         }
 
         return version.Deleted
-            ? new Change<int>(version.Version, ForGood(state, [version]))
+            ? new WriteDecision<int>(version.Version, ForGood(state, [version]))
             : throw Refusals.VersionNotSoftDeleted(subject, version.Version);
     }
 
@@ -36,13 +36,14 @@ internal static class Deletion
     /// </param>
     /// <returns>The numbers of the versions that were deleted.</returns>
     /// <inheritdoc cref="DeleteVersion" path="/exception"/>
-    public static Change<IReadOnlyList<int>> DeleteSubject(RegistryState state, string subject, bool permanent, IReadOnlyList<int>? begun = null)
+    public static WriteDecision<IReadOnlyList<int>> DeleteSubject(
+        RegistryState state, string subject, bool permanent, IReadOnlyList<int>? begun = null)
     {
         List<SchemaVersion> versions = [.. permanent ? state.VersionsOf(subject).Values : state.LiveVersionsOf(subject)];
         if (versions.Count == 0 && begun is not null)
         {
             // The other registry has deleted the rest.
-            return new Change<IReadOnlyList<int>>(begun, []);
+            return new WriteDecision<IReadOnlyList<int>>(begun, []);
         }
 
         if (versions.Count == 0)
@@ -58,7 +59,7 @@ internal static class Deletion
             throw Refusals.SubjectNotSoftDeleted(subject);
         }
 
-        return new Change<IReadOnlyList<int>>(
+        return new WriteDecision<IReadOnlyList<int>>(
             [.. versions.Select(version => version.Version).Union(begun ?? []).Order()],
             permanent ? ForGood(state, versions) : [.. SettingsOf(state, subject), .. versions.Select(Softly)]);
     }

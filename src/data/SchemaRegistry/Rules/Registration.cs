@@ -11,7 +11,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     /// <param name="force">Registers a schema although it is incompatible.</param>
     /// <returns>The version that the schema has, or gets.</returns>
     /// <exception cref="Http.RefusedException">The schema is invalid or incompatible, or the subject's mode forbids it.</exception>
-    public Change<SchemaVersion> Register(RegistryState state, string subject, SchemaRequest request, bool normalize, bool force = false)
+    public WriteDecision<SchemaVersion> Register(RegistryState state, string subject, SchemaRequest request, bool normalize, bool force = false)
     {
         if (!SubjectName.IsValid(subject))
         {
@@ -32,7 +32,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         // An existing registration succeeds in any mode, because producers register their schemas again at each start.
         if (!config.CompletesSchemas && FindRegistered(state, subject, request, normalize) is { } registered)
         {
-            return new Change<SchemaVersion>(registered, []);
+            return new WriteDecision<SchemaVersion>(registered, []);
         }
 
         RequireMode(subject, mode, hasId: request.Id >= 0);
@@ -49,7 +49,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
             && Find(state, schema, parsed, normalize, withDeleted: false) is { } same
             && (request.Id is null or < 0 || request.Id == same.Id))
         {
-            return new Change<SchemaVersion>(same, []);
+            return new WriteDecision<SchemaVersion>(same, []);
         }
 
         if (Levels.TakesIds(mode))
@@ -78,7 +78,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         }
 
         var versions = state.VersionsOf(subject).Values;
-        return new Change<SchemaVersion>(schema,
+        return new WriteDecision<SchemaVersion>(schema,
         [
             // An import may replace a version that has another id. Save the highest ids, or compaction would free that id.
             .. versions.Where(old => old.Version == schema.Version && old.Id != schema.Id)
@@ -93,7 +93,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     /// <summary>Registers a version of a subject again, with other tags, metadata or rules.</summary>
     /// <inheritdoc cref="Register" path="/returns"/>
     /// <inheritdoc cref="Register" path="/exception"/>
-    public Change<SchemaVersion> ChangeTags(RegistryState state, string subject, int number, TagRequest request)
+    public WriteDecision<SchemaVersion> ChangeTags(RegistryState state, string subject, int number, TagRequest request)
     {
         if (request.RuleSet is not null && (request.RulesToMerge is not null || request.RulesToRemove is not null))
         {

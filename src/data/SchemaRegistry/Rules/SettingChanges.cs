@@ -25,7 +25,7 @@ internal static class SettingChanges
     /// <param name="request">Settings that it omits stay unchanged, and those that it sets to null are removed.</param>
     /// <returns>The resulting settings.</returns>
     /// <exception cref="Http.RefusedException">A value is invalid, or the mode forbids the change.</exception>
-    public static Change<SubjectConfig> SetConfig(RegistryState state, string? subject, JsonElement request)
+    public static WriteDecision<SubjectConfig> SetConfig(RegistryState state, string? subject, JsonElement request)
     {
         var config = Read(state.Configs.GetValueOrDefault(subject ?? "") ?? new SubjectConfig(subject), request);
         if (config.CompatibilityLevel is { } level && !Levels.Compatibilities.Contains(level))
@@ -43,7 +43,7 @@ internal static class SettingChanges
         ContractShape.RequireRules(config.DefaultRuleSet);
         ContractShape.RequireRules(config.OverrideRuleSet);
         Levels.RequireWritable(state, subject);
-        return new Change<SubjectConfig>(config, [new(new RecordKey(RecordKey.Config, subject), RegistryState.ToBytes(config))]);
+        return new WriteDecision<SubjectConfig>(config, [new(new RecordKey(RecordKey.Config, subject), RegistryState.ToBytes(config))]);
     }
 
     /// <summary>The settings under the names that requests use.</summary>
@@ -56,7 +56,7 @@ internal static class SettingChanges
 
     /// <returns>What was set.</returns>
     /// <exception cref="Http.RefusedException">Nothing was set for the subject, or the mode forbids it.</exception>
-    public static Change<SubjectConfig> DeleteConfig(RegistryState state, string? subject)
+    public static WriteDecision<SubjectConfig> DeleteConfig(RegistryState state, string? subject)
     {
         var old = state.Configs.GetValueOrDefault(subject ?? "");
         if (old is null && subject is not null)
@@ -65,13 +65,13 @@ internal static class SettingChanges
         }
 
         Levels.RequireWritable(state, subject);
-        return new Change<SubjectConfig>(
+        return new WriteDecision<SubjectConfig>(
             old ?? Levels.ConfigOf(state, null), old is null ? [] : [new(new RecordKey(RecordKey.Config, subject), null)]);
     }
 
     /// <param name="force">Allows the import mode although schemas exist, whose ids may conflict.</param>
     /// <exception cref="Http.RefusedException">The mode is unknown, or existing schemas prevent it.</exception>
-    public static Change<bool> SetMode(RegistryState state, string? subject, string? mode, bool force)
+    public static WriteDecision<bool> SetMode(RegistryState state, string? subject, string? mode, bool force)
     {
         mode = mode?.ToUpperInvariant();
         if (mode is null || !Levels.Modes.Contains(mode))
@@ -85,14 +85,14 @@ internal static class SettingChanges
         }
 
         var set = new KeyValuePair<RecordKey, byte[]?>(new RecordKey(RecordKey.Mode, subject), RegistryState.ToBytes(new SubjectMode(subject, mode)));
-        return new Change<bool>(
+        return new WriteDecision<bool>(
             true, mode == Levels.Import && !force && Levels.ModeOf(state, subject) != Levels.Import ? [.. MakeRoom(state, subject), set] : [set]);
     }
 
     /// <param name="recursive">Whether to also delete the modes of all subjects in the context.</param>
     /// <returns>The mode that was set; null where there was none.</returns>
     /// <exception cref="Http.RefusedException">None was set for the subject.</exception>
-    public static Change<string?> DeleteMode(RegistryState state, string? subject, bool recursive)
+    public static WriteDecision<string?> DeleteMode(RegistryState state, string? subject, bool recursive)
     {
         var level = subject ?? "";
         var old = state.Modes.GetValueOrDefault(level)?.Mode;
@@ -103,7 +103,7 @@ internal static class SettingChanges
 
         var deleted = state.Modes.Keys.Where(
             one => one == level || (recursive && SubjectName.WithoutContext(level).Length == 0 && SubjectName.IsWithin(one, level)));
-        return new Change<string?>(
+        return new WriteDecision<string?>(
             old ?? (subject is null ? Levels.ReadWrite : null),
             // Delete the level's own mode last: another registry's write may interrupt the deletion, and the retry must still find it.
             [

@@ -5,7 +5,7 @@ using Milena.Model;
 namespace Milena.SchemaRegistry.Storage;
 
 /// <summary>The decision on a request: its answer, and the records that must be written for it.</summary>
-internal readonly record struct Change<T>(T Answer, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> Records);
+internal readonly record struct WriteDecision<T>(T Answer, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> Records);
 
 /// <summary>The registry's contents on its topic: reads them, and changes them. Safe for several threads.</summary>
 /// <remarks>
@@ -106,7 +106,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     /// <param name="decide">May be called several times. What it throws ends the call, and nothing is written.</param>
     /// <exception cref="ClientException">The cluster refused the records.</exception>
     /// <exception cref="TimeoutException">The cluster did not answer in time. The message says whether the change may still take place.</exception>
-    public async Task<T> WriteAsync<T>(Func<RegistryState, Change<T>> decide, CancellationToken cancellation)
+    public async Task<T> WriteAsync<T>(Func<RegistryState, WriteDecision<T>> decide, CancellationToken cancellation)
     {
         await _opening.WaitAsync(_options.WriteTimeout, cancellation);
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
@@ -152,7 +152,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         await (_source.Reader?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
-    private async Task<T> WriteAsync<T>(Func<RegistryState, Change<T>> decide, Action sending, CancellationToken cancellation)
+    private async Task<T> WriteAsync<T>(Func<RegistryState, WriteDecision<T>> decide, Action sending, CancellationToken cancellation)
     {
         for (var races = 1; ; races++)
         {
@@ -181,7 +181,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     }
 
     private async Task<bool> AppendAsync(
-        TopicReader reader, RegistryState state, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> records, CancellationToken cancellation)
+        SchemasTopicFollower reader, RegistryState state, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> records, CancellationToken cancellation)
     {
         try
         {
@@ -218,7 +218,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     }
 
     /// <summary>Reads to the end, and writes back the contents of a deleted topic. The caller must hold <see cref="_writing"/>.</summary>
-    private async Task<RegistryState> LoadAsync(TopicReader reader, CancellationToken cancellation)
+    private async Task<RegistryState> LoadAsync(SchemasTopicFollower reader, CancellationToken cancellation)
     {
         while (true)
         {
@@ -238,7 +238,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     }
 
     /// <returns>The reader of the current topic. Null if there is no topic, and nothing to write back to one.</returns>
-    private async Task<TopicReader?> FindReaderAsync(CancellationToken cancellation)
+    private async Task<SchemasTopicFollower?> FindReaderAsync(CancellationToken cancellation)
     {
         var topic = await SchemasTopic.FindAsync(_client!, _options.Topic, cancellation);
         if (_source.Reader is var present && Reads(present, topic))
@@ -269,7 +269,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             }
 
             _source = new Source(
-                topic is { } id ? new TopicReader(_client!, id, _options, Logger, () => _ = SettleAsync()) : null, known.IsEmpty ? null : known);
+                topic is { } id ? new SchemasTopicFollower(_client!, id, _options, Logger, () => _ = SettleAsync()) : null,
+                known.IsEmpty ? null : known);
             if (reader is not null)
             {
                 if (topic != reader.TopicId)
@@ -288,7 +289,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         }
     }
 
-    private static bool Reads(TopicReader? reader, Guid? topic) => topic == reader?.TopicId && reader?.Ended.IsCompleted != true;
+    private static bool Reads(SchemasTopicFollower? reader, Guid? topic) => topic == reader?.TopicId && reader?.Ended.IsCompleted != true;
 
     /// <summary>Opens the registry and then keeps checking its topic: periodically, and at once after a read got no answer.</summary>
     private async Task WatchAsync()
@@ -361,7 +362,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         try
         {
             // An empty write corrects the unsettled keys. The registry that lost the race does this too, unless it has stopped.
-            await WriteAsync(_ => new Change<bool>(true, []), _stopping.Token);
+            await WriteAsync(_ => new WriteDecision<bool>(true, []), _stopping.Token);
         }
         catch (Exception e) when (e is ClientException or TimeoutException or OperationCanceledException)
         {
@@ -371,7 +372,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
 
     /// <param name="Reader">Null while there is no topic.</param>
     /// <param name="Lost">The contents of a deleted topic, until they are written back to the current one.</param>
-    private sealed record Source(TopicReader? Reader, RegistryState? Lost)
+    private sealed record Source(SchemasTopicFollower? Reader, RegistryState? Lost)
     {
         private static readonly RegistryState Nothing = new();
 

@@ -33,9 +33,9 @@ internal sealed class AvroReaderCompiler
             case AvroKind.Record when type.Kind == ClrKind.Record:
                 return Declare(ReadRecord(writer, type.Type), type);
             case AvroKind.Array when type.Kind == ClrKind.List:
-                return ReadItems(type.Type.IsArray ? nameof(AvroValues.ReadArray) : type.Type.IsAssignableFrom(typeof(List<>).MakeGenericType(type.Item!.Declared)) ? nameof(AvroValues.ReadList) : nameof(AvroValues.ReadSet), writer, type);
+                return ReadItems(type.Type.IsArray ? nameof(CompiledAvroHelpers.ReadArray) : type.Type.IsAssignableFrom(typeof(List<>).MakeGenericType(type.Item!.Declared)) ? nameof(CompiledAvroHelpers.ReadList) : nameof(CompiledAvroHelpers.ReadSet), writer, type);
             case AvroKind.Map when type.Kind == ClrKind.Map:
-                return ReadItems(nameof(AvroValues.ReadMap), writer, type);
+                return ReadItems(nameof(CompiledAvroHelpers.ReadMap), writer, type);
             case AvroKind.Enum when type.Kind == ClrKind.Enum || type.Type == typeof(string):
                 return Declare(ReadSymbol(writer, type.Type), type);
             default:
@@ -79,7 +79,7 @@ internal sealed class AvroReaderCompiler
 
         if (!_records.TryGetValue((writer, type), out var reader))
         {
-            AvroValues.CheckDepth();
+            CompiledAvroHelpers.CheckDepth();
             // Before its members are looked at: they may be of the same type.
             _records[(writer, type)] = reader = Activator.CreateInstance(typeof(AvroRecordReader<>).MakeGenericType(type))!;
             try
@@ -121,7 +121,7 @@ internal sealed class AvroReaderCompiler
             }
             else
             {
-                steps.Add(Expression.Call(typeof(AvroValues), nameof(AvroValues.Skip), null, _data, Expression.Constant(AvroSkipper.Of(field.Type, _skippers))));
+                steps.Add(Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Skip), null, _data, Expression.Constant(AvroSkipper.Of(field.Type, _skippers))));
             }
         }
 
@@ -145,7 +145,7 @@ internal sealed class AvroReaderCompiler
     private UnaryExpression ReadItems(string method, AvroType writer, ClrType type)
     {
         var item = type.Item!;
-        return Expression.Convert(Expression.Call(typeof(AvroValues), method, [item.Declared], _data, Expression.Constant(Compile(writer.Parts[0], item))), type.Type);
+        return Expression.Convert(Expression.Call(typeof(CompiledAvroHelpers), method, [item.Declared], _data, Expression.Constant(Compile(writer.Parts[0], item))), type.Type);
     }
 
     private MethodCallExpression ReadSymbol(AvroType writer, Type type)
@@ -162,7 +162,7 @@ internal sealed class AvroReaderCompiler
             }
         }
 
-        return Expression.Call(typeof(AvroValues), nameof(AvroValues.ReadSymbol), [type], _data, Expression.Constant(values), Expression.Constant(isKnown), Expression.Constant(writer));
+        return Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadSymbol), [type], _data, Expression.Constant(values), Expression.Constant(isKnown), Expression.Constant(writer));
     }
 
     /// <returns>Null where the primitive value cannot become the type.</returns>
@@ -177,21 +177,21 @@ internal sealed class AvroReaderCompiler
 
         if (to == typeof(decimal))
         {
-            return AvroLogical.DigitsOf(writer) is { } digits ? Values(nameof(AvroValues.DecimalOf), value, Expression.Constant(digits.Scale)) : null;
+            return AvroLogical.DigitsOf(writer) is { } digits ? Values(nameof(CompiledAvroHelpers.DecimalOf), value, Expression.Constant(digits.Scale)) : null;
         }
 
         if (to == typeof(Guid))
         {
-            return AvroLogical.IsGuid(writer) ? Values(nameof(AvroValues.GuidOf), value) : null;
+            return AvroLogical.IsGuid(writer) ? Values(nameof(CompiledAvroHelpers.GuidOf), value) : null;
         }
 
         if (to == typeof(DateOnly))
         {
-            return AvroLogical.IsDate(writer) ? Values(nameof(AvroValues.DateOf), value) : null;
+            return AvroLogical.IsDate(writer) ? Values(nameof(CompiledAvroHelpers.DateOf), value) : null;
         }
 
-        var timeOf = to == typeof(DateTime) ? nameof(AvroValues.TimeOf) : to == typeof(DateTimeOffset) ? nameof(AvroValues.OffsetTimeOf)
-            : to == typeof(TimeOnly) ? nameof(AvroValues.TimeOfDayOf) : to == typeof(TimeSpan) ? nameof(AvroValues.SpanOf) : null;
+        var timeOf = to == typeof(DateTime) ? nameof(CompiledAvroHelpers.TimeOf) : to == typeof(DateTimeOffset) ? nameof(CompiledAvroHelpers.OffsetTimeOf)
+            : to == typeof(TimeOnly) ? nameof(CompiledAvroHelpers.TimeOfDayOf) : to == typeof(TimeSpan) ? nameof(CompiledAvroHelpers.SpanOf) : null;
         if (timeOf is not null)
         {
             return AvroLogical.UnitOf(writer, isTimeOfDay: to == typeof(TimeOnly) || to == typeof(TimeSpan)) is { } unit
@@ -202,8 +202,8 @@ internal sealed class AvroReaderCompiler
         {
             AvroKind.Int or AvroKind.Long when to.IsEnum || (to.IsPrimitive && to != typeof(bool) && to != typeof(char)) => Expression.ConvertChecked(value, to),
             AvroKind.Float when to == typeof(double) => Expression.Convert(value, to),
-            AvroKind.Bytes when to == typeof(string) => Values(nameof(AvroValues.TextOf), value),
-            AvroKind.String when to == typeof(byte[]) => Expression.Call(typeof(AvroValues), nameof(AvroValues.ReadBytes), null, _data),
+            AvroKind.Bytes when to == typeof(string) => Values(nameof(CompiledAvroHelpers.TextOf), value),
+            AvroKind.String when to == typeof(byte[]) => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _data),
             _ => null,
         };
     }
@@ -215,18 +215,18 @@ internal sealed class AvroReaderCompiler
         AvroKind.Long => Call(nameof(AvroDecoder.ReadLong)),
         AvroKind.Float => Call(nameof(AvroDecoder.ReadFloat)),
         AvroKind.Double => Call(nameof(AvroDecoder.ReadDouble)),
-        AvroKind.String => Expression.Call(typeof(AvroValues), nameof(AvroValues.ReadString), null, _data),
-        AvroKind.Bytes => Expression.Call(typeof(AvroValues), nameof(AvroValues.ReadBytes), null, _data),
-        AvroKind.Fixed => Expression.Call(typeof(AvroValues), nameof(AvroValues.ReadFixed), null, _data, Expression.Constant(writer.Size)),
+        AvroKind.String => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadString), null, _data),
+        AvroKind.Bytes => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _data),
+        AvroKind.Fixed => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadFixed), null, _data, Expression.Constant(writer.Size)),
         _ => null,
     };
 
     private MethodCallExpression Call(string method, params Expression[] arguments) =>
         Expression.Call(_data, typeof(AvroDecoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
 
-    private static MethodCallExpression Values(string method, params Expression[] arguments) => Expression.Call(typeof(AvroValues), method, null, arguments);
+    private static MethodCallExpression Values(string method, params Expression[] arguments) => Expression.Call(typeof(CompiledAvroHelpers), method, null, arguments);
 
-    private static MethodCallExpression Fail(Type type, string problem) => Expression.Call(typeof(AvroValues), nameof(AvroValues.Fail), [type], Expression.Constant(problem));
+    private static MethodCallExpression Fail(Type type, string problem) => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Fail), [type], Expression.Constant(problem));
 
     private static Expression Declare(Expression value, ClrType type) => value.Type == type.Declared ? value : Expression.Convert(value, type.Declared);
 

@@ -56,7 +56,7 @@ internal sealed class AvroWriterCompiler
 
         // References that must not be null can be null all the same.
         var whenNull = nullBranch < 0 || schema.Kind != AvroKind.Union
-            ? (Expression)Expression.Call(typeof(AvroValues), nameof(AvroValues.ThrowNull), null, Expression.Constant(place))
+            ? (Expression)Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ThrowNull), null, Expression.Constant(place))
             : Call(nameof(AvroEncoder.WriteBranch), Expression.Constant(nullBranch));
         return Expression.IfThenElse(Expression.Equal(value, Expression.Constant(null, value.Type)), whenNull, write);
     }
@@ -79,10 +79,10 @@ internal sealed class AvroWriterCompiler
     private Expression WriteValue(AvroType schema, ClrType type, Expression value, string place) => (schema.Kind, type.Kind) switch
     {
         (AvroKind.Record, ClrKind.Record) => WriteRecord(schema, type.Type, value),
-        (AvroKind.Array, ClrKind.List) => WriteItems(nameof(AvroValues.WriteList), schema, type.Item!, value, place),
-        (AvroKind.Map, ClrKind.Map) => WriteItems(nameof(AvroValues.WriteMap), schema, type.Item!, value, place),
+        (AvroKind.Array, ClrKind.List) => WriteItems(nameof(CompiledAvroHelpers.WriteList), schema, type.Item!, value, place),
+        (AvroKind.Map, ClrKind.Map) => WriteItems(nameof(CompiledAvroHelpers.WriteMap), schema, type.Item!, value, place),
         (AvroKind.Enum, ClrKind.Enum) => WriteSymbol(schema, type.Type, value, place),
-        (AvroKind.Enum, ClrKind.Value) when type.Type == typeof(string) => Values(nameof(AvroValues.WriteSymbol), value, Expression.Constant(schema), _data),
+        (AvroKind.Enum, ClrKind.Value) when type.Type == typeof(string) => Values(nameof(CompiledAvroHelpers.WriteSymbol), value, Expression.Constant(schema), _data),
         (_, ClrKind.Value or ClrKind.Enum) => WritePrimitive(schema, type, value) ?? throw Misfit(schema, type, place),
         _ => throw Misfit(schema, type, place),
     };
@@ -96,7 +96,7 @@ internal sealed class AvroWriterCompiler
 
         if (!_records.TryGetValue((schema, type), out var writer))
         {
-            AvroValues.CheckDepth();
+            CompiledAvroHelpers.CheckDepth();
             // Before its members are looked at: they may be of the same type.
             _records[(schema, type)] = writer = Activator.CreateInstance(typeof(AvroRecordWriter<>).MakeGenericType(type))!;
             var body = writer.GetType().GetProperty(nameof(AvroRecordWriter<>.Body))!;
@@ -138,7 +138,7 @@ internal sealed class AvroWriterCompiler
             else
             {
                 steps.Add(field.Default is not null
-                    ? Values(nameof(AvroValues.WriteEncoded), Expression.Constant(field.DefaultData), _data)
+                    ? Values(nameof(CompiledAvroHelpers.WriteEncoded), Expression.Constant(field.DefaultData), _data)
                     : throw new InvalidSchemaException($"The schema's field '{field.Name}' of '{schema.BranchName}' has no default, and {record.Type.Name} has no such member."));
             }
         }
@@ -150,7 +150,7 @@ internal sealed class AvroWriterCompiler
         Expression.Lambda(typeof(AvroWrite<>).MakeGenericType(type), Expression.Block(typeof(void), variables, steps), value, _data).Compile();
 
     private MethodCallExpression WriteItems(string method, AvroType schema, ClrType item, Expression value, string place) =>
-        Expression.Call(typeof(AvroValues), method, [item.Declared], value, Expression.Constant(Compile(schema.Parts[0], item, $"An item of {place}")), _data);
+        Expression.Call(typeof(CompiledAvroHelpers), method, [item.Declared], value, Expression.Constant(Compile(schema.Parts[0], item, $"An item of {place}")), _data);
 
     private MethodCallExpression WriteSymbol(AvroType schema, Type type, Expression value, string place)
     {
@@ -168,26 +168,26 @@ internal sealed class AvroWriterCompiler
         {
             return AvroLogical.DigitsOf(schema) is not var (precision, scale) ? null
                 : schema.Kind == AvroKind.Bytes
-                    ? Values(nameof(AvroValues.WriteBytes), Values(nameof(AvroValues.BytesOf), value, Expression.Constant(precision), Expression.Constant(scale)), _data)
-                    : Values(nameof(AvroValues.WriteEncoded), Values(nameof(AvroValues.BytesOf), value, Expression.Constant(precision), Expression.Constant(scale), Expression.Constant(schema.Size)), _data);
+                    ? Values(nameof(CompiledAvroHelpers.WriteBytes), Values(nameof(CompiledAvroHelpers.BytesOf), value, Expression.Constant(precision), Expression.Constant(scale)), _data)
+                    : Values(nameof(CompiledAvroHelpers.WriteEncoded), Values(nameof(CompiledAvroHelpers.BytesOf), value, Expression.Constant(precision), Expression.Constant(scale), Expression.Constant(schema.Size)), _data);
         }
 
         if (from == typeof(Guid))
         {
             return !AvroLogical.IsGuid(schema) ? null
-                : schema.Kind == AvroKind.String ? Values(nameof(AvroValues.WriteString), Values(nameof(AvroValues.TextOf), value), _data)
-                : Values(nameof(AvroValues.WriteEncoded), Values(nameof(AvroValues.BytesOf), value), _data);
+                : schema.Kind == AvroKind.String ? Values(nameof(CompiledAvroHelpers.WriteString), Values(nameof(CompiledAvroHelpers.TextOf), value), _data)
+                : Values(nameof(CompiledAvroHelpers.WriteEncoded), Values(nameof(CompiledAvroHelpers.BytesOf), value), _data);
         }
 
         if (from == typeof(DateOnly))
         {
-            return AvroLogical.IsDate(schema) ? WriteLong(Values(nameof(AvroValues.DaysOf), value)) : null;
+            return AvroLogical.IsDate(schema) ? WriteLong(Values(nameof(CompiledAvroHelpers.DaysOf), value)) : null;
         }
 
         var isTimeOfDay = from == typeof(TimeOnly) || from == typeof(TimeSpan);
         if (isTimeOfDay || from == typeof(DateTime) || from == typeof(DateTimeOffset))
         {
-            return AvroLogical.UnitOf(schema, isTimeOfDay) is { } unit ? WriteLong(Values(nameof(AvroValues.UnitsOf), value, Expression.Constant(unit))) : null;
+            return AvroLogical.UnitOf(schema, isTimeOfDay) is { } unit ? WriteLong(Values(nameof(CompiledAvroHelpers.UnitsOf), value, Expression.Constant(unit))) : null;
         }
 
         var isWhole = from.IsEnum || (from.IsPrimitive && from != typeof(bool) && from != typeof(float) && from != typeof(double));
@@ -198,9 +198,9 @@ internal sealed class AvroWriterCompiler
             AvroKind.Int when isWhole => WriteLong(from == typeof(int) ? value : Expression.ConvertChecked(value, typeof(int))),
             AvroKind.Float when from == typeof(float) || isWhole => Call(nameof(AvroEncoder.WriteFloat), Expression.Convert(value, typeof(float))),
             AvroKind.Double when from == typeof(float) || from == typeof(double) || isWhole => Call(nameof(AvroEncoder.WriteDouble), Expression.Convert(value, typeof(double))),
-            AvroKind.String when from == typeof(string) => Values(nameof(AvroValues.WriteString), value, _data),
-            AvroKind.Bytes when from == typeof(byte[]) => Values(nameof(AvroValues.WriteBytes), value, _data),
-            AvroKind.Fixed when from == typeof(byte[]) => Values(nameof(AvroValues.WriteFixed), value, Expression.Constant(schema.Size), _data),
+            AvroKind.String when from == typeof(string) => Values(nameof(CompiledAvroHelpers.WriteString), value, _data),
+            AvroKind.Bytes when from == typeof(byte[]) => Values(nameof(CompiledAvroHelpers.WriteBytes), value, _data),
+            AvroKind.Fixed when from == typeof(byte[]) => Values(nameof(CompiledAvroHelpers.WriteFixed), value, Expression.Constant(schema.Size), _data),
             _ => null,
         };
     }
@@ -210,9 +210,9 @@ internal sealed class AvroWriterCompiler
     private MethodCallExpression Call(string method, params Expression[] arguments) =>
         Expression.Call(_data, typeof(AvroEncoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
 
-    private static MethodCallExpression Values(string method, params Expression[] arguments) => Expression.Call(typeof(AvroValues), method, null, arguments);
+    private static MethodCallExpression Values(string method, params Expression[] arguments) => Expression.Call(typeof(CompiledAvroHelpers), method, null, arguments);
 
-    private static MethodCallExpression Fail(string problem) => Expression.Call(typeof(AvroValues), nameof(AvroValues.Fail), [typeof(long)], Expression.Constant(problem));
+    private static MethodCallExpression Fail(string problem) => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Fail), [typeof(long)], Expression.Constant(problem));
 
     private static InvalidSchemaException Misfit(AvroType schema, ClrType type, string place) =>
         new($"{place} is of the type {type}, and the schema has '{schema.BranchName}'{(schema.Properties.GetValueOrDefault("logicalType") is { } logical ? $" ({logical.Text})" : "")} there.");

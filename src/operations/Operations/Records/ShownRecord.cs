@@ -74,7 +74,8 @@ public sealed record ShownPart(PartFormat Format, string Text, int Bytes)
     public bool IsCut { get; init; }
 
     /// <summary>Parses <see cref="Text"/>. Half of an emoji becomes U+FFFD, so that every string of the document can be read.</summary>
-    public JsonDocument ParseJson() => JsonDocument.Parse(RecordJson.Repair(Encoding.UTF8.GetBytes(Text)), new JsonDocumentOptions { MaxDepth = 1000 });
+    public JsonDocument ParseJson() =>
+        JsonDocument.Parse(RecordJson.Repair(Encoding.UTF8.GetBytes(Text)), new JsonDocumentOptions { MaxDepth = 1000 });
 
     internal ShownPart Cut(int length) => Text.Length <= length ? this : this with { Text = Texts.Cut(Text, length), IsCut = true };
 }

@@ -13,7 +13,7 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
 {
     private const string HostClaim = "host";
 
-    private PerRequester<ClusterView>.Share? _share;
+    private PerRequester<UserClusterSession>.Share? _share;
 
     /// <inheritdoc cref="ConsoleCluster.IsOpen"/>
     public bool IsOpen => cluster.IsOpen;
@@ -32,15 +32,15 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
 
     public AdminClient Admin => Ways.Client.Admin;
 
-    /// <inheritdoc cref="ClusterView.History"/>
+    /// <inheritdoc cref="UserClusterSession.History"/>
     public ClusterHistory History => View.History;
 
     /// <summary>For the HTTP APIs of the other services.</summary>
     public HttpClient Http => View.Http;
 
-    private ClusterView View => cluster.Common ?? (_share ??= cluster.Rent(UserOf(authentication))).Value;
+    private UserClusterSession View => cluster.Common ?? (_share ??= cluster.Rent(UserOf(authentication))).Value;
 
-    /// <inheritdoc cref="ClusterView.OpenSql"/>
+    /// <inheritdoc cref="UserClusterSession.OpenSql"/>
     public SqlClient? OpenSql() => View.OpenSql();
 
     public void Dispose() => _share?.Dispose();

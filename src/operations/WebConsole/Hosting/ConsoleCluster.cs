@@ -8,8 +8,8 @@ internal sealed class ConsoleCluster : IAsyncDisposable
 {
     private readonly CancellationTokenSource _closing = new();
     private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile ClusterView? _common;
-    private volatile PerRequester<ClusterView>? _users;
+    private volatile UserClusterSession? _common;
+    private volatile PerRequester<UserClusterSession>? _users;
 
     public ConsoleCluster() => Closing = _closing.Token;
 
@@ -22,22 +22,22 @@ internal sealed class ConsoleCluster : IAsyncDisposable
     public CancellationToken Closing { get; }
 
     /// <summary>The view that all users share; null if each user has their own.</summary>
-    public ClusterView? Common => IsOpen ? _common : throw new InvalidOperationException("The node is still starting.");
+    public UserClusterSession? Common => IsOpen ? _common : throw new InvalidOperationException("The node is still starting.");
 
     public void Open(ClusterWays ways)
     {
-        _common = new ClusterView(ways, ownsClient: false);
+        _common = new UserClusterSession(ways, ownsClient: false);
         _opened.TrySetResult();
     }
 
     public void Open(Func<Requester, ClusterWays> connect)
     {
-        _users = new PerRequester<ClusterView>(user => new ClusterView(connect(user), ownsClient: true), TimeProvider.System);
+        _users = new PerRequester<UserClusterSession>(user => new UserClusterSession(connect(user), ownsClient: true), TimeProvider.System);
         _opened.TrySetResult();
     }
 
     /// <summary>The view of a user, where <see cref="Common"/> is null.</summary>
-    public PerRequester<ClusterView>.Share Rent(Requester user) => _users!.Rent(user);
+    public PerRequester<UserClusterSession>.Share Rent(Requester user) => _users!.Rent(user);
 
     public void Close() => _closing.Cancel();
 

@@ -36,7 +36,7 @@ internal static class InsertsEndpoint
         var rights = context.Rights();
         rights.Require(Operation.Write, sink.Topic);
         var isArray = context.Request.Headers.Accept.ToString().Contains("application/json", StringComparison.OrdinalIgnoreCase);
-        context.Response.ContentType = isArray ? "application/json" : RowFormat.Lines.MediaType;
+        context.Response.ContentType = isArray ? "application/json" : ResponseFormat.Lines.MediaType;
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
         await context.Response.StartAsync(context.RequestAborted);
 

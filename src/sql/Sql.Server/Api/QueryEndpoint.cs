@@ -13,14 +13,15 @@ internal static class QueryEndpoint
     public static async Task QueryAsync(HttpContext context, SqlNode node)
     {
         var request = await KsqlRequest.ReadAsync(context);
-        await AnswerAsync(context, node, request.Text, request.Settings, FormatOf(context, RowFormat.Objects, RowFormat.Lines));
+        await AnswerAsync(context, node, request.Text, request.Settings, FormatOf(context, ResponseFormat.Objects, ResponseFormat.Lines));
     }
 
     /// <summary><c>POST /query-stream</c></summary>
     public static async Task StreamAsync(HttpContext context, SqlNode node)
     {
         var request = await KsqlRequest.ReadAsync(context);
-        await AnswerAsync(context, node, request.Text, request.Settings, FormatOf(context, RowFormat.Lines, RowFormat.Array, RowFormat.Objects));
+        await AnswerAsync(
+            context, node, request.Text, request.Settings, FormatOf(context, ResponseFormat.Lines, ResponseFormat.Array, ResponseFormat.Objects));
     }
 
     /// <summary><c>POST /close-query</c></summary>
@@ -115,7 +116,7 @@ internal static class QueryEndpoint
     }
 
     private static async Task AnswerAsync(
-        HttpContext context, SqlNode node, string? text, IReadOnlyDictionary<string, string> settings, RowFormat format)
+        HttpContext context, SqlNode node, string? text, IReadOnlyDictionary<string, string> settings, ResponseFormat format)
     {
         if (PrintOf(node, text) is { } print)
         {
@@ -136,7 +137,7 @@ internal static class QueryEndpoint
     }
 
     /// <summary>The first of the formats that the client accepts. The default is the first format.</summary>
-    private static RowFormat FormatOf(HttpContext context, params RowFormat[] formats)
+    private static ResponseFormat FormatOf(HttpContext context, params ResponseFormat[] formats)
     {
         var accept = context.Request.Headers.Accept.ToString();
         return formats.FirstOrDefault(format => accept.Contains(format.MediaType, StringComparison.OrdinalIgnoreCase)) ?? formats[0];

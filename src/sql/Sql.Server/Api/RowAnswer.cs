@@ -16,7 +16,7 @@ internal static class RowAnswer
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
-    public static async Task SendAsync(HttpContext context, RowStream stream, RowFormat format)
+    public static async Task SendAsync(HttpContext context, RowStream stream, ResponseFormat format)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         await using var rows = stream.Rows.GetAsyncEnumerator(ending.Token);
@@ -42,7 +42,7 @@ internal static class RowAnswer
     /// <param name="next">The pending move to the first row, if it was already started.</param>
     /// <param name="move">Moves to the next row.</param>
     private static async Task SendAsync(
-        HttpContext context, RowStream stream, RowFormat format, Task<bool>? next, Func<Task<bool>> move, Func<ResultRow> current)
+        HttpContext context, RowStream stream, ResponseFormat format, Task<bool>? next, Func<Task<bool>> move, Func<ResultRow> current)
     {
         var cancellation = context.RequestAborted;
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();

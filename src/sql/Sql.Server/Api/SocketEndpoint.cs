@@ -45,7 +45,7 @@ internal static class SocketEndpoint
             var count = 0;
             await foreach (var row in stream.Rows.WithCancellation(ending.Token))
             {
-                await SendAsync(socket, writer => RowFormat.Objects.WriteRow(writer, stream, row), ending.Token);
+                await SendAsync(socket, writer => ResponseFormat.Objects.WriteRow(writer, stream, row), ending.Token);
                 if (stream.GoesOn && ++count == stream.Limit)
                 {
                     break;

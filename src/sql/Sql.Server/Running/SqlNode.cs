@@ -33,7 +33,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly SharedTopic _topic;
     private readonly ClusterHost _host;
-    private readonly TopicReader _reader;
+    private readonly PullQueryReader _reader;
     private readonly ConnectWorker _connect;
     private readonly QueryView _queries;
     private readonly ClusterTopics _topics;
@@ -72,7 +72,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _host = new ClusterHost(client, schemas, options, address, logs);
         Engine = new Engine(_host, options.Settings, FunctionsOf(options));
         Readers = new ReaderQueries(client, logs);
-        _reader = new TopicReader(client);
+        _reader = new PullQueryReader(client);
         _connect = new ConnectWorker(options.ConnectUrl, handler: options.ConnectHandler);
         Others = new OtherNodes(client, address, options);
         Address = address;

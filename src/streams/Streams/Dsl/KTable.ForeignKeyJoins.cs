@@ -66,10 +66,10 @@ public sealed partial class KTable<TKey, TValue>
         var send = Add(
             NameOf("-subscription-registration-processor", Prefix + "SUBSCRIPTION-REGISTRATION-"),
             () => new ForeignKeySend<TKey, TValue, TOtherKey>(foreignKey, serdes, isLeft, senders));
-        topology.Add(new SinkDefinition<TOtherKey, Subscription<TKey>>(NameOf("-subscription-registration-sink", "KTABLE-SINK-"), topic,
+        topology.Add(new SinkDefinition<TOtherKey, ForeignKeySubscription<TKey>>(NameOf("-subscription-registration-sink", "KTABLE-SINK-"), topic,
             null, otherKeys, subscriptions, null), send);
         var received = topology.Add(
-            new SourceDefinition<TOtherKey, Subscription<TKey>>(
+            new SourceDefinition<TOtherKey, ForeignKeySubscription<TKey>>(
                 NameOf("-subscription-registration-source", "KTABLE-SOURCE-"), [topic], null, otherKeys, subscriptions, null));
         topology.Copartition(other._sources.Add(received.Name));
 

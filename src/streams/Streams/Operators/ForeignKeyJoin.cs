@@ -20,7 +20,7 @@ internal sealed record ForeignKeySerdes<TKey, TValue, TOtherKey>(ISerde<TKey> Ke
 internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
     Func<TKey, TValue, TOtherKey?> foreignKey, ForeignKeySerdes<TKey, TValue, TOtherKey> serdes, bool isLeft,
     ConditionalWeakTable<TaskContext, ForeignKeySend<TKey, TValue, TOtherKey>> senders)
-    : Operator<TKey, Change<TValue>, TOtherKey, Subscription<TKey>>
+    : Operator<TKey, Change<TValue>, TOtherKey, ForeignKeySubscription<TKey>>
 {
     private readonly SerdeBytes<TOtherKey> _otherKeys = serdes.CreateOtherKeys();
     private readonly SerdeBytes<TValue> _values = serdes.CreateValues();
@@ -96,8 +96,8 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
     }
 
     private void Send<T>(in Record<TKey, T> record, in Maybe<TOtherKey> key, SubscriptionKind kind, UInt128? hash) =>
-        Forward(new Record<TOtherKey, Subscription<TKey>>(
-            key, new Maybe<Subscription<TKey>>(new Subscription<TKey>(hash, kind, record.Key, _context.Id.Partition)),
+        Forward(new Record<TOtherKey, ForeignKeySubscription<TKey>>(
+            key, new Maybe<ForeignKeySubscription<TKey>>(new ForeignKeySubscription<TKey>(hash, kind, record.Key, _context.Id.Partition)),
             record.TimestampMs, record.Headers));
 
     private UInt128 HashOf(TValue value)
@@ -124,21 +124,21 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
 /// </summary>
 internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey> keys, SerdeBytes<TOtherKey> otherKeys)
 {
-    private KeyValueStore<byte[], Subscription<TKey>> _store = null!;
+    private KeyValueStore<byte[], ForeignKeySubscription<TKey>> _store = null!;
 
-    public void Open(TaskContext context) => _store = context.Store<KeyValueStore<byte[], Subscription<TKey>>>(store);
+    public void Open(TaskContext context) => _store = context.Store<KeyValueStore<byte[], ForeignKeySubscription<TKey>>>(store);
 
-    public void Put(TOtherKey otherKey, in Subscription<TKey> subscription, long timestampMs)
+    public void Put(TOtherKey otherKey, in ForeignKeySubscription<TKey> subscription, long timestampMs)
     {
         using var key = keys.Write(subscription.Key);
         var isForgotten = subscription.Kind is SubscriptionKind.Forget or SubscriptionKind.ForgetAndAnswer;
-        _store.Put([.. PrefixOf(otherKey), .. key.Span], isForgotten ? default : new Maybe<Subscription<TKey>>(subscription), timestampMs);
+        _store.Put([.. PrefixOf(otherKey), .. key.Span], isForgotten ? default : new Maybe<ForeignKeySubscription<TKey>>(subscription), timestampMs);
     }
 
-    public IEnumerable<Subscription<TKey>> Of(TOtherKey otherKey)
+    public IEnumerable<ForeignKeySubscription<TKey>> Of(TOtherKey otherKey)
     {
         var prefix = PrefixOf(otherKey);
-        return ((IReadOnlyKeyValueStore<byte[], Subscription<TKey>>)_store).Range(prefix, After(prefix))
+        return ((IReadOnlyKeyValueStore<byte[], ForeignKeySubscription<TKey>>)_store).Range(prefix, After(prefix))
             .Where(entry => entry.Key.AsSpan().StartsWith(prefix)).Select(entry => entry.Value);
     }
 
@@ -165,7 +165,7 @@ internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey
 
 /// <summary>Remembers which entries refer to a key.</summary>
 internal sealed class ForeignKeyReceive<TKey, TOtherKey>(Subscribers<TKey, TOtherKey> subscribers)
-    : Operator<TOtherKey, Subscription<TKey>, TOtherKey, Subscription<TKey>>
+    : Operator<TOtherKey, ForeignKeySubscription<TKey>, TOtherKey, ForeignKeySubscription<TKey>>
 {
     private TaskContext _context = null!;
 
@@ -175,7 +175,7 @@ internal sealed class ForeignKeyReceive<TKey, TOtherKey>(Subscribers<TKey, TOthe
         subscribers.Open(context);
     }
 
-    public override void Receive(in Record<TOtherKey, Subscription<TKey>> record)
+    public override void Receive(in Record<TOtherKey, ForeignKeySubscription<TKey>> record)
     {
         if (record.HasKey)
         {
@@ -193,11 +193,11 @@ internal sealed class ForeignKeyReceive<TKey, TOtherKey>(Subscribers<TKey, TOthe
 
 /// <summary>Answers an entry with the value that it refers to.</summary>
 internal sealed class ForeignKeyAnswer<TKey, TOtherKey, TOther>(ValueGetter<TOtherKey, TOther> others)
-    : Operator<TOtherKey, Subscription<TKey>, TKey, SubscriptionAnswer<TOther>>
+    : Operator<TOtherKey, ForeignKeySubscription<TKey>, TKey, SubscriptionAnswer<TOther>>
 {
     public override void Open(TaskContext context) => others.Open(context);
 
-    public override void Receive(in Record<TOtherKey, Subscription<TKey>> record)
+    public override void Receive(in Record<TOtherKey, ForeignKeySubscription<TKey>> record)
     {
         var subscription = record.Value;
         var found = record.HasKey ? others.Get(record.Key) : default;

@@ -26,11 +26,11 @@ internal enum SubscriptionKind : byte
 /// </param>
 /// <param name="Key">The entry's own key.</param>
 /// <param name="Partition">The entry's partition, to which the response goes; null in the old version of the format.</param>
-internal readonly record struct Subscription<TKey>(UInt128? Hash, SubscriptionKind Kind, TKey Key, int? Partition);
+internal readonly record struct ForeignKeySubscription<TKey>(UInt128? Hash, SubscriptionKind Kind, TKey Key, int? Partition);
 
 /// <summary>What the other table has for an entry.</summary>
-/// <param name="Hash">As in the <see cref="Subscription{TKey}"/>.</param>
-/// <param name="Partition">As in the <see cref="Subscription{TKey}"/>. It routes the response, and is not serialized.</param>
+/// <param name="Hash">As in the <see cref="ForeignKeySubscription{TKey}"/>.</param>
+/// <param name="Partition">As in the <see cref="ForeignKeySubscription{TKey}"/>. It routes the response, and is not serialized.</param>
 internal readonly record struct SubscriptionAnswer<TValue>(UInt128? Hash, Maybe<TValue> Value, int? Partition);
 
 /// <summary>The formats of Kafka Streams. They begin with a byte: the highest bit says that there is no hash, the others are the version.</summary>
@@ -68,11 +68,11 @@ internal static class SubscriptionFormat
 
 /// <summary>After the first byte: the kind, the hash, the key, the partition as a 32-bit number.</summary>
 /// <param name="topic">The topic from which serdes that use schemas derive their subject names.</param>
-internal sealed class SubscriptionSerde<TKey>(ISerde<TKey> keys, string topic) : ISerde<Subscription<TKey>>
+internal sealed class SubscriptionSerde<TKey>(ISerde<TKey> keys, string topic) : ISerde<ForeignKeySubscription<TKey>>
 {
     private readonly SerdeBytes<TKey> _keys = new(keys, topic, isKey: true);
 
-    public void Write(Subscription<TKey> value, IBufferWriter<byte> destination)
+    public void Write(ForeignKeySubscription<TKey> value, IBufferWriter<byte> destination)
     {
         SubscriptionFormat.WriteStart(destination, value.Partition is null ? (byte)0 : (byte)1, value.Hash);
         destination.Write([(byte)value.Kind]);
@@ -85,13 +85,13 @@ internal sealed class SubscriptionSerde<TKey>(ISerde<TKey> keys, string topic) :
         }
     }
 
-    public Subscription<TKey> Read(ReadOnlySpan<byte> bytes)
+    public ForeignKeySubscription<TKey> Read(ReadOnlySpan<byte> bytes)
     {
         var hasPartition = SubscriptionFormat.VersionOf(bytes, latest: 1) > 0;
         var offset = 2;
         var hash = SubscriptionFormat.ReadHash(bytes, ref offset);
         var key = bytes[offset..^(hasPartition ? sizeof(int) : 0)];
-        return new Subscription<TKey>(
+        return new ForeignKeySubscription<TKey>(
             hash, (SubscriptionKind)bytes[1], _keys.Read(key), hasPartition ? BinaryPrimitives.ReadInt32BigEndian(bytes[^sizeof(int)..]) : null);
     }
 }

@@ -39,8 +39,9 @@ internal static class JoinStores
             name, (store, _, changelog) => new RecordBuffer<TKey, TValue>(store, keys, values, changelog));
 
     /// <summary>For the subscriptions of a foreign-key join. Subscriptions to the same key are adjacent.</summary>
-    public static StoreDefinition Subscribers<TKey>(string name, ISerde<Subscription<TKey>> subscriptions) =>
-        new StoreDefinition<KeyValueStore<byte[], Subscription<TKey>>>(
-            name, (store, context, changelog) => new KeyValueStore<byte[], Subscription<TKey>>(store, new OrderedMap(), Serdes.For<byte[]>(),
+    public static StoreDefinition Subscribers<TKey>(string name, ISerde<ForeignKeySubscription<TKey>> subscriptions) =>
+        new StoreDefinition<KeyValueStore<byte[], ForeignKeySubscription<TKey>>>(
+            name, (store, context, changelog) => new KeyValueStore<byte[], ForeignKeySubscription<TKey>>(
+                store, new OrderedMap(), Serdes.For<byte[]>(),
                 subscriptions, context, changelog));
 }

@@ -39,7 +39,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
     /// <param name="news">Called when there is something to take.</param>
     public Fetcher(
         ClusterLink cluster, ConsumerOptions options, int lane,
-        Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<GroupOffsets.Found>>? committed, Action news)
+        Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<OffsetCommitter.Found>>? committed, Action news)
     {
         (_cluster, _options, _news) = (cluster, options, news);
         _stopping = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);

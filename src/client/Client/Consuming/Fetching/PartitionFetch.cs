@@ -7,7 +7,7 @@ namespace Milena.Client;
 /// <summary>Sends a consumer's requests to one broker: looks up start offsets, checks positions for log truncation, and fetches records.</summary>
 internal sealed partial class PartitionFetch(
     ClusterLink cluster, ConsumerOptions options, int lane, Fetcher fetcher,
-    Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<GroupOffsets.Found>>? committed,
+    Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<OffsetCommitter.Found>>? committed,
     CancellationToken stopping)
 {
     private readonly System.Collections.Concurrent.ConcurrentDictionary<int, FetchSession> _sessions = new();

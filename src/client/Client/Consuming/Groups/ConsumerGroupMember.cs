@@ -12,7 +12,7 @@ namespace Milena.Client;
 /// other members have revoked. The member epoch identifies the assignment that it has reached.
 /// </remarks>
 internal sealed partial class ConsumerGroupMember(
-    ClusterLink cluster, GroupCoordinator coordinator, ConsumerOptions options, ReaderPulse pulse, Action news) : IGroupMember
+    ClusterLink cluster, CoordinatorConnection coordinator, ConsumerOptions options, ReaderPulse pulse, Action news) : IGroupMember
 {
     private const int Joining = 0;
     private const int Leaving = -1;
@@ -250,7 +250,7 @@ internal sealed partial class ConsumerGroupMember(
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         if (_place == GroupPlace.None)
         {
-            patience.CancelAfter(GroupCoordinator.AnswerWithin);
+            patience.CancelAfter(CoordinatorConnection.AnswerWithin);
         }
 
         (_place, _mayBelong) = (GroupPlace.None, false);

@@ -32,7 +32,8 @@ internal sealed class ReaderPulse
 /// The reader decides when to join, after it has revoked the partitions that it must. The rest runs in the background: the reader continues with the
 /// partitions that it keeps, and heartbeats are sent while the application processes a record.
 /// </remarks>
-internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator coordinator, ConsumerOptions options, ReaderPulse pulse, Action news)
+internal sealed partial class GroupMember(
+    ClusterLink cluster, CoordinatorConnection coordinator, ConsumerOptions options, ReaderPulse pulse, Action news)
     : IGroupMember
 {
     private static readonly TimeSpan LongestHeartbeat = TimeSpan.FromSeconds(10);
@@ -216,7 +217,7 @@ internal sealed partial class GroupMember(ClusterLink cluster, GroupCoordinator 
         _leaving.Token.ThrowIfCancellationRequested();
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
         await using var leaving = _leaving.Token.Register(
-            () => giveUp.CancelAfter(coordinator.IsFound ? GroupCoordinator.AnswerWithin : TimeSpan.Zero)).ConfigureAwait(false);
+            () => giveUp.CancelAfter(coordinator.IsFound ? CoordinatorConnection.AnswerWithin : TimeSpan.Zero)).ConfigureAwait(false);
         return await AskAsync<JoinGroupResponse>(ApiKey.JoinGroup, request, giveUp.Token).ConfigureAwait(false);
     }
 

@@ -5,7 +5,7 @@ using Milena.Wire;
 namespace Milena.Client;
 
 /// <summary>A partition, identified by both topic id and topic name.</summary>
-internal readonly record struct SharedPartition(Guid TopicId, TopicPartition Partition);
+internal readonly record struct SharePartitionKey(Guid TopicId, TopicPartition Partition);
 
 /// <summary>One partition's data in a share fetch response: whole batches, and the offset ranges in them that this consumer has acquired.</summary>
 internal sealed class AcquiredRecords
@@ -18,7 +18,7 @@ internal sealed class AcquiredRecords
 
     /// <param name="lastsUntil">The timestamp at which the acquisition locks expire, and the broker gives the records to other consumers.</param>
     public AcquiredRecords(
-        ShareLane lane, SharedPartition partition, ShareFetchResponse.PartitionData data, long lastsUntil, bool checkCrcs, Action release)
+        ShareLane lane, SharePartitionKey partition, ShareFetchResponse.PartitionData data, long lastsUntil, bool checkCrcs, Action release)
     {
         (_lane, Partition, _ranges, _lastsUntil, Session) = (lane, partition, data.AcquiredRecords, lastsUntil, lane.Session);
         _next = _ranges[0].FirstOffset;
@@ -26,7 +26,7 @@ internal sealed class AcquiredRecords
             PartitionPosition.At(partition.Partition, new CommittedOffset(_next)), data.Records.Memory, _next, aborted: null, checkCrcs, release);
     }
 
-    public SharedPartition Partition { get; }
+    public SharePartitionKey Partition { get; }
 
     public FetchedRecords Records { get; }
 

@@ -16,7 +16,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
 {
     private readonly ShareReader _reader;
     private readonly ShareConsumerOptions _options;
-    private readonly RecordDecoder<TKey, TValue> _decoder;
+    private readonly FetchedRecordReader<TKey, TValue> _decoder;
     private readonly RecordFunc<ConsumedRecord<TKey, TValue>?> _read;
 
     /// <summary>The records that the application has not acknowledged.</summary>
@@ -30,7 +30,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     internal ShareConsumer(ClusterLink cluster, string group, ShareConsumerOptions options, ISerde<TKey> keys, ISerde<TValue> values)
     {
         (_reader, _options, _decoder, _read) =
-            (new ShareReader(cluster, group, options), options, new RecordDecoder<TKey, TValue>(keys, values), Read);
+            (new ShareReader(cluster, group, options), options, new FetchedRecordReader<TKey, TValue>(keys, values), Read);
     }
 
     /// <summary>The partitions that this consumer reads now. Others may read them too.</summary>

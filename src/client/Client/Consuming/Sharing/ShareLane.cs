@@ -27,8 +27,8 @@ internal sealed partial class ShareLane(
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _due = new(0);
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.ShareConsumer");
-    private HashSet<SharedPartition> _wanted = [];
-    private HashSet<SharedPartition> _known = [];
+    private HashSet<SharePartitionKey> _wanted = [];
+    private HashSet<SharePartitionKey> _known = [];
     private Answers _answers = new();
     private Answers? _sent;
     private int _epoch;
@@ -39,7 +39,7 @@ internal sealed partial class ShareLane(
     /// <summary>Acknowledgements that are sent in one request.</summary>
     private sealed class Answers
     {
-        public Dictionary<SharedPartition, SortedDictionary<long, (long Last, sbyte Type)>> Of { get; } = [];
+        public Dictionary<SharePartitionKey, SortedDictionary<long, (long Last, sbyte Type)>> Of { get; } = [];
 
         /// <summary>The first error, or none.</summary>
         public TaskCompletionSource<ErrorCode> Taken { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -51,7 +51,7 @@ internal sealed partial class ShareLane(
     public int Session => Volatile.Read(ref _session);
 
     /// <summary>Fetches these partitions from now on.</summary>
-    public void Want(IEnumerable<SharedPartition> partitions)
+    public void Want(IEnumerable<SharePartitionKey> partitions)
     {
         lock (_gate)
         {
@@ -211,7 +211,7 @@ internal sealed partial class ShareLane(
 
     private async Task FetchAsync(Answers answers)
     {
-        HashSet<SharedPartition> wanted;
+        HashSet<SharePartitionKey> wanted;
         lock (_gate)
         {
             wanted = _wanted;
@@ -389,7 +389,7 @@ internal sealed partial class ShareLane(
     ];
 
     /// <summary>Merges adjacent ranges that have the same acknowledgement type.</summary>
-    private static List<(long First, long Last, sbyte Type)> BatchesOf(Answers answers, SharedPartition partition)
+    private static List<(long First, long Last, sbyte Type)> BatchesOf(Answers answers, SharePartitionKey partition)
     {
         var batches = new List<(long First, long Last, sbyte Type)>();
         foreach (var (first, (last, type)) in answers.Of.GetValueOrDefault(partition) ?? [])

@@ -8,7 +8,7 @@ namespace Milena.Client;
 /// <param name="assigned">Called with the assignment whenever it changes.</param>
 /// <param name="failed">Called on a permanent error.</param>
 internal sealed partial class ShareMember(
-    ClusterLink cluster, GroupCoordinator coordinator, string id, string? rack, Action<IReadOnlyCollection<SharedPartition>> assigned,
+    ClusterLink cluster, CoordinatorConnection coordinator, string id, string? rack, Action<IReadOnlyCollection<SharePartitionKey>> assigned,
     Action<Exception> failed)
 {
     private const int Joining = 0;
@@ -50,7 +50,7 @@ internal sealed partial class ShareMember(
             using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             if (_epoch == Joining)
             {
-                patience.CancelAfter(GroupCoordinator.AnswerWithin);
+                patience.CancelAfter(CoordinatorConnection.AnswerWithin);
             }
 
             using var answer = await coordinator.AskAsync<ShareGroupHeartbeatResponse>(
@@ -134,7 +134,7 @@ internal sealed partial class ShareMember(
             {
                 var partitions = assignment.TopicPartitions
                     .SelectMany(topic => topic.Partitions.Select(
-                        partition => new SharedPartition(topic.TopicId, new TopicPartition(names[topic.TopicId], partition)))).ToList();
+                        partition => new SharePartitionKey(topic.TopicId, new TopicPartition(names[topic.TopicId], partition)))).ToList();
                 Assigned(_logger, coordinator.Group, _epoch, string.Join(", ", partitions.Select(one => one.Partition)));
                 assigned(partitions);
                 return true;

@@ -19,7 +19,7 @@ internal sealed class ShareReader : IAsyncDisposable
     private readonly SemaphoreSlim _news = new(0);
     private readonly Lock _gate = new();
     private readonly Dictionary<int, ShareLane> _lanes = [];
-    private IReadOnlyCollection<SharedPartition> _partitions = [];
+    private IReadOnlyCollection<SharePartitionKey> _partitions = [];
     private Task _moving = Task.CompletedTask;
     private volatile Exception? _failure;
     private volatile bool _isDisposed;
@@ -29,7 +29,7 @@ internal sealed class ShareReader : IAsyncDisposable
         (_cluster, _group, _options) = (cluster, group, options);
         _lane = cluster.OpenLane();
         _closing = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
-        _member = new ShareMember(cluster, new GroupCoordinator(cluster, group, _lane), _memberId, options.Rack, Assign, Fail);
+        _member = new ShareMember(cluster, new CoordinatorConnection(cluster, group, _lane), _memberId, options.Rack, Assign, Fail);
     }
 
     public IReadOnlyCollection<TopicPartition> Assignment
@@ -115,7 +115,7 @@ internal sealed class ShareReader : IAsyncDisposable
         }
     }
 
-    private void Assign(IReadOnlyCollection<SharedPartition> partitions)
+    private void Assign(IReadOnlyCollection<SharePartitionKey> partitions)
     {
         lock (_gate)
         {

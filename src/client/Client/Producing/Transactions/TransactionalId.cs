@@ -11,7 +11,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     private const short WithEpochs = 2;
     private const string HasEnded = "The transaction has ended.";
 
-    private readonly GroupCoordinator _coordinator = new(cluster, name, lane: 0, CoordinatorKind.Transaction);
+    private readonly CoordinatorConnection _coordinator = new(cluster, name, lane: 0, CoordinatorKind.Transaction);
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Producer");
     private readonly SemaphoreSlim _turn = new(1);
     private readonly Lock _lock = new();
@@ -217,7 +217,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         Check(transaction);
         Join();
         var identity = Identity ?? throw new InvalidOperationException(HasEnded);
-        var coordinator = new GroupCoordinator(cluster, place().Group, lane: 0);
+        var coordinator = new CoordinatorConnection(cluster, place().Group, lane: 0);
         await coordinator.RetryAsync(
             async () =>
             {

@@ -15,7 +15,7 @@ internal sealed class Authorization : IDisposable
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(30);
 
     private readonly string? _header;
-    private readonly HttpCaller? _caller;
+    private readonly ServiceCaller? _caller;
     private TokenSource? _source;
     private string? _token;
     private long _endsAt;
@@ -25,7 +25,7 @@ internal sealed class Authorization : IDisposable
         (_header, _source) = (header, source);
         _caller = source is null
             ? null
-            : new HttpCaller(options! with { FollowsRedirects = false, MaxAnswerBytes = 1 << 20, LimitSetting = "for tokens" }, None);
+            : new ServiceCaller(options! with { FollowsRedirects = false, MaxAnswerBytes = 1 << 20, LimitSetting = "for tokens" }, None);
     }
 
     public static Authorization None { get; } = new(null, null, null);

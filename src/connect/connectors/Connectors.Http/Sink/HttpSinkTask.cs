@@ -18,7 +18,7 @@ internal sealed class HttpSinkTask : SinkTask
     private ISinkTaskContext _context = null!;
     private SinkSettings _settings = null!;
     private SinkRequests _requests = null!;
-    private HttpCaller _caller = null!;
+    private ServiceCaller _caller = null!;
     private int _failures;
 
     public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)

@@ -68,7 +68,7 @@ internal sealed record SinkSettings(
     }
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
-    public static HttpCaller Connect(ConfigValues config)
+    public static ServiceCaller Connect(ConfigValues config)
     {
         var timeout = config.Find(SinkKeys.RequestTimeout) is null
             ? TimeSpan.FromSeconds(config.GetInt(SinkKeys.TimeoutSeconds))
@@ -86,7 +86,7 @@ internal sealed record SinkSettings(
             CutsAnswers = true,
             TimeoutSetting = SinkKeys.TimeoutSeconds
         };
-        return new HttpCaller(options, AuthorizationOf(config, options with { CutsAnswers = false }));
+        return new ServiceCaller(options, AuthorizationOf(config, options with { CutsAnswers = false }));
     }
 
     private static Authorization AuthorizationOf(ConfigValues config, HttpCallerOptions options) =>

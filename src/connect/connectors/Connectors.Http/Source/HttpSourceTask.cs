@@ -11,7 +11,7 @@ internal sealed class HttpSourceTask : SourceTask
     private const string Trouble = "service";
 
     private ISourceTaskContext _context = null!;
-    private HttpCaller _caller = null!;
+    private ServiceCaller _caller = null!;
     private RequestTemplate _request = null!;
     private AnswerReader _reader = null!;
     private RecordMapper _mapper = null!;

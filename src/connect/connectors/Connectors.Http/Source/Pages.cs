@@ -79,7 +79,7 @@ internal sealed class Pages(ConfigValues config)
         if (!Addresses.AreOneService(answer.Address, link))
         {
             throw new ConnectException(
-                $"{answer.Service} names a next page at another service, {HttpCaller.ServiceOf(link)}. "
+                $"{answer.Service} names a next page at another service, {ServiceCaller.ServiceOf(link)}. "
                 + "It would get the headers of the requests, and is not asked.");
         }
 

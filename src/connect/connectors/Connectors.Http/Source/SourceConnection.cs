@@ -7,7 +7,7 @@ namespace Milena.Connectors.Http;
 internal static class SourceConnection
 {
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
-    public static HttpCaller Create(ConfigValues config)
+    public static ServiceCaller Create(ConfigValues config)
     {
         var options = new HttpCallerOptions(
             config.GetMs(SourceKeys.ConnectTimeout), config.GetMs(SourceKeys.ReadTimeout), config.GetLong(SourceKeys.MaxBytes), ProxyOf(config))
@@ -16,7 +16,7 @@ internal static class SourceConnection
             LimitSetting = SourceKeys.MaxBytes,
             TimeoutSetting = SourceKeys.ReadTimeout,
         };
-        return new HttpCaller(options, AuthorizationOf(config, options));
+        return new ServiceCaller(options, AuthorizationOf(config, options));
     }
 
     private static WebProxy? ProxyOf(ConfigValues config) =>

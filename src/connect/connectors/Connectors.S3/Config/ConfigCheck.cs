@@ -35,7 +35,7 @@ internal static class ConfigCheck
                 + $"{FormatConfig.ParquetCodec}.");
         }
 
-        if (FindProblem(() => Partitioner.From(config)) is { } partitioner)
+        if (FindProblem(() => FolderPartitioner.From(config)) is { } partitioner)
         {
             yield return new ConfigProblem(PartitionConfig.Partitioner, partitioner);
         }

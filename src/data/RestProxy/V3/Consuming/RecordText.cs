@@ -7,7 +7,6 @@ using Milena.Client;
 using Milena.Http;
 using Milena.RestProxy.Records;
 using Milena.Schemas;
-using RecordPart = Milena.RestProxy.Records.RecordPart;
 
 namespace Milena.RestProxy.V3.Consuming;
 
@@ -53,15 +52,15 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, R
 
         json.WriteEndArray();
         json.WritePropertyName("key"u8);
-        await WriteAsync(json, RecordPart.Key, read.KeyFormat, record.Key, record.Headers, cancellation);
+        await WriteAsync(json, KeyOrValue.Key, read.KeyFormat, record.Key, record.Headers, cancellation);
         json.WritePropertyName("value"u8);
-        await WriteAsync(json, RecordPart.Value, read.ValueFormat, record.Value, record.Headers, cancellation);
+        await WriteAsync(json, KeyOrValue.Value, read.ValueFormat, record.Value, record.Headers, cancellation);
         json.WriteEndObject();
     }
 
     private async ValueTask WriteAsync(
         Utf8JsonWriter json,
-        RecordPart part,
+        KeyOrValue part,
         EmbeddedFormat? wanted,
         byte[]? data,
         IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
@@ -102,7 +101,7 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, R
 
     /// <returns>What is wrong with the data; null where it is written.</returns>
     private async ValueTask<string?> TryWriteDataAsync(
-        EmbeddedFormat format, RecordPart part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
+        EmbeddedFormat format, KeyOrValue part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
     {
         _data.ResetWrittenCount();
         await using var json = new Utf8JsonWriter(_data, Options);
@@ -146,9 +145,9 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, R
 
     /// <returns>Null where the data was written without a schema, or with one that the registry does not give.</returns>
     private async ValueTask<RegisteredSchema?> FindSchemaAsync(
-        RecordPart part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
+        KeyOrValue part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
     {
-        var name = part == RecordPart.Key ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
+        var name = part == KeyOrValue.Key ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
         var header = headers.LastOrDefault(header => header.Key == name).Value;
         // Accept a GUID only from a header, not from the data.
         if (!SchemaFrame.TryRead(header ?? data, SchemaFormat.Avro, out var frame, out _)

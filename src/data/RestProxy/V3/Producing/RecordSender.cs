@@ -3,7 +3,6 @@ using System.Text.Json;
 using Milena.Client;
 using Milena.Http;
 using Milena.RestProxy.Records;
-using RecordPart = Milena.RestProxy.Records.RecordPart;
 
 namespace Milena.RestProxy.V3.Producing;
 
@@ -24,10 +23,10 @@ internal sealed class RecordSender(
         try
         {
             _bytes.ResetWrittenCount();
-            var keyWriter = await FindWriterAsync(RecordPart.Key, request.Key);
+            var keyWriter = await FindWriterAsync(KeyOrValue.Key, request.Key);
             var hasKey = Write(keyWriter, request.Key);
             var keyBytes = _bytes.WrittenCount;
-            var valueWriter = await FindWriterAsync(RecordPart.Value, request.Value);
+            var valueWriter = await FindWriterAsync(KeyOrValue.Value, request.Value);
             var hasValue = Write(valueWriter, request.Value);
             var written = _bytes.WrittenMemory;
             var timestamp = request.Timestamp ?? options.Time.GetUtcNow();
@@ -63,7 +62,7 @@ internal sealed class RecordSender(
         }
     }
 
-    private ValueTask<DataWriter?> FindWriterAsync(RecordPart part, DataRequest request)
+    private ValueTask<DataWriter?> FindWriterAsync(KeyOrValue part, DataRequest request)
     {
         if (!request.IsGiven)
         {

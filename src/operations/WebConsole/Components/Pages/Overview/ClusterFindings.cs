@@ -9,19 +9,19 @@ internal static class ClusterFindings
 {
     private const string TroubledTopics = "topics?trouble=true";
 
-    public static IEnumerable<Finding> In(ClusterSurvey cluster)
+    public static IEnumerable<OverviewAlert> In(ClusterSurvey cluster)
     {
         foreach (var broker in cluster.Brokers)
         {
             if (broker.IsFenced)
             {
-                yield return new Finding(
+                yield return new OverviewAlert(
                     string.Format(null, OverviewTexts.BrokerAway, broker.Id, broker.Host), OverviewTexts.BrokerAwayRemedy, $"brokers/{broker.Id}");
             }
 
             foreach (var directory in broker.FailedDirectories)
             {
-                yield return new Finding(
+                yield return new OverviewAlert(
                     string.Format(null, OverviewTexts.DirectoryFailed, directory, broker.Id),
                     OverviewTexts.DirectoryFailedRemedy,
                     $"brokers/{broker.Id}");
@@ -30,13 +30,13 @@ internal static class ClusterFindings
 
         if (cluster.WithoutLeader is > 0 and var leaderless)
         {
-            yield return new Finding(
+            yield return new OverviewAlert(
                 string.Format(null, OverviewTexts.WithoutLeader, Amounts.Count(leaderless)), OverviewTexts.WithoutLeaderRemedy, TroubledTopics);
         }
 
         if (cluster.UnderReplicated is > 0 and var incomplete)
         {
-            yield return new Finding(
+            yield return new OverviewAlert(
                 string.Format(null, OverviewTexts.UnderReplicated, Amounts.Count(incomplete)),
                 OverviewTexts.UnderReplicatedRemedy,
                 TroubledTopics,
@@ -45,7 +45,7 @@ internal static class ClusterFindings
 
         if (!cluster.HasNumbers)
         {
-            yield return new Finding(OverviewTexts.NumbersLate, OverviewTexts.NumbersLateRemedy, "brokers", IsError: false);
+            yield return new OverviewAlert(OverviewTexts.NumbersLate, OverviewTexts.NumbersLateRemedy, "brokers", IsError: false);
         }
     }
 }

@@ -13,7 +13,7 @@ internal static class ServiceFindings
     /// <summary>The longest that a service may delay the overview.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    public static async Task<IReadOnlyList<Finding>> FindAsync(ClusterAccess cluster, CancellationToken cancellation)
+    public static async Task<IReadOnlyList<OverviewAlert>> FindAsync(ClusterAccess cluster, CancellationToken cancellation)
     {
         var connectors = AskAsync(
             cluster.Ways.Connect,
@@ -26,20 +26,21 @@ internal static class ServiceFindings
     }
 
     /// <summary>The connectors with a part that has failed, by the answer of <c>GET /connectors?expand=status</c>.</summary>
-    internal static IReadOnlyList<Finding> FailedConnectors(JsonElement connectors) =>
+    internal static IReadOnlyList<OverviewAlert> FailedConnectors(JsonElement connectors) =>
     [
         .. connectors.EnumerateObject()
             .Select(
                 connector => (connector.Name, Parts: PartsOf(connector.Value.GetProperty("status")).Where(part => part.State == "FAILED").ToList()))
             .Where(connector => connector.Parts.Count > 0)
-            .Select(connector => new Finding(
+            .Select(connector => new OverviewAlert(
                 string.Format(null, OverviewTexts.ConnectorFailed, connector.Name, FirstLine(connector.Parts[0].Trace)),
                 OverviewTexts.ConnectorFailedRemedy,
                 $"connector?name={Uri.EscapeDataString(connector.Name)}")),
     ];
 
-    private static async Task<IReadOnlyList<Finding>> AskAsync(
-        Uri? address, string page, string service, Func<Uri, CancellationToken, Task<IReadOnlyList<Finding>>> ask, CancellationToken cancellation)
+    private static async Task<IReadOnlyList<OverviewAlert>> AskAsync(
+        Uri? address, string page, string service, Func<Uri, CancellationToken, Task<IReadOnlyList<OverviewAlert>>> ask,
+        CancellationToken cancellation)
     {
         if (address is null)
         {
@@ -58,7 +59,7 @@ internal static class ServiceFindings
         {
             return
             [
-                new Finding(
+                new OverviewAlert(
                     string.Format(null, OverviewTexts.ServiceSilent, service, Failures.Say(e)),
                     OverviewTexts.ServiceSilentRemedy,
                     page,
@@ -67,16 +68,16 @@ internal static class ServiceFindings
         }
     }
 
-    private static async Task<IReadOnlyList<Finding>> ConnectorsAsync(HttpClient http, Uri address, CancellationToken cancellation) =>
+    private static async Task<IReadOnlyList<OverviewAlert>> ConnectorsAsync(HttpClient http, Uri address, CancellationToken cancellation) =>
         FailedConnectors(await http.GetFromJsonAsync<JsonElement>(new Uri(address, "connectors?expand=status"), cancellation));
 
-    private static async Task<IReadOnlyList<Finding>> QueriesAsync(ClusterAccess cluster, CancellationToken cancellation)
+    private static async Task<IReadOnlyList<OverviewAlert>> QueriesAsync(ClusterAccess cluster, CancellationToken cancellation)
     {
         using var sql = cluster.OpenSql()!;
         return
         [
             .. (await sql.ListQueriesAsync(cancellation)).Where(query => query.State == "ERROR")
-                .Select(query => new Finding(string.Format(null, OverviewTexts.QueryFailed, query.Id), OverviewTexts.QueryFailedRemedy, "sql")),
+                .Select(query => new OverviewAlert(string.Format(null, OverviewTexts.QueryFailed, query.Id), OverviewTexts.QueryFailedRemedy, "sql")),
         ];
     }
 

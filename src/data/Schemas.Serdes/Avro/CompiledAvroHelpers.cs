@@ -9,7 +9,7 @@ internal delegate T AvroRead<out T>(ref AvroDecoder data);
 internal delegate void AvroWrite<in T>(T value, ref AvroEncoder data);
 
 /// <summary>What compiled code calls for values that it does not handle itself.</summary>
-internal static class AvroValues
+internal static class CompiledAvroHelpers
 {
     private const int MostItemsAtOnce = 1000;
     private const int MostBytesOfDecimal = 1000;

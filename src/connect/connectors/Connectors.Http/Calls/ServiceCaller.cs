@@ -26,7 +26,7 @@ internal sealed record HttpCallerOptions(
 }
 
 /// <summary>Sends requests to one service, and says in plain words what goes wrong.</summary>
-internal sealed class HttpCaller : IDisposable
+internal sealed class ServiceCaller : IDisposable
 {
     private const int MostRedirects = 5;
 
@@ -34,7 +34,7 @@ internal sealed class HttpCaller : IDisposable
     private readonly HttpCallerOptions _options;
     private readonly Authorization _authorization;
 
-    public HttpCaller(HttpCallerOptions options, Authorization authorization)
+    public ServiceCaller(HttpCallerOptions options, Authorization authorization)
     {
         (_options, _authorization) = (options, authorization);
         var handler = new SocketsHttpHandler

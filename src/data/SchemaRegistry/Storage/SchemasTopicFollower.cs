@@ -6,7 +6,7 @@ namespace Milena.SchemaRegistry.Storage;
 
 /// <summary>Keeps the state that one topic holds, and writes to it. Another topic of the same name needs another reader.</summary>
 /// <remarks>Thread-safe, except for <see cref="AppendAsync"/>.</remarks>
-internal sealed partial class TopicReader : IAsyncDisposable
+internal sealed partial class SchemasTopicFollower : IAsyncDisposable
 {
     private readonly ILogger _logger;
     private readonly Action _unsettled;
@@ -21,7 +21,7 @@ internal sealed partial class TopicReader : IAsyncDisposable
     /// <param name="unsettled">
     /// Called when compaction would keep a record that does not count. The next <see cref="AppendAsync"/> corrects that.
     /// </param>
-    public TopicReader(MilenaClient client, Guid topicId, RegistryOptions options, ILogger logger, Action unsettled)
+    public SchemasTopicFollower(MilenaClient client, Guid topicId, RegistryOptions options, ILogger logger, Action unsettled)
     {
         (_logger, _unsettled, _partition, _replay) = (logger, unsettled, new TopicPartition(options.Topic, 0), new TopicReplay(topicId));
         _producer = client.CreateProducer(

@@ -4,16 +4,16 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server.Api;
 
 /// <summary>How the rows of an answer are written.</summary>
-internal abstract class RowFormat
+internal abstract class ResponseFormat
 {
     /// <summary>One JSON array of objects. Each object names its kind: header, row or message.</summary>
-    public static RowFormat Objects { get; } = new ObjectFormat();
+    public static ResponseFormat Objects { get; } = new ObjectFormat();
 
     /// <summary>One line with the columns, then one line per row.</summary>
-    public static RowFormat Lines { get; } = new LineFormat();
+    public static ResponseFormat Lines { get; } = new LineFormat();
 
     /// <summary>The columns and the rows in one array.</summary>
-    public static RowFormat Array { get; } = new ArrayFormat();
+    public static ResponseFormat Array { get; } = new ArrayFormat();
 
     public abstract string MediaType { get; }
 
@@ -68,7 +68,7 @@ internal abstract class RowFormat
         writer.WriteEndObject();
     }
 
-    private sealed class ObjectFormat : RowFormat
+    private sealed class ObjectFormat : ResponseFormat
     {
         public override string MediaType => ApiJson.MediaType;
 
@@ -119,7 +119,7 @@ internal abstract class RowFormat
         };
     }
 
-    private sealed class LineFormat : RowFormat
+    private sealed class LineFormat : ResponseFormat
     {
         public override string MediaType => "application/vnd.ksqlapi.delimited.v1";
 
@@ -134,7 +134,7 @@ internal abstract class RowFormat
         public override void WriteRow(Utf8JsonWriter writer, RowStream stream, ResultRow row) => WriteValues(writer, stream, row);
     }
 
-    private sealed class ArrayFormat : RowFormat
+    private sealed class ArrayFormat : ResponseFormat
     {
         public override string MediaType => "application/json";
 

@@ -28,7 +28,7 @@ public sealed record RebalanceCallbacks
 }
 
 /// <summary>The topics that a consumer subscribes to, by name or by pattern, and their current partitions.</summary>
-internal sealed class Subscription(ClusterLink cluster, IReadOnlyCollection<string> names, Regex? pattern, RebalanceCallbacks callbacks)
+internal sealed class SubscriptionState(ClusterLink cluster, IReadOnlyCollection<string> names, Regex? pattern, RebalanceCallbacks callbacks)
 {
     // Roughly like the Java client, which refreshes after each backoff while a topic is missing.
     private static readonly TimeSpan LookForMissing = TimeSpan.FromSeconds(1);

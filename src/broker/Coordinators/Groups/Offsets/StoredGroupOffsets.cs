@@ -12,7 +12,7 @@ internal readonly record struct CommittedOffset(
     long Offset, int LeaderEpoch, string Metadata, long CommitTimestampMs, long? ExpireTimestampMs, Guid TopicId);
 
 /// <summary>The offsets of one group, by topic and partition.</summary>
-internal sealed class GroupOffsets
+internal sealed class StoredGroupOffsets
 {
     private readonly SortedDictionary<string, SortedDictionary<int, CommittedOffset>> _topics = new(StringComparer.Ordinal);
 

@@ -11,7 +11,7 @@ namespace Milena.Sql.Server.Running;
 /// Reads topics for pull queries. Streams are read from the cluster. Tables are read from a copy in memory, which is kept up to date
 /// from the first query on.
 /// </summary>
-internal sealed class TopicReader(MilenaClient client) : ITopicReader, IAsyncDisposable
+internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, IAsyncDisposable
 {
     /// <summary>How long a table is followed after its last query.</summary>
     private static readonly TimeSpan Idle = TimeSpan.FromMinutes(10);

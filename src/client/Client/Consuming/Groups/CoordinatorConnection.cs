@@ -4,7 +4,7 @@ using Milena.Protocol;
 namespace Milena.Client;
 
 /// <summary>Finds the coordinator of a group or transactional id, and sends requests to it. The coordinator may change at any time.</summary>
-internal sealed class GroupCoordinator(ClusterLink cluster, string group, int lane, CoordinatorKind kind = CoordinatorKind.Group)
+internal sealed class CoordinatorConnection(ClusterLink cluster, string group, int lane, CoordinatorKind kind = CoordinatorKind.Group)
 {
     private const int Unknown = -1;
     private volatile int _broker = Unknown;

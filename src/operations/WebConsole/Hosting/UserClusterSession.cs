@@ -6,7 +6,7 @@ namespace Milena.WebConsole.Hosting;
 
 /// <summary>The cluster as one user sees it: the clients and caches that the user's pages share.</summary>
 /// <param name="ownsClient">Whether this view disposes the client.</param>
-internal sealed class ClusterView(ClusterWays ways, bool ownsClient) : IAsyncDisposable
+internal sealed class UserClusterSession(ClusterWays ways, bool ownsClient) : IAsyncDisposable
 {
     private readonly Lazy<HttpClient> _http = new(
         () => new HttpClient(ways.Handler ?? new SocketsHttpHandler()) { Timeout = TimeSpan.FromMinutes(1) });

@@ -4,13 +4,13 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.S3;
 
 /// <summary>Chooses the folder of a record, below that of its topic.</summary>
-internal abstract class Partitioner
+internal abstract class FolderPartitioner
 {
     /// <summary>Whether folders follow each other in time.</summary>
     public virtual bool IsByTime => false;
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
-    public static Partitioner From(ConfigValues config)
+    public static FolderPartitioner From(ConfigValues config)
     {
         var between = config.GetString(SinkConfig.DirectoryDelimiter);
         return PartitionConfig.KindOf(config) switch
@@ -32,7 +32,7 @@ internal abstract class Partitioner
 }
 
 /// <summary>A folder for each partition of the topic.</summary>
-internal sealed class KafkaPartitioner : Partitioner
+internal sealed class KafkaPartitioner : FolderPartitioner
 {
     private (int Partition, string Folder) _last = (0, "partition=0");
 
@@ -48,7 +48,7 @@ internal sealed class KafkaPartitioner : Partitioner
 }
 
 /// <summary>A folder for each value of one or more fields.</summary>
-internal sealed class FieldPartitioner : Partitioner
+internal sealed class FieldPartitioner : FolderPartitioner
 {
     private readonly IReadOnlyList<string> _fields;
     private readonly string _between;
@@ -73,7 +73,7 @@ internal sealed class FieldPartitioner : Partitioner
 }
 
 /// <summary>A folder for each period of time.</summary>
-internal sealed class TimePartitioner : Partitioner
+internal sealed class TimePartitioner : FolderPartitioner
 {
     private readonly DatePattern _pattern;
     private readonly TimeZoneInfo _zone;

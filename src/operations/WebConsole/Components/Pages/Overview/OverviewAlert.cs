@@ -5,4 +5,4 @@ namespace Milena.WebConsole.Components.Pages.Overview;
 /// <param name="Remedy">What can be done.</param>
 /// <param name="Address">The page that shows the cause.</param>
 /// <param name="IsError">Whether something has stopped. Otherwise it continues with less safety.</param>
-internal sealed record Finding(string Text, string Remedy, string Address, bool IsError = true);
+internal sealed record OverviewAlert(string Text, string Remedy, string Address, bool IsError = true);

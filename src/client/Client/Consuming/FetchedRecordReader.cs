@@ -3,7 +3,7 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>Makes records for the application out of those in a batch.</summary>
-internal sealed class RecordDecoder<TKey, TValue>(ISerde<TKey> keys, ISerde<TValue> values)
+internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerde<TValue> values)
 {
     /// <summary>The same serdes if they need the record's topic or headers; otherwise null.</summary>
     private readonly IRecordSerde<TKey>? _keysOfRecords = keys as IRecordSerde<TKey>;

@@ -6,7 +6,7 @@ namespace Milena.Connectors.S3;
 /// <summary>
 /// Decides whether a record with another schema can go into an object (<c>schema.compatibility</c>), and projects it to the object's schema.
 /// </summary>
-internal sealed class SchemaRules(string compatibility)
+internal sealed class SchemaChangePolicy(string compatibility)
 {
     /// <summary>The number types from narrow to wide. Each can be promoted to any later one.</summary>
     private static readonly SchemaType[] Numbers =

@@ -7,7 +7,7 @@ namespace Milena.Metadata.Quorum;
 public sealed record ReplicaStatus(ReplicaKey Key, bool IsVoter, long LogEndOffset, long LastFetchTimestampMs, long LastCaughtUpTimestampMs);
 
 /// <summary>A leader's state for each replica: how much it has flushed, and when it last fetched.</summary>
-internal sealed class Leadership(int epoch, long epochStart, long sinceMs)
+internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs)
 {
     private readonly Dictionary<ReplicaKey, Replica> _replicas = [];
 
