@@ -38,18 +38,18 @@ public sealed class TopicNameMatches : Predicate
 {
     private const string Pattern = "pattern";
 
-    private JavaPattern _pattern = new("");
+    private TopicPattern _pattern = new("");
 
     public override ConfigDefinition Config { get; } =
         [
             new(Pattern, ConfigType.String, "A Java regular expression for matching against the name of a record's topic.")
             {
                 IsRequired = true,
-                FindProblem = value => NonEmpty.FindProblem(value) ?? JavaPattern.FindProblem(value)
+                FindProblem = value => NonEmpty.FindProblem(value) ?? TopicPattern.FindProblem(value)
             }
         ];
 
-    public override void Start(ConfigValues config) => _pattern = new JavaPattern(config.GetString(Pattern));
+    public override void Start(ConfigValues config) => _pattern = new TopicPattern(config.GetString(Pattern));
 
     public override bool Test(ConnectRecord record) => _pattern.IsMatch(record.Topic);
 }

@@ -9,21 +9,21 @@ public sealed class RegexRouter : Transform
     private const string Pattern = "regex";
     private const string Replacement = "replacement";
 
-    private JavaPattern _pattern = new("");
+    private TopicPattern _pattern = new("");
     private Func<string, string> _replace = topic => topic;
 
     public override ConfigDefinition Config { get; } =
     [
         new(Pattern, ConfigType.String, "Regular expression to use for matching.")
         {
-            IsRequired = true, Importance = ConfigImportance.High, FindProblem = JavaPattern.FindProblem
+            IsRequired = true, Importance = ConfigImportance.High, FindProblem = TopicPattern.FindProblem
         },
         new(Replacement, ConfigType.String, "Replacement string.") { IsRequired = true, Importance = ConfigImportance.High },
     ];
 
     public override void Start(ConfigValues config)
     {
-        _pattern = new JavaPattern(config.GetString(Pattern));
+        _pattern = new TopicPattern(config.GetString(Pattern));
         _replace = _pattern.Replace(config.GetString(Replacement));
     }
 
@@ -39,7 +39,7 @@ public sealed class TimestampRouter : Transform
     private const string TimestampFormat = "timestamp.format";
 
     private string _topic = "";
-    private JavaDateFormat _time = new("yyyyMMdd");
+    private TimeFormat _time = new("yyyyMMdd");
 
     public override ConfigDefinition Config { get; } =
     [
@@ -56,7 +56,7 @@ public sealed class TimestampRouter : Transform
     ];
 
     public override void Start(ConfigValues config) =>
-        (_topic, _time) = (config.GetString(TopicFormat), new JavaDateFormat(config.GetString(TimestampFormat)));
+        (_topic, _time) = (config.GetString(TopicFormat), new TimeFormat(config.GetString(TimestampFormat)));
 
     public override ConnectRecord Apply(ConnectRecord record)
     {

@@ -22,7 +22,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
     private string _field = "";
     private string _target = "";
     private long _ticks;
-    private JavaDateFormat? _format;
+    private TimeFormat? _format;
 
     public override ConfigDefinition Config { get; } =
     [
@@ -57,7 +57,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
     {
         base.Start(config);
         (_field, _target, _ticks) = (config.GetString(Name), config.GetString(Target).ToLowerInvariant(), TicksOf[config.GetString(Precision)]);
-        _format = config.Find(TextFormat) is { Length: > 0 } format ? new JavaDateFormat(format) : null;
+        _format = config.Find(TextFormat) is { Length: > 0 } format ? new TimeFormat(format) : null;
         if (_target == "string" && _format is null)
         {
             throw new ConfigException("TimestampConverter requires format option to be specified when using string timestamps");

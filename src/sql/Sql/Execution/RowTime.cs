@@ -1,3 +1,4 @@
+using Milena.Patterns;
 using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
 using Milena.Sql.Types;
@@ -13,7 +14,7 @@ internal sealed class RowTime
 
     private readonly int _column;
     private readonly bool _isKey;
-    private readonly TimePattern? _pattern;
+    private readonly DatePattern? _pattern;
 
     private RowTime(Source source, string name)
     {
@@ -71,11 +72,11 @@ internal sealed class RowTime
     /// </summary>
     public Processor<SqlKey, object?[], SqlKey, object?[]> Writer() => new Stamping(this);
 
-    private static TimePattern PatternOf(string text)
+    private static DatePattern PatternOf(string text)
     {
         try
         {
-            return TimePattern.Parse(text);
+            return new DatePattern(text, DateDialect.DateTimeFormatter);
         }
         catch (FormatException e)
         {

@@ -1,16 +1,23 @@
+using Milena.Patterns;
+
 namespace Milena.Sql.Functions;
 
 /// <summary>Functions with Java regular expressions. If a match takes too long, the result is null.</summary>
 internal static class PatternFunctions
 {
-    private static readonly Cache<JavaPattern> Patterns = new(pattern => new JavaPattern(pattern));
+    /// <summary>The length is limited because patterns may come from records.</summary>
+    private const int MaxLength = 10_000;
+
+    private static readonly Cache<RegularExpression> Known = new(pattern => pattern.Length <= MaxLength
+        ? new RegularExpression(pattern, RegexDialect.Java)
+        : throw new FormatException($"A regular expression has at most {MaxLength} characters, and this one {pattern.Length}."));
 
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("REGEXP_REPLACE", "Replaces all that matches a regular expression. $1 stands for the first group.")
             .Form(
                 "text STRING, pattern STRING, new STRING -> STRING",
-                arguments => Of(arguments[1]).Replace((string)arguments[0]!, (string)arguments[2]!, TextFunctions.MaxLength));
+                arguments => Replace((string)arguments[0]!, Of(arguments[1]), (string)arguments[2]!));
         catalog.Define("REGEXP_EXTRACT", "The first part of a text that matches a regular expression, or a group of it.")
             .Form("pattern STRING, text STRING -> STRING", arguments => Extract(arguments, 0).FirstOrDefault())
             .Form(
@@ -25,7 +32,15 @@ internal static class PatternFunctions
             .Form("text STRING, pattern STRING -> ARRAY<STRING>", arguments => Split((string)arguments[0]!, Of(arguments[1])));
     }
 
-    private static JavaPattern Of(object? pattern) => Patterns.Get((string)pattern!);
+    private static RegularExpression Of(object? pattern) => Known.Get((string)pattern!);
+
+    private static string Replace(string text, RegularExpression pattern, string with)
+    {
+        var length = 0L;
+        return pattern.Replace(text, match => pattern.Expand(with, match) is var part && (length += part.Length) <= TextFunctions.MaxLength
+            ? part
+            : throw new ArgumentException($"A regular expression puts in at most {TextFunctions.MaxLength} characters."));
+    }
 
     private static bool HasGroup(object?[] arguments) => (int)arguments[2]! is var group && group >= 0 && group <= Of(arguments[0]).Groups;
 
@@ -33,7 +48,7 @@ internal static class PatternFunctions
         Of(arguments[0]).Matches((string)arguments[1]!).Select(match => match.Groups[group] is { Success: true } found ? (object?)found.Value : null);
 
     /// <summary>Follows Java's rule for patterns that match the empty string: there are no empty parts at either end.</summary>
-    private static List<object?> Split(string text, JavaPattern pattern)
+    private static List<object?> Split(string text, RegularExpression pattern)
     {
         var (parts, start) = (new List<object?>(), 0);
         foreach (var match in pattern.Matches(text))

@@ -1,3 +1,4 @@
+using Milena.Patterns;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions;
@@ -11,7 +12,7 @@ internal static class TimeFunctions
     private const string Old = " An older function, for numbers in place of dates and times.";
     private const int MsPerDay = 86_400_000;
 
-    private static readonly Cache<TimePattern> Known = new(TimePattern.Parse);
+    private static readonly Cache<DatePattern> Known = new(pattern => new DatePattern(pattern, DateDialect.DateTimeFormatter));
     private static readonly Cache<TimeZoneInfo> KnownZones = new(TimeZones.Find);
 
     public static void AddTo(FunctionCatalog catalog)
@@ -63,7 +64,7 @@ internal static class TimeFunctions
             .Form("time TIMESTAMP -> BIGINT", arguments => arguments[0]);
     }
 
-    private static TimePattern Of(object? pattern) => Known.Get((string)pattern!);
+    private static DatePattern Of(object? pattern) => Known.Get((string)pattern!);
 
     private static string FormatDate(object?[] arguments) =>
         Of(arguments[1]).Format(Values.MsOf((int)arguments[0]!), TimeZoneInfo.Utc, TimeFields.Date);

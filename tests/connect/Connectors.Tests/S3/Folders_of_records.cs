@@ -1,5 +1,6 @@
 using Milena.Connect.Api;
 using Milena.Connectors.S3;
+using Milena.Patterns;
 
 namespace Milena.Connectors.Tests.S3;
 
@@ -14,7 +15,8 @@ public sealed class Folders_of_records
     [InlineData("EEE d MMM, EEEE MMMM", "Sat 7 Mar, Saturday March")]
     [InlineData("xxxx-'W'ww-e D", "2026-W10-6 66")]
     [InlineData("'it''s' '' Z ZZ", "it's ' +0000 +00:00")]
-    public void Patterns_mean_what_they_mean_in_Joda_Time(string pattern, string expected) => Assert.Equal(expected, new DatePattern(pattern).Format(Evening));
+    public void Patterns_mean_what_they_mean_in_Joda_Time(string pattern, string expected) =>
+        Assert.Equal(expected, new DatePattern(pattern, DateDialect.Joda).Format(Evening));
 
     [Theory]
     [InlineData("path.format", "year=YYYY", "quotes")]

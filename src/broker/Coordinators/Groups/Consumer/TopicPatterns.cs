@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using System.Text.RegularExpressions;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Patterns;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
@@ -33,19 +33,9 @@ internal sealed class TopicPatterns
 
     public IReadOnlyList<string> TopicsOf(string pattern) => _resolved.TryGetValue(pattern, out var resolved) ? resolved.Topics : [];
 
-    public static Refusal? Check(string pattern)
-    {
-        try
-        {
-            Compile(pattern);
-            return null;
-        }
-        catch (Exception e) when (e is ArgumentException or NotSupportedException)
-        {
-            return new Refusal(
-                ErrorCode.InvalidRegularExpression, $"SubscribedTopicRegex `{pattern}` is not a valid regular expression: {e.Message}");
-        }
-    }
+    public static Refusal? Check(string pattern) => Compile(pattern, out var problem) is null
+        ? new Refusal(ErrorCode.InvalidRegularExpression, $"SubscribedTopicRegex `{pattern}` is not a valid regular expression: {problem}")
+        : null;
 
     /// <summary>Matches an expression against the cluster's topics, if they have changed since the last match.</summary>
     /// <returns>Null if it matches what it did before.</returns>
@@ -60,8 +50,9 @@ internal sealed class TopicPatterns
         }
 
         _compared[pattern] = (topics, step.Now);
-        var regex = Compile(pattern);
-        var matching = topics.Keys.Where(name => regex.IsMatch(name) && maySee(name)).Order(StringComparer.Ordinal).ToList();
+        // A stored expression that this version refuses matches no topic, and must not stop its group.
+        var regex = Compile(pattern, out _);
+        var matching = topics.Keys.Where(name => regex?.IsMatch(name) == true && maySee(name)).Order(StringComparer.Ordinal).ToList();
         return former is not null && former.Topics.SequenceEqual(matching, StringComparer.Ordinal)
             ? null
             : new ResolvedPattern(matching, step.Cluster.Offset, step.NowMs);
@@ -81,7 +72,19 @@ internal sealed class TopicPatterns
     }
 
     /// <summary>The expression must match a whole name.</summary>
-    private static Regex Compile(string pattern) => pattern.Length > LongestPattern
-        ? throw new ArgumentException($"it has more than {LongestPattern} characters.")
-        : new Regex($@"\A(?:{Re2Syntax.ToDotNet(pattern)})\z", RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
+    /// <returns>Null if the expression is refused.</returns>
+    private static RegularExpression? Compile(string pattern, out string problem)
+    {
+        try
+        {
+            var regex = pattern.Length > LongestPattern ? null : new RegularExpression(pattern, RegexDialect.Re2, true, Timeout.InfiniteTimeSpan);
+            problem = regex is null ? $"it has more than {LongestPattern} characters." : "it looks around, refers to a group, or repeats too much.";
+            return regex is { IsLinear: true } ? regex : null;
+        }
+        catch (FormatException e)
+        {
+            problem = e.Message;
+            return null;
+        }
+    }
 }

@@ -1,36 +1,26 @@
 using System.Globalization;
 using System.Text;
+using Milena.Patterns;
 
 namespace Milena.Connectors.Files;
 
 /// <summary>One way to write dates or times.</summary>
-/// <param name="Format">Of .NET.</param>
-/// <param name="HasTime">Otherwise it is a date alone.</param>
-/// <param name="Order">What tells 3/4/2025 from 4/3/2025; null where nothing needs to.</param>
+/// <param name="Format">In the syntax of .NET.</param>
+/// <param name="HasTime">False for a date without a time.</param>
+/// <param name="Order">Whether 3/4/2025 starts with the day or the month; null if the format is not ambiguous.</param>
 internal sealed record DateSpelling(string Format, bool HasTime, DateOrder? Order = null)
 {
-    /// <summary>A format of Java's <c>SimpleDateFormat</c>.</summary>
-    /// <exception cref="FormatException">It has a part that is not known.</exception>
+    /// <summary>Translates a format of Java's <c>SimpleDateFormat</c>.</summary>
+    /// <exception cref="FormatException">The format has an unknown letter, or an open quote.</exception>
     public static DateSpelling OfJava(string java)
     {
         var format = new StringBuilder();
-        var hasTime = false;
-        for (var i = 0; i < java.Length;)
+        var parts = PatternPart.Split(java, DateDialect.SimpleDateFormat);
+        for (var i = 0; i < parts.Length; i++)
         {
-            var letter = java[i];
-            if (letter == '\'')
-            {
-                var end = java.IndexOf('\'', i + 1);
-                format.Append(end == i + 1 ? "\\'" : end > 0 ? java[i..(end + 1)] : throw new FormatException($"A quote is not closed in '{java}'"));
-                i = end + 1;
-                continue;
-            }
-
-            var count = java.AsSpan(i).IndexOfAnyExcept(letter) is var next and >= 0 ? next : java.Length - i;
-            i += count;
+            var (letter, count, literal, _) = parts[i];
             // As in Java: a number has any count of digits, unless others follow it directly.
-            var isCounted = count > 1 && i < java.Length && char.IsAsciiLetter(java[i]);
-            hasTime |= letter is 'H' or 'h' or 'k' or 'K' or 'm' or 's' or 'S';
+            var isCounted = count > 1 && i + 1 < parts.Length && parts[i + 1].IsField;
             format.Append(letter switch
             {
                 'y' or 'u' => count == 2 ? "yy" : "yyyy",
@@ -46,14 +36,14 @@ internal sealed record DateSpelling(string Format, bool HasTime, DateOrder? Orde
                 'X' or 'Z' => "K",
                 'z' => "'UTC'",
                 _ when char.IsAsciiLetter(letter) => throw new FormatException($"'{letter}' is not known in the format '{java}'"),
-                _ => string.Concat(Enumerable.Repeat($"\\{letter}", count)),
+                _ => string.Concat(literal.Select(character => $"\\{character}")),
             });
         }
 
-        return new DateSpelling(format.ToString(), hasTime);
+        return new DateSpelling(format.ToString(), parts.Any(part => part.Letter is 'H' or 'h' or 'm' or 's' or 'S'));
     }
 
-    /// <param name="time">In the zone that the text names, brought to UTC; of no kind where it names none.</param>
+    /// <param name="time">In UTC if the text names a zone; otherwise of unspecified kind.</param>
     public bool TryParse(ReadOnlySpan<char> text, out DateTime time) => DateTime.TryParseExact(text, Format, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal, out time);
 }
 

@@ -1,6 +1,7 @@
+using System.Collections.Immutable;
 using System.Globalization;
-using System.Text;
 using Milena.Connect.Api;
+using Milena.Patterns;
 
 namespace Milena.Connectors.Http;
 
@@ -54,51 +55,38 @@ internal static class Moments
     /// <exception cref="ConfigException">The pattern has unsupported letters.</exception>
     public static string[] ToFormats(string pattern, bool isForUtc = false)
     {
-        var begin = pattern.IndexOf('[', StringComparison.Ordinal);
-        var end = pattern.IndexOf(']', Math.Max(begin, 0));
-        if (begin >= 0 && end > begin)
+        try
         {
-            var (before, inner, after) = (pattern[..begin], pattern[(begin + 1)..end], pattern[(end + 1)..]);
             return pattern.Count(one => one == '[') > 4
                 ? throw new ConfigException($"The pattern '{pattern}' has more than four parts that may be left out.")
-                : [.. ToFormats(before + inner + after, isForUtc), .. ToFormats(before + after, isForUtc)];
+                : FormatsOf(PatternPart.Split(pattern, DateDialect.DateTimeFormatter));
         }
-
-        var format = new StringBuilder();
-        for (var i = 0; i < pattern.Length;)
+        catch (FormatException e)
         {
-            var letter = pattern[i];
-            if (letter == '\'')
-            {
-                var close = pattern.IndexOf('\'', i + 1);
-                close = close < 0 ? throw new ConfigException($"A quote in the pattern '{pattern}' is not closed.") : close;
-                format.Append(close == i + 1 ? "\\'" : pattern[i..(close + 1)]);
-                i = close + 1;
-                continue;
-            }
-
-            var count = pattern.AsSpan(i).IndexOfAnyExcept(letter) is > 0 and var length ? length : pattern.Length - i;
-            format.Append((letter, isForUtc) switch
-            {
-                ('y' or 'u', _) => new string('y', count),
-                ('M' or 'd' or 'H' or 'h' or 'm' or 's', _) => new string(letter, count),
-                ('S' or 'n', _) when count <= 7 => new string('f', count),
-                ('a', _) => "tt",
-                ('E', _) => count > 3 ? "dddd" : "ddd",
-                ('X', true) => "'Z'",
-                ('x' or 'Z', true) => "'+0000'",
-                ('z', true) => "'UTC'",
-                ('X' or 'x' or 'Z', false) => "K",
-                (':' or '/', _) => $"\\{letter}",
-                _ when char.IsAsciiLetter(letter) =>
-                    throw new ConfigException(
-                        $"The letter {letter} in the pattern '{pattern}' is not known here. Known are y, M, d, H, h, m, s, S, a, E, X and Z."),
-                _ => new string(letter, count),
-            });
-            i += letter is ':' or '/' ? 1 : count;
+            throw new ConfigException(e.Message);
         }
 
-        return [format.ToString()];
+        string[] FormatsOf(ImmutableArray<PatternPart> parts) => parts.Aggregate<PatternPart, string[]>([""], (formats, part) =>
+        {
+            string[] choices = part.Letter == '[' ? [.. FormatsOf(part.Parts), ""] : [FormatOf(part)];
+            return [.. formats.SelectMany(format => choices.Select(choice => format + choice))];
+        });
+
+        string FormatOf(PatternPart part) => (part.Letter, isForUtc) switch
+        {
+            ('y' or 'u', _) => new string('y', part.Count),
+            ('M' or 'd' or 'H' or 'h' or 'm' or 's', _) => new string(part.Letter, part.Count),
+            ('S' or 'n', _) when part.Count <= 7 => new string('f', part.Count),
+            ('a', _) => "tt",
+            ('E', _) => part.Count > 3 ? "dddd" : "ddd",
+            ('X', true) => "'Z'",
+            ('x' or 'Z', true) => "'+0000'",
+            ('z', true) => "'UTC'",
+            ('X' or 'x' or 'Z', false) => "K",
+            _ when part.IsField => throw new ConfigException(
+                $"The letter {part.Letter} in the pattern '{pattern}' is not known here. Known are y, M, d, H, h, m, s, S, a, E, X and Z."),
+            _ => string.Concat(part.Text.Select(character => $"\\{character}")),
+        };
     }
 
     private static DateTimeOffset InZone(DateTime moment, TimeZoneInfo zone) =>

@@ -1,4 +1,5 @@
 using Milena.Connect.Api;
+using Milena.Patterns;
 
 namespace Milena.Connectors.S3;
 
@@ -78,7 +79,7 @@ internal static class PartitionConfig
     {
         try
         {
-            _ = new DatePattern((string)value);
+            _ = new DatePattern((string)value, DateDialect.Joda);
             return null;
         }
         catch (FormatException e)

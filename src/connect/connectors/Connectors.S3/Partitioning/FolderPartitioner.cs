@@ -1,5 +1,6 @@
 using System.Globalization;
 using Milena.Connect.Api;
+using Milena.Patterns;
 
 namespace Milena.Connectors.S3;
 
@@ -76,6 +77,7 @@ internal sealed class FieldPartitioner : FolderPartitioner
 internal sealed class TimePartitioner : FolderPartitioner
 {
     private readonly DatePattern _pattern;
+    private readonly bool _hasFractions;
     private readonly TimeZoneInfo _zone;
     private readonly long _duration;
     private (DateTimeOffset Time, string Folder) _last;
@@ -85,11 +87,14 @@ internal sealed class TimePartitioner : FolderPartitioner
     public TimePartitioner(ConfigValues config, string format, long duration)
     {
         var between = config.GetString(SinkConfig.DirectoryDelimiter);
-        _pattern = new DatePattern(between.Length > 0 && format.EndsWith(between, StringComparison.Ordinal) ? format[..^between.Length] : format);
+        format = between.Length > 0 && format.EndsWith(between, StringComparison.Ordinal) ? format[..^between.Length] : format;
+        _pattern = new DatePattern(format, DateDialect.Joda);
+        _hasFractions = _pattern.Parts.Any(part => part.Letter == 'S');
         _zone = Zones.Find(config.GetString(PartitionConfig.TimeZone))!;
         _duration = duration * TimeSpan.TicksPerMillisecond;
         var language = config.GetString(PartitionConfig.Locale);
-        if (_pattern.HasNames && language.Length > 0 && !language.StartsWith("en", StringComparison.OrdinalIgnoreCase))
+        var hasNames = _pattern.Parts.Any(part => part is { Letter: 'E' or 'a' or 'G' } or { Letter: 'M', Count: > 2 });
+        if (hasNames && language.Length > 0 && !language.StartsWith("en", StringComparison.OrdinalIgnoreCase))
         {
             throw new ConfigException(
                 PartitionConfig.Locale, language,
@@ -105,7 +110,7 @@ internal sealed class TimePartitioner : FolderPartitioner
     {
         // Cache the folder per second, because consecutive records usually share their second.
         var second = time.AddTicks(-(time.Ticks % TimeSpan.TicksPerSecond));
-        if (_last.Folder is null || _last.Time != second || _pattern.HasFractions)
+        if (_last.Folder is null || _last.Time != second || _hasFractions)
         {
             var local = TimeZoneInfo.ConvertTime(time, _zone);
             var since = local.DateTime - DateTime.UnixEpoch;

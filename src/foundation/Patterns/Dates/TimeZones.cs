@@ -1,9 +1,9 @@
 using System.Globalization;
 
-namespace Milena.Sql.Types;
+namespace Milena.Patterns;
 
 /// <summary>Time zones by the names that Java has for them: <c>Europe/Berlin</c>, <c>UTC</c>, <c>+02:00</c>, <c>GMT-5</c>.</summary>
-internal static class TimeZones
+public static class TimeZones
 {
     private static readonly string[] Offsets = ["%h", "hh", "hhmm", "hh\\:mm", "hhmmss", "hh\\:mm\\:ss"];
 
@@ -29,12 +29,12 @@ internal static class TimeZones
         ["GMT"] = "UTC",
     };
 
-    /// <summary>The default zone, for statements that name none.</summary>
+    /// <summary>UTC under the name GMT.</summary>
     public static TimeZoneInfo Gmt { get; } = Of(TimeSpan.Zero, "GMT");
 
     /// <summary>Finds a zone as it is written after a time. There, PST and PDT both mean the time zone of Los Angeles.</summary>
     /// <exception cref="FormatException">There is no such time zone.</exception>
-    public static TimeZoneInfo OfText(string text) => Find(Abbreviations.GetValueOrDefault(text, text));
+    internal static TimeZoneInfo OfText(string text) => Find(Abbreviations.GetValueOrDefault(text, text));
 
     /// <exception cref="FormatException">There is no such time zone.</exception>
     public static TimeZoneInfo Find(string name)
@@ -83,7 +83,7 @@ internal static class TimeZones
     /// <summary>
     /// Converts a local time to UTC. A time in a daylight saving gap is moved forward by the gap. An ambiguous time means its first occurrence.
     /// </summary>
-    public static DateTime ToUtc(DateTime local, TimeZoneInfo zone)
+    internal static DateTime ToUtc(DateTime local, TimeZoneInfo zone)
     {
         var offset = zone.IsInvalidTime(local) ? zone.GetUtcOffset(local.AddHours(-3))
             : zone.IsAmbiguousTime(local) ? zone.GetAmbiguousTimeOffsets(local).Max()

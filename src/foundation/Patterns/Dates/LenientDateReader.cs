@@ -1,19 +1,36 @@
+using System.Collections.Immutable;
 using System.Globalization;
 
-namespace Milena.Connect.Runtime.Transforms;
+namespace Milena.Patterns;
 
-/// <summary>Reads the fields of a time one after the other, as leniently as Java does.</summary>
-internal sealed class JavaDateReader(string text)
+/// <summary>Reads a text by the parts of a pattern as SimpleDateFormat does: fields have any width, and carry over.</summary>
+internal sealed class LenientDateReader(string text)
 {
     /// <summary>A two-digit year is at most this many years in the future, and otherwise in the past, within one century.</summary>
     private const int YearsAhead = 20;
 
     private static readonly string[] Zones = ["UTC", "GMT", "UT", "Z"];
 
-    private readonly Dictionary<char, long> _fields = [];
+    private readonly Dictionary<char, long> _fields = new(capacity: 8);
     private int _at;
 
-    public bool TrySkip(string literal)
+    public bool TryRead(ImmutableArray<PatternPart> parts, out DateTime utc)
+    {
+        utc = default;
+        for (var i = 0; i < parts.Length; i++)
+        {
+            // If another field follows directly, a field has only as many digits as letters.
+            var part = parts[i];
+            if (!(part.IsField ? TryRead(part.Letter, part.Count, i + 1 < parts.Length && parts[i + 1].IsField) : TrySkip(part.Text)))
+            {
+                return false;
+            }
+        }
+
+        return TryFinish(out utc);
+    }
+
+    private bool TrySkip(string literal)
     {
         if (string.CompareOrdinal(text, _at, literal, 0, literal.Length) != 0)
         {
@@ -25,7 +42,7 @@ internal sealed class JavaDateReader(string text)
     }
 
     /// <param name="isCounted">Whether the field has no more digits than <paramref name="count"/>.</param>
-    public bool TryRead(char letter, int count, bool isCounted)
+    private bool TryRead(char letter, int count, bool isCounted)
     {
         while (_at < text.Length && text[_at] is ' ' or '\t')
         {
@@ -58,7 +75,7 @@ internal sealed class JavaDateReader(string text)
     }
 
     /// <summary>Combines the fields. A field that is too large carries over into the next higher one.</summary>
-    public bool TryFinish(out DateTime time)
+    private bool TryFinish(out DateTime time)
     {
         time = default;
         // Week fields can be written but not parsed: they give no date without a day of the week.

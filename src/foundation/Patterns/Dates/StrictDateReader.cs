@@ -1,9 +1,10 @@
+using System.Collections.Immutable;
 using System.Globalization;
 
-namespace Milena.Sql.Types;
+namespace Milena.Patterns;
 
-/// <summary>Reads a text by the parts of a <see cref="TimePattern"/>.</summary>
-internal sealed class TimeReader(string text)
+/// <summary>Reads a text by the parts of a pattern as DateTimeFormatter does: each field has its width and its range.</summary>
+internal sealed class StrictDateReader(string text)
 {
     private const int MaxDigits = 18;
 
@@ -16,9 +17,9 @@ internal sealed class TimeReader(string text)
     public bool IsAtEnd => _at == text.Length;
 
     /// <returns>Whether the text continues with these parts.</returns>
-    public bool Read(IReadOnlyList<PatternPart> parts)
+    public bool Read(ImmutableArray<PatternPart> parts)
     {
-        for (var i = 0; i < parts.Count; i++)
+        for (var i = 0; i < parts.Length; i++)
         {
             if (parts[i].Letter == '[')
             {
@@ -28,7 +29,7 @@ internal sealed class TimeReader(string text)
                     (_fields, _zone, _at) = (fields, zone, at);
                 }
             }
-            else if (!Read(parts[i], parts.Skip(i + 1).Select(part => part.FixedDigits).TakeWhile(digits => digits > 0).Sum()))
+            else if (!Read(parts[i], FixedDigitsFrom(parts, i + 1)))
             {
                 return false;
             }
@@ -52,6 +53,9 @@ internal sealed class TimeReader(string text)
     public int ResolveTime() =>
         Has('A') || Has('N') || ((Has('H') || Has('k') || (Has('a') && (Has('h') || Has('K')))) && (Has('m') || !(Has('s') || Has('n'))))
             ? (int)TimeOfDay() : throw new FormatException($"'{text}' has no whole time of day.");
+
+    private static int FixedDigitsFrom(ImmutableArray<PatternPart> parts, int index) =>
+        index < parts.Length && parts[index].FixedDigits is > 0 and var digits ? digits + FixedDigitsFrom(parts, index + 1) : 0;
 
     private bool Has(char letter) => _fields.ContainsKey(letter);
 

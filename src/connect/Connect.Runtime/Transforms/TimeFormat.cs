@@ -1,0 +1,31 @@
+using Milena.Connect.Api;
+using Milena.Patterns;
+
+namespace Milena.Connect.Runtime.Transforms;
+
+/// <summary>A format of Java's <c>SimpleDateFormat</c> for times in UTC, with Connect's exceptions.</summary>
+internal sealed class TimeFormat
+{
+    private readonly string _format;
+    private readonly DatePattern _pattern;
+
+    /// <exception cref="ConfigException">The format is invalid.</exception>
+    public TimeFormat(string format)
+    {
+        try
+        {
+            (_format, _pattern) = (format, new DatePattern(format, DateDialect.SimpleDateFormat));
+        }
+        catch (FormatException e)
+        {
+            throw new ConfigException(e.Message);
+        }
+    }
+
+    public string Format(DateTime utc) => _pattern.Format(new DateTimeOffset(utc.Ticks, TimeSpan.Zero));
+
+    /// <exception cref="DataException">The text does not match the format.</exception>
+    public DateTime Parse(string text) => _pattern.TryReadSimple(text, out var utc)
+        ? utc
+        : throw new DataException($"Could not parse timestamp: value ({text}) does not match pattern ({_format})");
+}

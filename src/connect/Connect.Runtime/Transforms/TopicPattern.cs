@@ -1,0 +1,59 @@
+using System.Text.RegularExpressions;
+using Milena.Connect.Api;
+using Milena.Patterns;
+
+namespace Milena.Connect.Runtime.Transforms;
+
+/// <summary>A Java regular expression for the names of topics, with Connect's exceptions.</summary>
+/// <exception cref="FormatException">The pattern is invalid.</exception>
+internal sealed class TopicPattern(string pattern)
+{
+    private readonly RegularExpression _whole = new(pattern, RegexDialect.Java, isWhole: true);
+
+    /// <summary>For <see cref="ConfigKey.FindProblem"/>.</summary>
+    public static string? FindProblem(object pattern)
+    {
+        try
+        {
+            _ = new TopicPattern((string)pattern);
+            return null;
+        }
+        catch (FormatException e)
+        {
+            return $"Invalid regex: {e.Message}";
+        }
+    }
+
+    /// <summary>Whether the pattern matches the whole name.</summary>
+    /// <exception cref="DataException">The pattern takes too long.</exception>
+    public bool IsMatch(string topic) => InTime(topic, () => _whole.IsMatch(topic));
+
+    /// <summary>Creates a function that replaces the first match.</summary>
+    /// <exception cref="ConfigException">The replacement is invalid.</exception>
+    public Func<string, string> Replace(string replacement)
+    {
+        var part = new RegularExpression(pattern, RegexDialect.Java);
+        try
+        {
+            part.Expand(replacement, Match.Empty);
+        }
+        catch (FormatException e)
+        {
+            throw new ConfigException("replacement", replacement, e.Message);
+        }
+
+        return topic => InTime(topic, () => part.Replace(topic, match => part.Expand(replacement, match), count: 1));
+    }
+
+    private T InTime<T>(string topic, Func<T> match)
+    {
+        try
+        {
+            return match();
+        }
+        catch (RegexMatchTimeoutException e)
+        {
+            throw new DataException($"The pattern {pattern} takes too long for '{topic}'.", e);
+        }
+    }
+}

@@ -1,0 +1,124 @@
+using System.Collections.Immutable;
+using System.Text;
+
+namespace Milena.Patterns;
+
+/// <summary>The Java library that gives the letters of a pattern their meaning.</summary>
+public enum DateDialect
+{
+    DateTimeFormatter,
+    SimpleDateFormat,
+
+    /// <summary>Joda-Time, for writing only. <c>Y</c> is the calendar year there, not the week year.</summary>
+    Joda,
+}
+
+/// <summary>The fields that a value has.</summary>
+[Flags]
+public enum TimeFields
+{
+    Date = 1,
+    Time = 2,
+    Zone = 4,
+    All = Date | Time | Zone,
+}
+
+/// <summary>A date and time pattern such as <c>yyyy-MM-dd'T'HH:mm:ss.SSSX</c>, with English names. Threads may share it.</summary>
+public sealed class DatePattern
+{
+    private readonly string _text;
+    private readonly DateDialect _dialect;
+    private readonly TimeFields _fields;
+
+    /// <exception cref="FormatException">The pattern is invalid.</exception>
+    public DatePattern(string pattern, DateDialect dialect)
+    {
+        (_text, _dialect, Parts) = (pattern, dialect, PatternPart.Split(pattern, dialect));
+        _fields = Check(Parts);
+    }
+
+    public ImmutableArray<PatternPart> Parts { get; }
+
+    /// <summary>Writes a time with its own offset. The name of its zone is UTC.</summary>
+    public string Format(DateTimeOffset time) => Write(time.DateTime, time.Offset, zone: null);
+
+    /// <param name="ms">Milliseconds since 1970 in UTC.</param>
+    /// <exception cref="FormatException">The pattern has a field that the value does not have, or the time is out of range.</exception>
+    public string Format(long ms, TimeZoneInfo zone, TimeFields fields = TimeFields.All)
+    {
+        Require(fields);
+        var utc = ms is >= -62_135_596_800_000 and < 253_402_300_800_000
+            ? DateTime.UnixEpoch.AddTicks(ms * TimeSpan.TicksPerMillisecond)
+            : throw new FormatException($"{ms} is no time between the years 1 and 9999.");
+        var offset = zone.GetUtcOffset(utc);
+        return Write(utc + offset, offset, zone);
+    }
+
+    /// <summary>Parses a time as SimpleDateFormat does: trailing text is ignored, and the 32nd of a month is in the next month.</summary>
+    /// <param name="utc">A text that names no zone is in UTC.</param>
+    public bool TryReadSimple(string text, out DateTime utc) => new LenientDateReader(text).TryRead(Parts, out utc);
+
+    /// <summary>Parses a timestamp as DateTimeFormatter does. Fields that the text omits are taken from 1970-01-01T00:00.</summary>
+    /// <param name="zone">The zone to use if the text names none.</param>
+    /// <param name="isLenient">Whether trailing text is allowed and dates roll over, so that February 30 is March 2.</param>
+    /// <returns>Milliseconds since 1970 in UTC.</returns>
+    /// <exception cref="FormatException">The text does not match the pattern.</exception>
+    public long Read(string text, TimeZoneInfo zone, bool isLenient = false) => Fields(text, isLenient).Resolve(zone, isLenient);
+
+    /// <returns>Days since 1970, whatever the zone of the text.</returns>
+    /// <exception cref="FormatException">The text does not match the pattern, or has no complete date.</exception>
+    public int ReadDate(string text) => Fields(text, isLenient: false).ResolveDate();
+
+    /// <returns>Milliseconds since midnight.</returns>
+    /// <exception cref="FormatException">The text does not match the pattern, or has no complete time.</exception>
+    public int ReadTime(string text)
+    {
+        Require(TimeFields.Time);
+        return Fields(text, isLenient: false).ResolveTime();
+    }
+
+    private string Write(DateTime local, TimeSpan offset, TimeZoneInfo? zone) =>
+        new DateWriter(_dialect, local, offset, zone).Write(Parts, new StringBuilder(_text.Length)).ToString();
+
+    private StrictDateReader Fields(string text, bool isLenient)
+    {
+        var reader = new StrictDateReader(text);
+        return reader.Read(Parts) && (isLenient || reader.IsAtEnd) ? reader : throw new FormatException($"'{text}' does not look like {_text}.");
+    }
+
+    private void Require(TimeFields allowed)
+    {
+        if ((_fields & ~allowed) != 0)
+        {
+            throw new FormatException($"The pattern {_text} has fields that a {allowed} lacks.");
+        }
+    }
+
+    /// <returns>The fields that the parts need.</returns>
+    private TimeFields Check(ImmutableArray<PatternPart> parts) => parts.Aggregate(default(TimeFields), (fields, part) => fields | part switch
+    {
+        { IsField: false } => Check(part.Parts),
+        _ when MostLetters(part.Letter) == 0 =>
+            throw new FormatException($"The pattern {_text} has the unknown letter {part.Letter}. Put texts in quotes: 'year'=yyyy"),
+        _ when part.Count > MostLetters(part.Letter) || part is { Letter: 'V', Count: 1 } =>
+            throw new FormatException($"The pattern {_text} has the field {part.Letter} with {part.Count} letters."),
+        _ when "ahKkHmsSAnN".Contains(part.Letter, StringComparison.Ordinal) => TimeFields.Time,
+        _ => "VzOXxZ".Contains(part.Letter, StringComparison.Ordinal) ? TimeFields.Zone : TimeFields.Date,
+    });
+
+    /// <returns>How often the dialect allows a letter in a row; 0 for a letter that it lacks.</returns>
+    private int MostLetters(char letter) => (_dialect, letter) switch
+    {
+        (DateDialect.Joda, _) => "GCYyxwMdDeEaHkKhmsSZ".Contains(letter, StringComparison.Ordinal) ? int.MaxValue : 0,
+        (DateDialect.SimpleDateFormat, 'X') => 3,
+        (DateDialect.SimpleDateFormat, _) => "GyYMLwWDdFEuaHkKhmsSzZ".Contains(letter, StringComparison.Ordinal) ? int.MaxValue : 0,
+        (_, 'a' or 'W') => 1,
+        (_, 'd' or 'H' or 'h' or 'K' or 'k' or 'm' or 's' or 'w' or 'V') => 2,
+        (_, 'D' or 'z') => 3,
+        (_, 'O') => 4,
+        (_, 'M' or 'L' or 'E' or 'e' or 'c' or 'G' or 'Q' or 'q' or 'X' or 'x' or 'Z') => 5,
+        (_, 'S') => 9,
+        (_, 'y' or 'u' or 'Y' or 'A' or 'n' or 'N') => 19,
+        _ => 0,
+    };
+}

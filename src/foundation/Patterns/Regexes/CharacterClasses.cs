@@ -1,0 +1,96 @@
+using System.Globalization;
+using System.Text;
+
+namespace Milena.Patterns;
+
+/// <summary>Writes characters and named classes in the syntax of .NET's regular expressions.</summary>
+internal static class CharacterClasses
+{
+    /// <summary>Each class as a list of ranges: pairs of a first and a last character.</summary>
+    private static readonly Dictionary<string, string> Classes = new(StringComparer.OrdinalIgnoreCase)
+    {
+        ["Horizontal"] = "\t\t  \u00A0\u00A0\u1680\u1680\u180E\u180E\u2000\u200A\u202F\u202F\u205F\u205F\u3000\u3000",
+        ["Vertical"] = "\n\r\u0085\u0085\u2028\u2029",
+        ["Re2Space"] = "\t\n\f\r  ",
+        ["JavaScriptSpace"] = "\t\r  \u00A0\u00A0\u1680\u1680\u2000\u200A\u2028\u2029\u202F\u202F\u205F\u205F\u3000\u3000\uFEFF\uFEFF",
+        ["Word"] = "09AZ__az",
+        ["Lower"] = "az",
+        ["Upper"] = "AZ",
+        ["ASCII"] = "\0\u007F",
+        ["Alpha"] = "AZaz",
+        ["Digit"] = "09",
+        ["Alnum"] = "09AZaz",
+        ["Punct"] = "!/:@[`{~",
+        ["Graph"] = "!~",
+        ["Print"] = " ~",
+        ["Blank"] = "\t\t  ",
+        ["Cntrl"] = "\0\u001F\u007F\u007F",
+        ["XDigit"] = "09AFaf",
+        ["Space"] = "\t\r  ",
+        ["IsLatin"] = "AZaz\u00AA\u00AA\u00BA\u00BA\u00C0\u00D6\u00D8\u00F6\u00F8\u02B8\u1E00\u1EFF",
+        ["IsGreek"] = "\u0370\u03FF\u1F00\u1FFF",
+        ["IsCyrillic"] = "\u0400\u052F",
+        ["IsHan"] = "\u2E80\u2FD5\u3005\u3005\u3007\u3007\u3021\u3029\u3400\u4DBF\u4E00\u9FFF\uF900\uFAFF",
+    };
+
+    /// <summary>Java's names for categories of Unicode.</summary>
+    private static readonly Dictionary<string, string> Categories = new()
+    {
+        ["IsAlphabetic"] = "L",
+        ["IsLetter"] = "L",
+        ["IsLowercase"] = "Ll",
+        ["IsUppercase"] = "Lu",
+        ["IsDigit"] = "Nd",
+        ["IsPunctuation"] = "P",
+        ["javaLetter"] = "L",
+        ["javaAlphabetic"] = "L",
+        ["javaLowerCase"] = "Ll",
+        ["javaUpperCase"] = "Lu",
+        ["javaDigit"] = "Nd",
+    };
+
+    /// <returns>The members of a class such as <c>Alpha</c>, <c>Greek</c> or <c>Lu</c>, for use between brackets.</returns>
+    public static string Named(string name, bool isNegated)
+    {
+        if (!Categories.TryGetValue(name, out var category)
+            && (Classes.TryGetValue(name, out var ranges) || Classes.TryGetValue($"Is{name}", out ranges)))
+        {
+            return string.Concat((isNegated ? Others(ranges) : ranges).Chunk(2).Select(range => $"{Escaped(range[0])}-{Escaped(range[1])}"));
+        }
+
+        return $@"\{(isNegated ? 'P' : 'p')}{{{category ?? (name is ['I', 's', _] or ['I', 's', _, _] ? name[2..] : name)}}}";
+    }
+
+    /// <summary>A character that means itself, inside and outside a class.</summary>
+    public static string Escaped(int character) => character switch
+    {
+        > char.MaxValue => Supplementary(character, character),
+        _ when char.IsAsciiLetterOrDigit((char)character) => ((char)character).ToString(),
+        _ => string.Create(CultureInfo.InvariantCulture, $@"\u{character:X4}"),
+    };
+
+    /// <summary>A group that matches a range of characters above U+FFFF. Each is a surrogate pair, which a class of .NET cannot hold.</summary>
+    public static string Supplementary(int first, int last)
+    {
+        var (from, to) = (char.ConvertFromUtf32(first), char.ConvertFromUtf32(last));
+        return from[0] == to[0] ? $"(?:{from[0]}[{from[1]}-{to[1]}])"
+            : $@"(?:{from[0]}[{from[1]}-\uDFFF]|{to[0]}[\uDC00-{to[1]}]|[{from[0]}-{to[0]}-[{from[0]}{to[0]}]][\uDC00-\uDFFF])";
+    }
+
+    /// <summary>The complement of the ranges.</summary>
+    private static string Others(string ranges)
+    {
+        var (others, next) = (new StringBuilder(), 0);
+        foreach (var range in ranges.Chunk(2))
+        {
+            if (range[0] > next)
+            {
+                others.Append((char)next).Append((char)(range[0] - 1));
+            }
+
+            next = range[1] + 1;
+        }
+
+        return others.Append((char)next).Append(char.MaxValue).ToString();
+    }
+}
