@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using Milena.Patterns;
 
 namespace Milena.Schemas.Rules;
 
@@ -11,9 +12,8 @@ internal static class CelFunctions
     private const int MostKeptPatterns = 1000;
     private const int MaxKeptLength = 10_000;
 
-    private static readonly TimeSpan PatternTimeout = TimeSpan.FromSeconds(1);
     private static readonly UTF8Encoding Utf8 = new(false, throwOnInvalidBytes: true);
-    private static readonly ConcurrentDictionary<string, Regex> Patterns = new();
+    private static readonly ConcurrentDictionary<string, RegularExpression> KeptPatterns = new();
 
     private static readonly Dictionary<string, Func<object?[], object?>> Basic = new()
     {
@@ -117,33 +117,29 @@ internal static class CelFunctions
         });
     }
 
-    /// <summary>The whole text has to match, as with Confluent's client for Java.</summary>
-    private static Regex PatternOf(string pattern)
+    private static RegularExpression PatternOf(string pattern)
     {
         RuleBudget.CheckTime();
-        if (Patterns.TryGetValue(pattern, out var known))
+        if (KeptPatterns.TryGetValue(pattern, out var regex))
         {
-            return known;
+            return regex;
         }
 
-        var whole = $@"\A(?:{pattern})\z";
-        Regex regex;
         try
         {
-            regex = new Regex(whole, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, PatternTimeout);
+            regex = new RegularExpression(pattern, RegexDialect.Re2);
         }
-        catch (NotSupportedException)
+        catch (FormatException e)
         {
-            // Such as one that looks ahead: its time is no longer in proportion to the text.
-            regex = new Regex(whole, RegexOptions.CultureInvariant, PatternTimeout);
+            throw new CelException(e.Message, e);
         }
 
-        if (Patterns.Count >= MostKeptPatterns)
+        if (KeptPatterns.Count >= MostKeptPatterns)
         {
             // Patterns may come from the data, which must not keep out those of other rules for good.
-            Patterns.Clear();
+            KeptPatterns.Clear();
         }
 
-        return pattern.Length <= MaxKeptLength ? Patterns.GetOrAdd(pattern, regex) : regex;
+        return pattern.Length <= MaxKeptLength ? KeptPatterns.GetOrAdd(pattern, regex) : regex;
     }
 }

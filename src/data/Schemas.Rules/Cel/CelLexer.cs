@@ -8,6 +8,9 @@ internal enum CelTokenKind
     End,
     Name,
 
+    /// <summary>The name of a field in backticks, which may have any characters.</summary>
+    QuotedName,
+
     /// <summary>A number, a string or bytes, with its value.</summary>
     Literal,
     Sign,
@@ -65,6 +68,12 @@ internal sealed class CelLexer(string text)
             }
 
             return new CelToken(CelTokenKind.Name, text[start.._at], start);
+        }
+
+        if (Peek() == '`')
+        {
+            _at = text.IndexOf('`', start + 1) is > 0 and var end ? end + 1 : throw Wrong(start, "a name in backticks has no end");
+            return new CelToken(CelTokenKind.QuotedName, text[(start + 1)..end], start);
         }
 
         if (char.IsAsciiDigit(Peek()) || (Peek() == '.' && char.IsAsciiDigit(Peek(1))))

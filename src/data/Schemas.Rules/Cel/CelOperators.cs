@@ -96,8 +96,9 @@ internal static class CelOperators
         _ => throw NoOverload("[]", value, index),
     };
 
-    private static int Order(string sign, object? left, object? right) => ValueOrder.Compare(left, right)
-        // Nothing is smaller or larger than what is no number.
+    private static int Order(string sign, object? left, object? right) =>
+        (left is string a && right is string b ? CelStrings.Compare(a, b) : ValueOrder.Compare(left, right))
+        // Every comparison with NaN is false.
         ?? (ValueOrder.IsNumber(left) && ValueOrder.IsNumber(right) ? sign[0] == '<' ? 1 : -1 : throw NoOverload(sign, left, right));
 
     private static object Add(object? left, object? right)
@@ -120,7 +121,7 @@ internal static class CelOperators
         (byte[] a, byte[] b) => (byte[])[.. a, .. b],
         (DateTimeOffset a, TimeSpan b) => a + b,
         (TimeSpan a, DateTimeOffset b) => b + a,
-        (TimeSpan a, TimeSpan b) => a + b,
+        (TimeSpan a, TimeSpan b) => CelTimes.InRange(a + b),
         (ValueMap, _) or (_, ValueMap) => throw NoOverload("+", left, right),
         (IReadOnlyList<object?> a, IReadOnlyList<object?> b) => (List<object?>)[.. a, .. b],
         _ => throw NoOverload("+", left, right),
@@ -131,9 +132,9 @@ internal static class CelOperators
         (long a, long b) => (object)checked(a - b),
         (ulong a, ulong b) => checked(a - b),
         (double a, double b) => a - b,
-        (DateTimeOffset a, DateTimeOffset b) => a - b,
+        (DateTimeOffset a, DateTimeOffset b) => CelTimes.InRange(a - b),
         (DateTimeOffset a, TimeSpan b) => a - b,
-        (TimeSpan a, TimeSpan b) => a - b,
+        (TimeSpan a, TimeSpan b) => CelTimes.InRange(a - b),
         _ => throw NoOverload("-", left, right),
     };
 

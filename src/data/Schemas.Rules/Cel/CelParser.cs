@@ -192,11 +192,16 @@ internal sealed class CelParser
             var operand = node;
             if (TryReadOperation("."))
             {
-                var name = ReadName();
+                var name = Token.Kind == CelTokenKind.QuotedName ? _tokens[_next++].Text : ReadName();
                 if (TryRead("("))
                 {
                     var arguments = ReadList(")");
-                    node = CelMacros.TryExpand(name, operand, arguments) ?? CelFunctions.Call(name, [operand, .. arguments]);
+                    node = (operand.Name, name) is ("strings", "quote") ? CelFunctions.Call("strings.quote", arguments)
+                        : CelMacros.TryExpand(name, operand, arguments) ?? CelFunctions.Call(name, [operand, .. arguments]);
+                }
+                else if (operand.Selection is ({ Name: { } first }, var second) && CelType.Find($"{first}.{second}.{name}") is { } type)
+                {
+                    node = new CelNode(_ => type);
                 }
                 else
                 {

@@ -46,6 +46,9 @@ internal static class CelStrings
             [string text, long from, long to] => Part(text, from, to),
             _ => null,
         },
+        ["reverse"] = static a => a is [string text] ? string.Concat(text.EnumerateRunes().Reverse()) : null,
+        ["format"] = static a => a is [string text, IReadOnlyList<object?> values] ? CelFormatting.Format(text, values) : null,
+        ["strings.quote"] = static a => a is [string text] ? CelFormatting.Quote(text) : null,
         ["trim"] = static a => a is [string text] ? text.Trim() : null,
     };
 
@@ -58,6 +61,15 @@ internal static class CelStrings
         }
 
         return length;
+    }
+
+    /// <summary>Compares by code points: UTF-16 puts characters above U+FFFF before those from U+E000 on.</summary>
+    public static int Compare(string left, string right)
+    {
+        var at = left.AsSpan().CommonPrefixLength(right);
+        return RankAt(left).CompareTo(RankAt(right));
+
+        int RankAt(string text) => at == text.Length ? -1 : char.IsSurrogate(text[at]) ? text[at] + 0x10000 : text[at];
     }
 
     private static long PositionOf(string text, int at) => at < 0 ? -1 : LengthOf(text[..at]);
@@ -96,9 +108,13 @@ internal static class CelStrings
     private static string Replace(string text, string old, string with, long most)
     {
         RuleBudget.SpendOnText((long)text.Length / Math.Max(1, old.Length) * with.Length);
-        return most < 0 || old.Length == 0
-            ? text.Replace(old, with, StringComparison.Ordinal)
-            : string.Join(with, Split(text, old, Math.Min(most, int.MaxValue) + 1));
+        if (old.Length == 0)
+        {
+            // The empty string stands before each character, and at the end.
+            return string.Concat(Split(text, "", -1).Append("").Select((character, i) => most < 0 || i < most ? with + character : character));
+        }
+
+        return most < 0 ? text.Replace(old, with, StringComparison.Ordinal) : string.Join(with, Split(text, old, Math.Min(most, int.MaxValue) + 1));
     }
 
     public static string Join(string between, IReadOnlyList<object?> parts)

@@ -21,7 +21,8 @@ internal static partial class CelTimes
         ["duration"] = static a => a switch
         {
             [TimeSpan] => a[0],
-            [string text] when TryParseDuration(text, out var duration) => duration,
+            ["0"] => TimeSpan.Zero,
+            [string text] when TryParseDuration(text, out var duration) => InRange(duration),
             _ => null,
         },
         ["getFullYear"] = Of(static time => time.Year),
@@ -35,6 +36,12 @@ internal static partial class CelTimes
         ["getSeconds"] = Of(static time => time.Second, static duration => duration.TotalSeconds),
         ["getMilliseconds"] = Of(static time => time.Millisecond, static duration => duration.Milliseconds),
     };
+
+    /// <summary>A duration of CEL is a 64-bit number of nanoseconds.</summary>
+    /// <exception cref="OverflowException">The duration is longer.</exception>
+    public static TimeSpan InRange(TimeSpan duration) => duration.Duration().Ticks <= long.MaxValue / TimeSpan.NanosecondsPerTick
+        ? duration
+        : throw new OverflowException("A duration has at most 292 years.");
 
     public static string TextOf(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);
 
@@ -72,9 +79,9 @@ internal static partial class CelTimes
     }
 
     /// <summary>Digits behind those that .NET keeps.</summary>
-    [GeneratedRegex(@"(\.\d{7})\d+")]
+    [GeneratedRegex(@"(\.[0-9]{7})[0-9]+")]
     private static partial Regex Fraction();
 
-    [GeneratedRegex(@"\A[+-]?(?:(?<number>\d+(?:\.\d*)?|\.\d+)(?<unit>h|ms|m|s|us|µs|ns))+\z", RegexOptions.ExplicitCapture)]
+    [GeneratedRegex(@"\A[+-]?(?:(?<number>[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?<unit>h|ms|m|s|us|µs|ns))+\z", RegexOptions.ExplicitCapture)]
     private static partial Regex Duration();
 }

@@ -5,8 +5,12 @@ namespace Milena.Schemas.Rules;
 /// <summary>A type as a value, which <c>type(x)</c> gives.</summary>
 internal sealed record CelType(string Name)
 {
+    private const string Timestamp = "google.protobuf.Timestamp";
+    private const string Duration = "google.protobuf.Duration";
+
     private static readonly Dictionary<string, CelType> Known =
-        new[] { "null_type", "bool", "int", "uint", "double", "string", "bytes", "list", "map", "type" }.ToDictionary(name => name, name => new CelType(name));
+        new[] { "null_type", "bool", "int", "uint", "double", "string", "bytes", "list", "map", "type", Timestamp, Duration }
+            .ToDictionary(name => name, name => new CelType(name));
 
     /// <returns>Null where there is no such type.</returns>
     public static CelType? Find(string name) => Known.GetValueOrDefault(name);
@@ -14,8 +18,6 @@ internal sealed record CelType(string Name)
     public static CelType Of(object? value) => value switch
     {
         ValueMap { Name: { } name } => new CelType(name),
-        DateTimeOffset => new CelType("google.protobuf.Timestamp"),
-        TimeSpan => new CelType("google.protobuf.Duration"),
         _ => Known[NameOf(value)],
     };
 
@@ -28,6 +30,8 @@ internal sealed record CelType(string Name)
         double => "double",
         string => "string",
         byte[] => "bytes",
+        DateTimeOffset => Timestamp,
+        TimeSpan => Duration,
         ValueMap => "map",
         IEnumerable => "list",
         _ => "type",

@@ -36,6 +36,7 @@ internal sealed class JsonataEvaluator
     private const int MaxSteps = 10_000_000;
 
     private static readonly object Nothing = JsonataValues.Nothing;
+    private static readonly JsonataSignature UpdateSignature = new("(oa)");
 
     private readonly object? _root;
 
@@ -65,7 +66,8 @@ internal sealed class JsonataEvaluator
         }
     }
 
-    private object? Evaluate(JsonataNode node, object? input, JsonataScope scope)
+    /// <param name="isLast">Whether a function ends with this node. A call is then returned, and made by the function's caller.</param>
+    private object? Evaluate(JsonataNode node, object? input, JsonataScope scope, bool isLast = false)
     {
         if (_depth >= MaxDepth || ++_steps > MaxSteps)
         {
@@ -75,7 +77,9 @@ internal sealed class JsonataEvaluator
         // Functions that call functions take more of the stack than others.
         RuntimeHelpers.EnsureSufficientExecutionStack();
         _depth++;
-        var value = node.Kind is JsonataKind.Name or JsonataKind.Path ? WalkPath(node, input, scope) : ApplyFilters(node, EvaluateAlone(node, input, scope), scope);
+        var value = node.Kind is JsonataKind.Name or JsonataKind.Path
+            ? WalkPath(node, input, scope)
+            : ApplyFilters(node, EvaluateAlone(node, input, scope, isLast && node is { Filters: [], Group: null, KeepsArray: false }), scope);
         if (node.Group is { } group)
         {
             value = MakeObject(group, value, scope);
@@ -85,7 +89,7 @@ internal sealed class JsonataEvaluator
         return JsonataValues.Collapse(value);
     }
 
-    private object? EvaluateAlone(JsonataNode node, object? input, JsonataScope scope)
+    private object? EvaluateAlone(JsonataNode node, object? input, JsonataScope scope, bool isLast)
     {
         switch (node.Kind)
         {
@@ -94,10 +98,15 @@ internal sealed class JsonataEvaluator
             case JsonataKind.Name:
                 return Find(node.Text, input);
             case JsonataKind.Variable:
-                return node.Text switch { "" => ReferenceEquals(input, _input) ? _root : input, "$" => _root, _ => scope.Find(node.Text) is var value && value != Nothing ? value : JsonataFunctions.Find(node.Text, ReferenceEquals(input, _input) ? _root : input) ?? Nothing };
+                return node.Text switch
+                {
+                    "" => ContextOf(input),
+                    "$" => _root,
+                    _ => scope.Find(node.Text) is var value && value != Nothing ? value : JsonataFunctions.Find(node.Text) ?? Nothing,
+                };
             case JsonataKind.Wildcard:
                 var members = new JsonataList();
-                foreach (var member in input is ValueMap map ? [.. map.Values] : ReferenceEquals(input, _input) ? JsonataValues.ListOf(_root) : [])
+                foreach (var member in input is ValueMap map ? [.. map.Values] : ContextOf(input) as IReadOnlyList<object?> ?? [])
                 {
                     members.AddAll(member);
                 }
@@ -117,19 +126,24 @@ internal sealed class JsonataEvaluator
                 return MakeObject(node, input, scope);
             case JsonataKind.Block:
                 var inner = new JsonataScope(scope);
-                return node.Parts.Aggregate<JsonataNode, object?>(Nothing, (_, part) => Evaluate(part, input, inner));
+                return Enumerable.Range(0, node.Parts.Count)
+                    .Aggregate<int, object?>(Nothing, (_, i) => Evaluate(node.Parts[i], input, inner, isLast && i == node.Parts.Count - 1));
             case JsonataKind.Condition:
-                return JsonataValues.IsTrue(Evaluate(node.Parts[0], input, scope)) ? Evaluate(node.Parts[1], input, scope) : node.Parts.Count > 2 ? Evaluate(node.Parts[2], input, scope) : Nothing;
+                return JsonataValues.IsTrue(Evaluate(node.Parts[0], input, scope)) ? Evaluate(node.Parts[1], input, scope, isLast)
+                    : node.Parts.Count > 2 ? Evaluate(node.Parts[2], input, scope, isLast)
+                    : Nothing;
             case JsonataKind.Binding:
                 var bound = Evaluate(node.Parts[0], input, scope);
                 scope.Set(node.Text, bound);
                 return bound;
             case JsonataKind.Call:
-                return FunctionAt(node, input, scope).Apply([.. node.Parts.Skip(1).Select(argument => Evaluate(argument, input, scope))]);
+                var call = new JsonataCall(
+                    FunctionAt(node, input, scope), [.. node.Parts.Skip(1).Select(argument => Evaluate(argument, input, scope))], ContextOf(input));
+                return isLast ? call : call.Run();
             case JsonataKind.PartialCall:
                 return Bind(FunctionAt(node, input, scope), [.. node.Parts.Skip(1).Select(argument => argument.Kind == JsonataKind.Placeholder ? argument : Evaluate(argument, input, scope))]);
             case JsonataKind.Lambda:
-                return new JsonataFunction(node.Parameters.Count, arguments =>
+                return new JsonataFunction(node.Parameters.Count, Signature: node.Value as JsonataSignature, Code: arguments =>
                 {
                     var within = new JsonataScope(scope);
                     for (var i = 0; i < node.Parameters.Count; i++)
@@ -137,14 +151,16 @@ internal sealed class JsonataEvaluator
                         within.Set(node.Parameters[i], i < arguments.Count ? arguments[i] : Nothing);
                     }
 
-                    return Evaluate(node.Parts[0], input, within);
+                    return Evaluate(node.Parts[0], input, within, isLast: true);
                 });
             case JsonataKind.Update:
-                return new JsonataFunction(1, arguments => Update(node, arguments[0], scope));
+                return new JsonataFunction(1, arguments => Update(node, arguments[0], scope), UpdateSignature);
             default:
                 throw new JsonataException("A question mark stands for an argument, and not alone.");
         }
     }
+
+    private object? ContextOf(object? input) => ReferenceEquals(input, _input) ? _root : input;
 
     /// <summary>Applies each step to all that the one before has found.</summary>
     private object? WalkPath(JsonataNode path, object? input, JsonataScope scope)
@@ -220,7 +236,8 @@ internal sealed class JsonataEvaluator
         return kept.Count == 0 ? Nothing : kept;
     }
 
-    private static object? Find(string name, object? input)
+    /// <summary>The field of an object, or that field of each item of an array.</summary>
+    public static object? Find(string name, object? input)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
         RuleBudget.Spend();
@@ -265,6 +282,8 @@ internal sealed class JsonataEvaluator
                 var at = PositionOf(filter.Value, items.Count);
                 if (at >= 0 && at < items.Count)
                 {
+                    // An item that is an array stays one, even with a single item.
+                    kept = new JsonataList(isFound: items[at] is not IReadOnlyList<object?>);
                     kept.AddAll(items[at]);
                 }
             }
@@ -334,7 +353,7 @@ internal sealed class JsonataEvaluator
                     continue;
                 }
 
-                var name = key as string ?? throw new JsonataException($"The key {JsonataValues.TextOf(key)} of an object is no string.");
+                var name = key as string ?? throw new JsonataException($"The key {JsonataText.Of(key)} of an object is no string.");
                 if (!groups.TryGetValue(name, out var group))
                 {
                     groups[name] = group = ([], i);
@@ -430,12 +449,8 @@ internal sealed class JsonataEvaluator
                 // The value becomes the first argument.
                 return Evaluate(node.Parts[1] with { Parts = [node.Parts[1].Parts[0], node.Parts[0], .. node.Parts[1].Parts.Skip(1)] }, input, scope);
             case "~>":
-                var function = Evaluate(node.Parts[1], input, scope) switch
-                {
-                    JsonataFunction known => known,
-                    Regex pattern => new JsonataFunction(1, arguments => JsonataStrings.FindFirst(arguments[0], pattern)),
-                    _ => throw new JsonataException("Behind '~>' stands no function."),
-                };
+                var function = Evaluate(node.Parts[1], input, scope) as JsonataFunction
+                    ?? throw new JsonataException("Behind '~>' stands no function.");
                 return left is JsonataFunction first ? new JsonataFunction(first.Takes, arguments => function.Apply([first.Apply(arguments)])) : function.Apply([left]);
             default:
                 return JsonataOperators.Apply(node.Text, left, Evaluate(node.Parts[1], input, scope));

@@ -1,36 +1,19 @@
-using System.Globalization;
+using System.Runtime.CompilerServices;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>The functions that every expression has: on numbers, lists and objects here, on strings in <see cref="JsonataStrings"/>.</summary>
+/// <summary>The functions that every expression has: those on lists and objects are here, the others in their own classes.</summary>
 internal static class JsonataFunctions
 {
     private static readonly object Nothing = JsonataValues.Nothing;
 
     private static readonly Dictionary<string, JsonataBuiltIn> General = new()
     {
-        ["number"] = new(1, 1, static a => a switch
-        {
-            [long or double] => a[0],
-            [bool value] => value ? 1L : 0L,
-            [string text] when double.TryParse(text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture, out var number) => JsonataValues.Simplify(number),
-            _ => null,
-        }),
-        ["abs"] = Number(Math.Abs),
-        ["floor"] = Number(Math.Floor),
-        ["ceil"] = Number(Math.Ceiling),
-        ["sqrt"] = Number(Math.Sqrt),
-        ["power"] = new(2, 2, static a => JsonataValues.NumberOf(a[0]) is { } x && JsonataValues.NumberOf(a[1]) is { } y ? JsonataValues.Simplify(Math.Pow(x, y)) : null),
-        ["round"] = new(1, 2, static a => JsonataValues.NumberOf(a[0]) is { } number && (a[1] == Nothing || a[1] is long) ? JsonataValues.Simplify(Round(number, a[1] as long? ?? 0)) : null),
-        ["sum"] = Numbers(static numbers => numbers.Sum()),
-        ["max"] = Numbers(static numbers => numbers.Max(), ofNone: false),
-        ["min"] = Numbers(static numbers => numbers.Min(), ofNone: false),
-        ["average"] = Numbers(static numbers => numbers.Average(), ofNone: false),
-        ["count"] = new(0, 1, static a => (long)JsonataValues.ListOf(a[0]).Count),
-        ["boolean"] = new(1, 1, static a => JsonataValues.IsTrue(a[0])),
-        ["not"] = new(1, 1, static a => !JsonataValues.IsTrue(a[0])),
-        ["exists"] = new(0, 1, static a => a[0] != Nothing),
-        ["type"] = new(1, 1, static a => a[0] switch
+        ["count"] = new("a", static a => (long)ItemsOf(a).Count, TakesNothing: true),
+        ["boolean"] = new("x-", static a => JsonataValues.IsTrue(a[0])),
+        ["not"] = new("x-", static a => !JsonataValues.IsTrue(a[0])),
+        ["exists"] = new("x", static a => a[0] != Nothing, TakesNothing: true),
+        ["type"] = new("x", static a => a[0] switch
         {
             null => "null",
             bool => "boolean",
@@ -40,34 +23,29 @@ internal static class JsonataFunctions
             IReadOnlyList<object?> => "array",
             _ => "number",
         }),
-        ["append"] = new(0, 2, static a => a[0] == Nothing ? Or(a[1]) : a[1] == Nothing ? Or(a[0]) : List([.. JsonataValues.ListOf(a[0]), .. JsonataValues.ListOf(a[1])])),
-        ["reverse"] = new(1, 1, static a => List(JsonataValues.ListOf(a[0]).Reverse())),
-        ["distinct"] = new(1, 1, static a => a[0] is not IReadOnlyList<object?> list ? Or(a[0]) : List(list.Distinct(ValueMap.ByValue))),
-        ["zip"] = new(1, int.MaxValue, static a => List(Enumerable.Range(0, a.Min(list => JsonataValues.ListOf(list).Count)).Select(i => (object?)List(a.Select(list => JsonataValues.ListOf(list)[i]))))),
-        ["sort"] = new(1, 2, static a => Sort(JsonataValues.ListOf(a[0]), a[1] as JsonataFunction)),
-        ["keys"] = new(1, 1, static a => Found(JsonataValues.ListOf(a[0]).OfType<ValueMap>().SelectMany(map => map.Keys).Distinct())),
-        ["lookup"] = new(2, 2, static a => a[1] is string name ? Found(JsonataValues.ListOf(a[0]).OfType<ValueMap>().Where(map => map.ContainsKey(name)).SelectMany(map => map[name] is IReadOnlyList<object?> list ? list : [map[name]])) : null),
-        ["spread"] = new(1, 1, static a => a[0] is ValueMap or IReadOnlyList<object?> ? Found(JsonataValues.ListOf(a[0]).SelectMany(item => item is ValueMap map ? map.Select(Single) : [item])) : Or(a[0])),
-        ["merge"] = new(1, 1, static a =>
+        ["append"] = new("xx", TakesNothing: true, Apply: static a =>
+            a[0] == Nothing ? Or(a[1]) : a[1] == Nothing ? Or(a[0]) : JsonataList.Array([.. ItemsOf(a), .. JsonataValues.ListOf(a[1])])),
+        ["reverse"] = new("a", static a => JsonataList.Array(ItemsOf(a).Reverse())),
+        ["shuffle"] = new("a", static a => JsonataList.Array(ItemsOf(a).Shuffle())),
+        ["distinct"] = new("x", static a => a[0] is IReadOnlyList<object?> list ? JsonataList.Array(list.Distinct(ValueMap.ByValue)) : Or(a[0])),
+        ["zip"] = new("a+", TakesNothing: true, Apply: static a => JsonataList.Array(
+            Enumerable.Range(0, a.Min(list => JsonataValues.ListOf(list).Count)).Select(i =>
+                JsonataList.Array(a.Select(list => JsonataValues.ListOf(list)[i]))))),
+        ["sort"] = new("af?", static a => Sort(ItemsOf(a), a[1] as JsonataFunction)),
+        ["keys"] = new("x-", static a => JsonataList.Found(ItemsOf(a).OfType<ValueMap>().SelectMany(map => map.Keys).Distinct())),
+        ["lookup"] = new("x-s", static a => Or(a[1] is string name ? JsonataEvaluator.Find(name, a[0]) : Nothing)),
+        ["spread"] = new("x-", static a => Or(Spread(a[0]))),
+        ["merge"] = new("a<o>", static a => ObjectOf(ItemsOf(a).SelectMany(map => (ValueMap)map!))),
+        ["map"] = new("af", static a => JsonataList.Found(ItemsOf(a).Select((item, i) => Call(a, item, (long)i)).Where(value => value != Nothing))),
+        ["filter"] = new("af", static a => JsonataList.Found(ItemsOf(a).Where((item, i) => JsonataValues.IsTrue(Call(a, item, (long)i))))),
+        ["single"] = new("af?", static a =>
         {
-            var merged = new ValueMap();
-            foreach (var (key, value) in JsonataValues.ListOf(a[0]).SelectMany(one => one as ValueMap ?? throw new JsonataException("'$merge' takes objects alone.")))
-            {
-                merged[key] = value;
-            }
-
-            return merged;
-        }),
-        ["map"] = new(2, 2, static a => a[1] is JsonataFunction change ? Found(JsonataValues.ListOf(a[0]).Select((item, i) => change.Call(item, (long)i, a[0])).Where(value => value != Nothing)) : null),
-        ["filter"] = new(2, 2, static a => a[1] is JsonataFunction test ? Found(JsonataValues.ListOf(a[0]).Where((item, i) => JsonataValues.IsTrue(test.Call(item, (long)i, a[0])))) : null),
-        ["single"] = new(1, 2, static a =>
-        {
-            var found = JsonataValues.ListOf(a[0]).Where((item, i) => a[1] is not JsonataFunction test || JsonataValues.IsTrue(test.Call(item, (long)i, a[0]))).ToList();
+            var found = ItemsOf(a).Where((item, i) => a[1] == Nothing || JsonataValues.IsTrue(Call(a, item, (long)i))).ToList();
             return found is [var only] ? Or(only) : throw new JsonataException($"'$single' has found {found.Count} values.");
         }),
-        ["reduce"] = new(2, 3, static a =>
+        ["reduce"] = new("afx?", static a =>
         {
-            var items = JsonataValues.ListOf(a[0]);
+            var items = ItemsOf(a);
             if (a[1] is not JsonataFunction { Takes: >= 2 } join)
             {
                 return null;
@@ -82,74 +60,83 @@ internal static class JsonataFunctions
 
             return Or(result);
         }),
-        ["each"] = new(2, 2, static a => a is [ValueMap map, JsonataFunction change] ? Found(map.Select(member => change.Call(member.Value, member.Key, map)).Where(value => value != Nothing)) : null),
-        ["sift"] = new(2, 2, static a =>
-        {
-            if (a is not [ValueMap map, JsonataFunction test])
-            {
-                return null;
-            }
-
-            var kept = new ValueMap();
-            foreach (var (key, value) in map.Where(member => JsonataValues.IsTrue(test.Call(member.Value, member.Key, map))))
-            {
-                kept[key] = value;
-            }
-
-            return kept.Count == 0 ? Nothing : kept;
-        }),
-        ["error"] = new(0, 1, static a => throw new JsonataException(a[0] as string ?? "$error() function evaluated")),
-        ["assert"] = new(1, 2, static a => a[0] is bool holds ? holds ? Nothing : throw new JsonataException(a[1] as string ?? "$assert() statement failed") : null),
-        ["now"] = new(0, 0, static _ => DateTimeOffset.UtcNow.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)),
-        ["millis"] = new(0, 0, static _ => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()),
-        ["fromMillis"] = new(1, 1, static a => a[0] is long time ? DateTimeOffset.FromUnixTimeMilliseconds(time).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture) : null),
-        ["toMillis"] = new(1, 1, static a => a[0] is string text && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time.ToUnixTimeMilliseconds() : null),
+        ["each"] = new("o-f", static a =>
+            JsonataList.Found(((ValueMap)a[0]!).Select(member => Call(a, member.Value, member.Key)).Where(value => value != Nothing))),
+        ["sift"] = new("o-f", static a =>
+            ObjectOf(((ValueMap)a[0]!).Where(member => JsonataValues.IsTrue(Call(a, member.Value, member.Key)))) is { Count: > 0 } kept
+                ? kept : Nothing),
+        ["error"] = new("s?", static a => throw new JsonataException(a[0] as string ?? "$error() function evaluated"), TakesNothing: true),
+        ["assert"] = new("bs?", TakesNothing: true, Apply: static a =>
+            a[0] is true ? Nothing : throw new JsonataException(a[1] as string ?? "$assert() statement failed")),
     };
 
-    private static readonly Dictionary<string, JsonataBuiltIn> All = General.Concat(JsonataStrings.Functions).ToDictionary();
+    private static readonly Dictionary<string, JsonataFunction> All = General.Concat(JsonataStrings.Functions).Concat(JsonataNumbers.Functions)
+        .ToDictionary(function => function.Key, function => Create(function.Key, function.Value));
 
-    /// <summary>These are of use for values that were not found.</summary>
-    private static readonly string[] TakeNothing = ["append", "count", "exists", "not", "error", "now", "millis"];
+    /// <returns>Null if there is no such function.</returns>
+    public static JsonataFunction? Find(string name) => All.GetValueOrDefault(name);
 
-    /// <param name="input">What a call is about that leaves its first argument out.</param>
-    /// <returns>Null where there is no such function.</returns>
-    public static JsonataFunction? Find(string name, object? input) => !All.TryGetValue(name, out var function) ? null : new JsonataFunction(Math.Min(function.Most, 3), given =>
+    private static JsonataFunction Create(string name, JsonataBuiltIn function)
     {
-        var arguments = given.Count == function.Least - 1 ? [input, .. given] : given.ToList();
-        if (arguments.Count > function.Most || arguments.Count < function.Least)
-        {
-            throw new JsonataException($"'${name}' takes {function.Least}{(function.Most > function.Least ? " or more" : "")} arguments, and not {given.Count}.");
-        }
+        var signature = new JsonataSignature(function.Signature);
+        // '$map($, $string)' must not pass the index of an item as the flag for indenting.
+        return new JsonataFunction(name == "string" ? 1 : signature.Count, Run, signature) { Name = $"'${name}'" };
 
-        if (arguments.Count > 0 && arguments[0] == Nothing && !TakeNothing.Contains(name))
+        object? Run(IReadOnlyList<object?> arguments)
         {
-            return Nothing;
-        }
-
-        while (arguments.Count < function.Most && function.Most < int.MaxValue)
-        {
-            arguments.Add(Nothing);
-        }
-
-        foreach (var argument in arguments)
-        {
-            RuleBudget.SpendOn(argument);
-            if (argument is System.Text.RegularExpressions.Regex)
+            if (arguments.Count > 0 && arguments[0] == Nothing && !function.TakesNothing)
             {
-                RuleBudget.CheckTime();
+                return Nothing;
+            }
+
+            foreach (var argument in arguments)
+            {
+                RuleBudget.SpendOn(argument);
+            }
+
+            try
+            {
+                var result = function.Apply(arguments)
+                    ?? throw new JsonataCall(All[name], [.. arguments.Where(one => one != Nothing)], Nothing).Refused();
+                return result == JsonataBuiltIn.Null ? null : result;
+            }
+            catch (Exception e) when (e is ArithmeticException or ArgumentException or FormatException)
+            {
+                throw new JsonataException($"'${name}' has no value here: {e.Message}", e);
             }
         }
+    }
 
-        try
+    /// <summary>The items of the first argument.</summary>
+    private static IReadOnlyList<object?> ItemsOf(IReadOnlyList<object?> arguments) => JsonataValues.ListOf(arguments[0]);
+
+    /// <summary>Calls the second argument for a part of the first.</summary>
+    private static object? Call(IReadOnlyList<object?> arguments, object? value, object key) =>
+        ((JsonataFunction)arguments[1]!).Call(value, key, arguments[0]);
+
+    private static ValueMap ObjectOf(IEnumerable<KeyValuePair<object, object?>> members)
+    {
+        var map = new ValueMap();
+        foreach (var (key, value) in members)
         {
-            var result = function.Apply([.. arguments]) ?? throw new JsonataException($"'${name}' does not take {string.Join(", ", given.Select(argument => JsonataValues.TextOf(argument)))}.");
-            return result == JsonataBuiltIn.Null ? null : result;
+            map[key] = value;
         }
-        catch (Exception e) when (e is ArithmeticException or ArgumentException or FormatException or System.Text.RegularExpressions.RegexMatchTimeoutException)
+
+        return map;
+    }
+
+    /// <summary>An object for each member of an object, or of the objects in an array.</summary>
+    private static object? Spread(object? value)
+    {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
+        return value switch
         {
-            throw new JsonataException($"'${name}' has no value here: {e.Message}", e);
-        }
-    });
+            ValueMap map => JsonataList.Found(map.Select(Single)),
+            IReadOnlyList<object?> { Count: > 0 } list => JsonataList.Array(list.SelectMany(item => JsonataValues.ListOf(Spread(item)))),
+            IReadOnlyList<object?> => Nothing,
+            _ => value,
+        };
+    }
 
     private static object? Single(KeyValuePair<object, object?> member)
     {
@@ -159,57 +146,15 @@ internal static class JsonataFunctions
 
     private static object Or(object? value) => value ?? JsonataBuiltIn.Null;
 
-    private static JsonataList List(IEnumerable<object?> items)
-    {
-        var list = new JsonataList(isFound: false);
-        Fill(list, items);
-        return list;
-    }
-
-    private static JsonataList Found(IEnumerable<object?> items)
-    {
-        var list = new JsonataList();
-        Fill(list, items);
-        return list;
-    }
-
-    private static void Fill(JsonataList list, IEnumerable<object?> items)
-    {
-        foreach (var item in items)
-        {
-            RuleBudget.Spend();
-            list.Add(item);
-        }
-    }
-
-    private static JsonataBuiltIn Number(Func<double, double> apply) => new(1, 1, a => JsonataValues.NumberOf(a[0]) is { } number ? JsonataValues.Simplify(apply(number)) : null);
-
-    private static JsonataBuiltIn Numbers(Func<IEnumerable<double>, double> apply, bool ofNone = true) => new(1, 1, a =>
-    {
-        var numbers = JsonataValues.ListOf(a[0]).Select(JsonataValues.NumberOf).ToList();
-        return numbers.Contains(null) ? null : numbers.Count == 0 && !ofNone ? Nothing : JsonataValues.Simplify(apply(numbers.Select(number => number!.Value)));
-    });
-
-    /// <summary>To the nearest even digit where two are equally near.</summary>
-    private static double Round(double number, long digits)
-    {
-        if (Math.Abs(number) >= 1e15 || digits is < -15 or > 15)
-        {
-            return number;
-        }
-
-        var scale = (decimal)Math.Pow(10, Math.Abs(digits));
-        return (double)(digits >= 0 ? Math.Round((decimal)number, (int)digits, MidpointRounding.ToEven) : Math.Round((decimal)number / scale, MidpointRounding.ToEven) * scale);
-    }
-
     /// <param name="isBehind">Says of two items whether the first belongs behind the second; null for the order of numbers or strings.</param>
     private static JsonataList Sort(IReadOnlyList<object?> items, JsonataFunction? isBehind)
     {
-        if (isBehind is null && !items.All(ValueOrder.IsNumber) && !items.All(item => item is string))
+        if (isBehind is null && items.Count > 1 && !items.All(ValueOrder.IsNumber) && !items.All(item => item is string))
         {
             throw new JsonataException("'$sort' takes numbers or strings, or a function that compares.");
         }
 
-        return List(JsonataValues.Sort(items, (a, b) => isBehind is null ? ValueOrder.Compare(a, b) ?? 0 : JsonataValues.IsTrue(isBehind.Call(a, b)) ? 1 : 0));
+        return JsonataList.Array(JsonataValues.Sort(items, (a, b) =>
+            isBehind is null ? ValueOrder.Compare(a, b) ?? 0 : JsonataValues.IsTrue(isBehind.Call(a, b)) ? 1 : 0));
     }
 }

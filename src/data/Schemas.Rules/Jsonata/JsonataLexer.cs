@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using System.Text.RegularExpressions;
 
 namespace Milena.Schemas.Rules;
 
@@ -85,6 +84,14 @@ internal sealed class JsonataLexer(string text)
             : new JsonataToken(JsonataTokenKind.Name, name, start);
     }
 
+    /// <summary>Reads a signature, which has a notation of its own.</summary>
+    /// <param name="start">The position of its opening angle bracket.</param>
+    public JsonataSignature ReadSignature(int start)
+    {
+        _at = JsonataSignature.EndOf(text, start) + 1;
+        return new JsonataSignature(string.Concat(text[(start + 1)..(_at - 1)].Where(one => !char.IsWhiteSpace(one))));
+    }
+
     private void SkipSpace()
     {
         while (_at < text.Length && (char.IsWhiteSpace(text[_at]) || string.CompareOrdinal(text, _at, "/*", 0, 2) == 0))
@@ -122,13 +129,11 @@ internal sealed class JsonataLexer(string text)
             if (text[_at] == '/' && depth == 0)
             {
                 var pattern = text[(start + 1).._at++];
-                var options = RegexOptions.CultureInvariant;
-                for (; _at < text.Length && text[_at] is 'i' or 'm'; _at++)
-                {
-                    options |= text[_at] == 'i' ? RegexOptions.IgnoreCase : RegexOptions.Multiline;
-                }
-
-                return pattern.Length == 0 ? throw Wrong(start, "a pattern is empty") : new JsonataToken(JsonataTokenKind.Pattern, pattern, start, JsonataPatterns.Read(pattern, options));
+                var flags = text[_at..^text.AsSpan(_at).TrimStart("im").Length];
+                _at += flags.Length;
+                return pattern.Length == 0
+                    ? throw Wrong(start, "a pattern is empty")
+                    : new JsonataToken(JsonataTokenKind.Pattern, pattern, start, JsonataPatterns.Read(pattern, flags));
             }
 
             depth += text[_at] switch { '(' or '[' or '{' => 1, ')' or ']' or '}' => -1, _ => 0 };

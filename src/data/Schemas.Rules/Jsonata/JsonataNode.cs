@@ -45,7 +45,7 @@ internal sealed record JsonataNode(JsonataKind Kind, string Text = "", params IR
     /// <summary>Whether empty brackets keep an array of one item.</summary>
     public bool KeepsArray { get; init; }
 
-    /// <summary>Of a lambda.</summary>
+    /// <summary>The names of a lambda's parameters. Its signature, if it has one, is the <see cref="Value"/>.</summary>
     public IReadOnlyList<string> Parameters { get; init; } = [];
 
     /// <summary>Of a sort, for each term.</summary>

@@ -15,7 +15,7 @@ internal static class JsonataOperators
             case "!=":
                 return !isMissing && !JsonataValues.AreEqual(left, right);
             case "&":
-                var (before, behind) = (JsonataValues.TextOf(left), JsonataValues.TextOf(right));
+                var (before, behind) = (JsonataText.Of(left), JsonataText.Of(right));
                 RuleBudget.SpendOnText((long)before.Length + behind.Length);
                 return before + behind;
             case "in":

@@ -205,20 +205,12 @@ internal sealed class JsonataParser
         }
 
         Require(")", afterValue: true);
-        if (TryTake("<"))
-        {
-            // A signature restricts the arguments. The body finds out by itself whether they fit.
-            for (var depth = 1; depth > 0;)
-            {
-                depth += IsNext("<") ? 1 : IsNext(">") ? -1 : 0;
-                _token = _token.Kind != JsonataTokenKind.End ? _lexer.Next(afterValue: true) : throw Unexpected();
-            }
-        }
-
+        var signature = IsNext("<") ? _lexer.ReadSignature(_token.At) : null;
+        _token = signature is null ? _token : _lexer.Next(afterValue: true);
         Require("{");
         var body = Read(0);
         Require("}", afterValue: true);
-        return new JsonataNode(JsonataKind.Lambda, "", body) { Parameters = parameters };
+        return new JsonataNode(JsonataKind.Lambda, "", body) { Parameters = parameters, Value = signature };
     }
 
     private JsonataNode ReadOperator(JsonataNode left, int power)
@@ -242,7 +234,9 @@ internal sealed class JsonataParser
                 var then = Read(0);
                 return TryTake(":") ? new JsonataNode(JsonataKind.Condition, "", left, then, Read(0)) : new JsonataNode(JsonataKind.Condition, "", left, then);
             case ":=":
-                return left.Kind == JsonataKind.Variable ? new JsonataNode(JsonataKind.Binding, left.Text, Read(power - 1)) : throw new JsonataException("The expression is no JSONata: ':=' needs a variable before it.");
+                return left is { Kind: JsonataKind.Variable, Filters: [], Group: null }
+                    ? new JsonataNode(JsonataKind.Binding, left.Text, Read(power - 1))
+                    : throw new JsonataException("The expression is no JSONata: ':=' needs a variable before it.");
             default:
                 return new JsonataNode(JsonataKind.Binary, sign, left, Read(power));
         }
@@ -251,6 +245,11 @@ internal sealed class JsonataParser
     /// <summary>Steps of a path stand in one row, however they are nested in parentheses-free text.</summary>
     private static JsonataNode Join(JsonataNode left, JsonataNode right)
     {
+        if (Array.Exists([left, right], step => step is { Kind: JsonataKind.Literal, Value: not (string or JsonataFunction) }))
+        {
+            throw new JsonataException("The expression is no JSONata: a number, a boolean or null cannot be a step of a path.");
+        }
+
         // A string behind a point names a field.
         right = right is { Kind: JsonataKind.Literal, Value: string name } ? right with { Kind = JsonataKind.Name, Text = name } : right;
         var first = left is { Kind: JsonataKind.Path, Group: null } ? left.Parts

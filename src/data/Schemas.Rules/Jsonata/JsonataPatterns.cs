@@ -1,27 +1,182 @@
-using System.Text.RegularExpressions;
+using System.Text;
+using Milena.Patterns;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Regular expressions of JSONata.</summary>
+/// <summary>Regular expressions of JSONata, and the functions that an expression writes to stand in for them.</summary>
 internal static class JsonataPatterns
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
+    private static readonly object Nothing = JsonataValues.Nothing;
 
-    /// <exception cref="JsonataException">It is none.</exception>
-    public static Regex Read(string pattern, RegexOptions options)
+    /// <summary>A regular expression is a function that gives its first match in a text.</summary>
+    /// <exception cref="JsonataException">The pattern is invalid.</exception>
+    public static JsonataFunction Read(string pattern, string flags)
     {
         try
         {
-            return new Regex(pattern, options | RegexOptions.NonBacktracking, Timeout);
+            var regex = new RegularExpression(flags.Length > 0 ? $"(?{flags}){pattern}" : pattern, RegexDialect.JavaScript);
+            return new JsonataFunction(1, arguments => arguments is [string text, ..] ? Next(MatchesOf(text, regex).GetEnumerator()) : Nothing)
+            {
+                Pattern = regex,
+            };
         }
-        catch (NotSupportedException)
-        {
-            // Such as one that looks ahead: its time is no longer in proportion to the text.
-            return new Regex(pattern, options, Timeout);
-        }
-        catch (ArgumentException e)
+        catch (FormatException e)
         {
             throw new JsonataException($"The expression is no JSONata: {e.Message}", e);
         }
+    }
+
+    /// <param name="matcher">A string that stands for itself, or a function.</param>
+    /// <param name="most">The most matches to find, or <see cref="JsonataValues.Nothing"/>.</param>
+    public static IEnumerable<JsonataMatch> Find(string text, object? matcher, object? most) => (matcher switch
+    {
+        JsonataFunction { Pattern: { } regex } => MatchesOf(text, regex),
+        JsonataFunction function => MatchesOf(text, function),
+        _ => MatchesOf(text, matcher is string { Length: > 0 } part ? part
+            : throw new JsonataException("The string to look for is empty or missing.")),
+    }).Take(LimitOf(most));
+
+    public static int LimitOf(object? most) => JsonataValues.NumberOf(most) switch
+    {
+        < 0 => throw new JsonataException("A limit is negative."),
+        var number => (int)Math.Min(number ?? int.MaxValue, int.MaxValue),
+    };
+
+    /// <summary>The texts before, between and behind the matches.</summary>
+    public static IEnumerable<string> Split(string text, object? matcher)
+    {
+        var start = 0;
+        foreach (var match in Find(text, matcher, Nothing))
+        {
+            yield return text[start..match.Start];
+            start = match.End;
+        }
+
+        yield return text[start..];
+    }
+
+    /// <param name="with">A string, or a function of the match.</param>
+    public static string Replace(string text, object? matcher, object? with, object? most)
+    {
+        var (result, start) = (new StringBuilder(), 0);
+        foreach (var match in Find(text, matcher, most))
+        {
+            var part = with is string template
+                ? matcher is string ? template : Expand(template, match)
+                : (with as JsonataFunction)?.Call(match.Describe(withIndex: true, withRange: true)) as string
+                    ?? throw new JsonataException("The replacement of '$replace' is no string.");
+            RuleBudget.SpendOnText(part.Length);
+            result.Append(text.AsSpan(start..match.Start)).Append(part);
+            start = match.End;
+        }
+
+        return result.Append(text.AsSpan(start)).ToString();
+    }
+
+    private static object Next(IEnumerator<JsonataMatch> matches)
+    {
+        if (!matches.MoveNext())
+        {
+            return Nothing;
+        }
+
+        var match = matches.Current.Describe(withIndex: false, withRange: true);
+        match["next"] = new JsonataFunction(0, _ => Next(matches));
+        return match;
+    }
+
+    private static IEnumerable<JsonataMatch> MatchesOf(string text, RegularExpression regex)
+    {
+        RuleBudget.CheckTime();
+        foreach (var match in regex.Matches(text))
+        {
+            // A pattern may match in many places, and look through the whole text for each.
+            RuleBudget.Spend(match.Groups.Count);
+            RuleBudget.CheckTime();
+            var end = match.Index + match.Length;
+            yield return new JsonataMatch(match.Value, match.Index, end, [.. match.Groups.Values.Skip(1).Select(group => group.Value)]);
+            if (end == text.Length)
+            {
+                break;
+            }
+
+            if (match.Length == 0)
+            {
+                throw new JsonataException("A pattern matches the empty string, and would do so for ever.");
+            }
+        }
+    }
+
+    private static IEnumerable<JsonataMatch> MatchesOf(string text, string part)
+    {
+        for (var at = text.IndexOf(part, StringComparison.Ordinal); at >= 0; at = text.IndexOf(part, at + part.Length, StringComparison.Ordinal))
+        {
+            RuleBudget.Spend();
+            yield return new JsonataMatch(part, at, at + part.Length, []);
+        }
+    }
+
+    private static IEnumerable<JsonataMatch> MatchesOf(string text, JsonataFunction matcher)
+    {
+        for (var found = matcher.Apply([text]); found != Nothing; found = (Member(found, "next") as JsonataFunction ?? throw NoMatch()).Apply([]))
+        {
+            yield return (Member(found, "match"), Member(found, "start"), Member(found, "end")) is (string match, long start, long end)
+                ? new JsonataMatch(match, checked((int)start), checked((int)end), JsonataValues.ListOf(Member(found, "groups")))
+                : throw NoMatch();
+        }
+
+        static object? Member(object? value, string name) => value is ValueMap map && map.TryGet(name, out var member) ? member : Nothing;
+
+        static JsonataException NoMatch() => new("A function that stands for a pattern must give an object with match, start, end, groups and next.");
+    }
+
+    /// <summary><c>$1</c> stands for a group, <c>$0</c> for the whole match, and two dollar signs for one.</summary>
+    private static string Expand(string with, JsonataMatch match)
+    {
+        var result = new StringBuilder();
+        for (var i = 0; i < with.Length; i++)
+        {
+            if (with[i] != '$' || i + 1 == with.Length || !(with[i + 1] == '$' || char.IsAsciiDigit(with[i + 1])))
+            {
+                result.Append(with[i]);
+                continue;
+            }
+
+            // More digits belong to the number as long as there is such a group.
+            var group = with[++i] == '$' ? -1 : with[i] - '0';
+            while (group > 0 && i + 1 < with.Length && char.IsAsciiDigit(with[i + 1]) && (group * 10) + with[i + 1] - '0' <= match.Groups.Count)
+            {
+                group = (group * 10) + with[++i] - '0';
+            }
+
+            var part = group < 0 ? "$" : group == 0 ? match.Text : match.Groups.ElementAtOrDefault(group - 1) as string ?? "";
+            RuleBudget.SpendOnText(part.Length);
+            result.Append(part);
+        }
+
+        return result.ToString();
+    }
+}
+
+/// <param name="Start">Counts characters of UTF-16, as <paramref name="End"/> does.</param>
+internal sealed record JsonataMatch(string Text, int Start, int End, IReadOnlyList<object?> Groups)
+{
+    /// <summary><c>$match</c> gives the position as <c>index</c>, and a pattern that is called as <c>start</c> and <c>end</c>.</summary>
+    public ValueMap Describe(bool withIndex, bool withRange)
+    {
+        RuleBudget.SpendOnMap();
+        var match = new ValueMap { ["match"] = Text };
+        if (withIndex)
+        {
+            match["index"] = (long)Start;
+        }
+
+        if (withRange)
+        {
+            (match["start"], match["end"]) = ((long)Start, (long)End);
+        }
+
+        match["groups"] = Groups;
+        return match;
     }
 }

@@ -1,69 +1,73 @@
+using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 
 namespace Milena.Schemas.Rules;
 
 /// <summary>The functions of JSONata on strings. Positions count characters of Unicode.</summary>
-internal static class JsonataStrings
+internal static partial class JsonataStrings
 {
     private const int MaxPadding = 1_000_000;
 
+    /// <summary>The characters that JavaScript does not encode in a part of a URL, beside letters and digits.</summary>
+    private const string Unreserved = "-_.!~*'()";
+
+    /// <summary>The characters that separate the parts of a URL.</summary>
+    private const string Reserved = ";/?:@&=+$,#";
+
     private static readonly object Nothing = JsonataValues.Nothing;
+    private static readonly UTF8Encoding Utf8 = new(false, throwOnInvalidBytes: true);
 
     public static Dictionary<string, JsonataBuiltIn> Functions { get; } = new()
     {
-        ["string"] = new(1, 2, static a => JsonataValues.TextOf(a[0], a[1] is true)),
-        ["length"] = new(1, 1, static a => a[0] is string text ? CelStrings.LengthOf(text) : null),
+        ["string"] = new("x-b?", static a => JsonataText.Of(a[0], a[1] is true)),
+        ["length"] = Text(static text => CelStrings.LengthOf(text)),
         ["uppercase"] = Text(static text => text.ToUpperInvariant()),
         ["lowercase"] = Text(static text => text.ToLowerInvariant()),
-        ["trim"] = Text(static text => Regex.Replace(text, @"\s+", " ").Trim()),
+        ["trim"] = Text(static text => string.Join(' ', text.Split([' ', '\t', '\n', '\r'], StringSplitOptions.RemoveEmptyEntries))),
         ["base64encode"] = Text(static text => Convert.ToBase64String(Encoding.UTF8.GetBytes(text))),
         ["base64decode"] = Text(static text => Encoding.UTF8.GetString(Convert.FromBase64String(text))),
-        ["encodeUrlComponent"] = Text(Uri.EscapeDataString),
-        ["decodeUrlComponent"] = Text(Uri.UnescapeDataString),
-        ["substring"] = new(2, 3, static a => a[0] is string text && JsonataValues.NumberOf(a[1]) is { } from && (a[2] == Nothing || ValueOrder.IsNumber(a[2])) ? Part(text, from, JsonataValues.NumberOf(a[2])) : null),
-        ["substringBefore"] = new(2, 2, static a => a is [string text, string mark] ? text.IndexOf(mark, StringComparison.Ordinal) is >= 0 and var at ? text[..at] : text : null),
-        ["substringAfter"] = new(2, 2, static a => a is [string text, string mark] ? text.IndexOf(mark, StringComparison.Ordinal) is >= 0 and var at ? text[(at + mark.Length)..] : text : null),
-        ["pad"] = new(2, 3, static a => a[0] is string text && JsonataValues.NumberOf(a[1]) is { } width && Math.Abs(width) <= MaxPadding ? Pad(text, (int)width, a[2] is string { Length: > 0 } with ? with : " ") : null),
-        ["contains"] = new(2, 2, static a => a switch
-        {
-            [string text, string part] => text.Contains(part, StringComparison.Ordinal),
-            [string text, Regex pattern] => pattern.IsMatch(text),
-            _ => null,
-        }),
-        ["split"] = new(2, 3, static a =>
-        {
-            RuleBudget.Spend((a[0] as string)?.Length ?? 0);
-            var parts = a switch
-            {
-                [string text, "", _] => [.. text.EnumerateRunes().Select(rune => rune.ToString())],
-                [string text, string between, _] => text.Split(between),
-                [string text, Regex pattern, _] => [.. Split(text, pattern)],
-                _ => null,
-            };
-            var most = a[2] == Nothing ? int.MaxValue : JsonataValues.NumberOf(a[2]);
-            return parts is null || most is null or < 0 ? null : List(parts.Take((int)Math.Min(most.Value, int.MaxValue)));
-        }),
-        ["join"] = new(1, 2, static a => JsonataValues.ListOf(a[0]) is var list && list.All(item => item is string) && (a[1] == Nothing || a[1] is string) ? CelStrings.Join(a[1] as string ?? "", list) : null),
-        ["match"] = new(2, 3, static a => a is [string text, Regex pattern, _] ? Match(text, pattern, a[2] as long? ?? int.MaxValue) : null),
-        ["replace"] = new(3, 4, static a => a[3] != Nothing && a[3] is not >= 0L ? null : a switch
-        {
-            [string text, string { Length: > 0 } old, string with, _] => Replace(text, new Regex(Regex.Escape(old), RegexOptions.NonBacktracking), _ => with, a[3]),
-            [string text, Regex pattern, string with, _] => Replace(text, pattern, match => Expand(match, with), a[3]),
-            [string text, Regex pattern, JsonataFunction with, _] =>
-                Replace(text, pattern, match => with.Call(Describe(match)) as string ?? throw new JsonataException("The function of '$replace' gives no string."), a[3]),
-            _ => null,
-        }),
+        ["encodeUrl"] = Text(static text => EncodeUrl(text, Unreserved + Reserved)),
+        ["encodeUrlComponent"] = Text(static text => EncodeUrl(text, Unreserved)),
+        ["decodeUrl"] = Text(static text => DecodeUrl(text, Reserved)),
+        ["decodeUrlComponent"] = Text(static text => DecodeUrl(text, "")),
+        ["substring"] = Text("nn?", static (text, a) => Part(text, JsonataValues.NumberOf(a[1]) ?? 0, JsonataValues.NumberOf(a[2]))),
+        ["substringBefore"] = Text("s", static (text, a) => IndexOf(text, a[1]) is >= 0 and var at ? text[..at] : text),
+        ["substringAfter"] = Text("s", static (text, a) => IndexOf(text, a[1]) is >= 0 and var at ? text[(at + ((string)a[1]!).Length)..] : text),
+        ["pad"] = Text("ns?", static (text, a) => (JsonataValues.NumberOf(a[1]) ?? 0) is var width && Math.Abs(width) <= MaxPadding
+            ? Pad(text, (int)width, a[2] is string { Length: > 0 } with ? with : " ")
+            : null),
+        ["contains"] = Text("(sf)", static (text, a) =>
+            a[1] is JsonataFunction ? JsonataPatterns.Find(text, a[1], Nothing).Any() : a[1] == Nothing ? Nothing : IndexOf(text, a[1]) >= 0),
+        ["split"] = Text("(sf)n?", static (text, a) => JsonataList.Array(
+            (a[1] is "" ? text.EnumerateRunes().Select(rune => rune.ToString())
+                : JsonataPatterns.Split(text, a[1])).Take(JsonataPatterns.LimitOf(a[2])))),
+        ["join"] = new("a<s>s?", static a => CelStrings.Join(a[1] as string ?? "", JsonataValues.ListOf(a[0]))),
+        ["match"] = Text("fn?", static (text, a) =>
+            JsonataList.Found(JsonataPatterns.Find(text, a[1], a[2]).Select(match => match.Describe(withIndex: true, withRange: false)))),
+        ["replace"] = Text("(sf)(sf)n?", static (text, a) => JsonataPatterns.Replace(text, a[1], a[2], a[3])),
     };
 
-    private static JsonataBuiltIn Text(Func<string, string> apply) => new(1, 1, a => a[0] is string text ? apply(text) : null);
+    private static JsonataBuiltIn Text(Func<string, object> apply) => new("s-", a => apply((string)a[0]!));
 
-    private static JsonataList List(IEnumerable<string> parts)
+    /// <param name="others">The signature of the parameters behind the string.</param>
+    private static JsonataBuiltIn Text(string others, Func<string, IReadOnlyList<object?>, object?> apply) =>
+        new($"s-{others}", a => apply((string)a[0]!, a));
+
+    private static int IndexOf(string text, object? part) => part is string known ? text.IndexOf(known, StringComparison.Ordinal) : -1;
+
+    private static string EncodeUrl(string text, string kept) => string.Concat(Utf8.GetBytes(text).Select(one =>
+        char.IsAsciiLetterOrDigit((char)one) || kept.Contains((char)one, StringComparison.Ordinal)
+            ? ((char)one).ToString()
+            : string.Create(CultureInfo.InvariantCulture, $"%{one:X2}")));
+
+    /// <param name="kept">The characters that stay encoded.</param>
+    private static string DecodeUrl(string text, string kept) => Escapes().Replace(text, escapes =>
     {
-        var list = new JsonataList(isFound: false);
-        list.AddRange(parts);
-        return list;
-    }
+        var bytes = escapes.Length > 1 ? Convert.FromHexString(escapes.Value.Replace("%", "", StringComparison.Ordinal))
+            : throw new FormatException("A % lacks its two hexadecimal digits.");
+        return kept.Contains((char)bytes[0], StringComparison.Ordinal) ? escapes.Value : Utf8.GetString(bytes);
+    });
 
     /// <param name="from">Negative ones count from the end.</param>
     private static string Part(string text, double from, double? length)
@@ -82,84 +86,7 @@ internal static class JsonataStrings
         return width < 0 ? padding + text : text + padding;
     }
 
-    /// <summary>Without the groups of the pattern, which .NET puts between the parts.</summary>
-    private static IEnumerable<string> Split(string text, Regex pattern)
-    {
-        var start = 0;
-        foreach (var match in pattern.Matches(text).AsEnumerable())
-        {
-            RuleBudget.CheckTime();
-            yield return text[start..match.Index];
-            start = match.Index + match.Length;
-        }
-
-        yield return text[start..];
-    }
-
-    private static JsonataList Match(string text, Regex pattern, long most)
-    {
-        var found = new JsonataList();
-        found.AddRange(pattern.Matches(text).Take((int)Math.Min(most, int.MaxValue)).Select(Describe));
-        return found;
-    }
-
-    /// <summary>A pattern as a function.</summary>
-    public static object? FindFirst(object? value, Regex pattern)
-    {
-        RuleBudget.CheckTime();
-        return value is string text && pattern.Match(text) is { Success: true } match ? Describe(match) : Nothing;
-    }
-
-    private static ValueMap Describe(Match match)
-    {
-        RuleBudget.SpendOnMap();
-        Count(match);
-        return new ValueMap
-        {
-            ["match"] = match.Value,
-            ["index"] = (long)match.Index,
-            ["groups"] = List(match.Groups.Values.Skip(1).Select(group => group.Value)),
-        };
-    }
-
-    /// <summary>A pattern may match in many places, and look through the whole text for each.</summary>
-    private static void Count(Match match)
-    {
-        RuleBudget.Spend(match.Groups.Count);
-        RuleBudget.CheckTime();
-    }
-
-    private static string Replace(string text, Regex pattern, MatchEvaluator change, object? most)
-    {
-        return pattern.IsMatch("") ? throw new JsonataException("The pattern of '$replace' matches the empty string.") : pattern.Replace(text, Change, most is long count ? (int)Math.Min(count, int.MaxValue) : -1);
-
-        string Change(Match match)
-        {
-            Count(match);
-            var with = change(match);
-            RuleBudget.SpendOnText(with.Length);
-            return with;
-        }
-    }
-
-    /// <summary><c>$1</c> stands for a group, <c>$0</c> for the whole match, and two dollar signs for one.</summary>
-    private static string Expand(Match match, string with)
-    {
-        var result = new StringBuilder();
-        for (var i = 0; i < with.Length; i++)
-        {
-            if (with[i] != '$' || i + 1 == with.Length || !(with[i + 1] == '$' || char.IsAsciiDigit(with[i + 1])))
-            {
-                result.Append(with[i]);
-                continue;
-            }
-
-            i++;
-            var part = with[i] == '$' ? "$" : match.Groups[with[i] - '0'].Value;
-            RuleBudget.SpendOnText(part.Length);
-            result.Append(part);
-        }
-
-        return result.ToString();
-    }
+    /// <summary>One encoded ASCII character, a run of other encoded bytes, or a % that encodes nothing.</summary>
+    [GeneratedRegex("%[0-7][0-9a-fA-F]|(?:%[89a-fA-F][0-9a-fA-F])+|%")]
+    private static partial Regex Escapes();
 }

@@ -1,9 +1,5 @@
-using System.Buffers;
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using System.Text;
-using System.Text.Encodings.Web;
-using System.Text.Json;
 
 namespace Milena.Schemas.Rules;
 
@@ -15,6 +11,10 @@ internal sealed class JsonataList(bool isFound = true) : List<object?>
 
     /// <summary>Whether it stays a list with one item.</summary>
     public bool KeepsArray { get; set; }
+
+    public static JsonataList Array(IEnumerable<object?> items) => new JsonataList(isFound: false).Fill(items);
+
+    public static JsonataList Found(IEnumerable<object?> items) => new JsonataList().Fill(items);
 
     /// <summary>Appends a value; the items of a list one by one.</summary>
     public void AddAll(object? value)
@@ -29,14 +29,22 @@ internal sealed class JsonataList(bool isFound = true) : List<object?>
             Add(value);
         }
     }
+
+    private JsonataList Fill(IEnumerable<object?> items)
+    {
+        foreach (var item in items)
+        {
+            RuleBudget.Spend();
+            Add(item);
+        }
+
+        return this;
+    }
 }
 
 /// <summary>How JSONata compares values and turns them into each other.</summary>
 internal static class JsonataValues
 {
-    private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-    private static readonly JsonWriterOptions Pretty = Plain with { Indented = true, NewLine = "\n" };
-
     /// <summary>What a path gives that leads nowhere. Null is a value.</summary>
     public static object Nothing { get; } = new();
 
@@ -88,52 +96,6 @@ internal static class JsonataValues
     }
 
     public static bool AreEqual(object? left, object? right) => left != Nothing && right != Nothing && ValueOrder.AreEqual(left, right);
-
-    public static string TextOf(object? value, bool pretty = false)
-    {
-        if (value is string text)
-        {
-            return text;
-        }
-
-        if (value == Nothing || value is JsonataFunction)
-        {
-            return "";
-        }
-
-        var bytes = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(bytes, pretty ? Pretty : Plain))
-        {
-            PlainJson.Write(json, Rounded(value));
-        }
-
-        return Encoding.UTF8.GetString(bytes.WrittenSpan);
-    }
-
-    /// <summary>Numbers have 15 digits in texts, so that 0.1 + 0.2 is 0.3.</summary>
-    private static object? Rounded(object? value)
-    {
-        RuntimeHelpers.EnsureSufficientExecutionStack();
-        RuleBudget.Spend();
-        switch (value)
-        {
-            case double number:
-                return Simplify(double.Parse(number.ToString("G15", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture));
-            case JsonataFunction:
-                return "";
-            case ValueMap map:
-                RuleBudget.SpendOnMap();
-                var copy = new ValueMap();
-                foreach (var (key, member) in map)
-                {
-                    copy[key] = Rounded(member);
-                }
-
-                return copy;
-            default:
-                return value is IReadOnlyList<object?> list ? list.Select(Rounded).ToList() : value;
-        }
-    }
 
     /// <summary>A copy that can be changed without the original.</summary>
     public static object? Copy(object? value)

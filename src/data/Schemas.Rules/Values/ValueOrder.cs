@@ -5,8 +5,6 @@ namespace Milena.Schemas.Rules;
 /// <summary>Compares values as CEL does: numbers by their size, whatever their types.</summary>
 internal static class ValueOrder
 {
-    private const double TwoTo63 = 9223372036854775808;
-
     public static bool AreEqual(object? left, object? right)
     {
         // Expressions can make values that are nested deeper than any data.
@@ -42,9 +40,8 @@ internal static class ValueOrder
         (long a, ulong b) => a < 0 ? -1 : ((ulong)a).CompareTo(b),
         (ulong a, long b) => b < 0 ? 1 : a.CompareTo((ulong)b),
         (double a, double b) => double.IsNaN(a) || double.IsNaN(b) ? null : a.CompareTo(b),
-        (double a, _) => -CompareNumbers(right, a),
-        (long a, double b) => double.IsNaN(b) ? null : b >= TwoTo63 ? -1 : b < -TwoTo63 ? 1 : a != (long)b ? a.CompareTo((long)b) : 0.0.CompareTo(b - Math.Truncate(b)),
-        (ulong a, double b) => double.IsNaN(b) ? null : b >= (2 * TwoTo63) ? -1 : b < 0 ? 1 : a != (ulong)b ? a.CompareTo((ulong)b) : 0.0.CompareTo(b - Math.Truncate(b)),
+        // As in CEL, a whole number is rounded to a double before it is compared with one.
+        (double, _) or (_, double) => CompareNumbers(Convert.ToDouble(left, null), Convert.ToDouble(right, null)),
         _ => null,
     };
 }

@@ -1,0 +1,80 @@
+using System.Globalization;
+using System.Numerics;
+using System.Text.RegularExpressions;
+
+namespace Milena.Schemas.Rules;
+
+/// <summary>The functions of JSONata on numbers and times.</summary>
+internal static partial class JsonataNumbers
+{
+    private const string Digits = "0123456789abcdefghijklmnopqrstuvwxyz";
+
+    public static Dictionary<string, JsonataBuiltIn> Functions { get; } = new()
+    {
+        ["number"] = new("(nsb)-", static a => a[0] switch
+        {
+            bool value => value ? 1L : 0L,
+            string text => Parse(text) is { } number ? JsonataValues.Simplify(number) : null,
+            var number => number,
+        }),
+        ["abs"] = Of("n-", static (x, _) => Math.Abs(x)),
+        ["floor"] = Of("n-", static (x, _) => Math.Floor(x)),
+        ["ceil"] = Of("n-", static (x, _) => Math.Ceiling(x)),
+        ["sqrt"] = Of("n-", static (x, _) => Math.Sqrt(x)),
+        ["power"] = Of("n-n", static (x, y) => Math.Pow(x, y ?? double.NaN)),
+        ["round"] = Of("n-n?", static (x, digits) => Round(x, (int)Math.Clamp(digits ?? 0, -1000, 1000))),
+        ["random"] = new("", static _ => Random.Shared.NextDouble()),
+        ["formatBase"] = new("n-n?", static a => Math.Round(JsonataValues.NumberOf(a[1]) ?? 10) is >= 2 and <= 36 and var radix
+            ? Format(new BigInteger(Math.Round(JsonataValues.NumberOf(a[0])!.Value)), (int)radix)
+            : null),
+        ["sum"] = OfAll(static numbers => numbers.Sum()),
+        ["max"] = OfAll(static numbers => numbers.Max()),
+        ["min"] = OfAll(static numbers => numbers.Min()),
+        ["average"] = OfAll(static numbers => numbers.Average()),
+        ["now"] = new("", static _ => Format(DateTimeOffset.UtcNow)),
+        ["millis"] = new("", static _ => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()),
+        ["fromMillis"] = new("n-", static a => Format(DateTimeOffset.FromUnixTimeMilliseconds((long)JsonataValues.NumberOf(a[0])!.Value))),
+        ["toMillis"] = new("s-", static a => a[0] is string text && Time().IsMatch(text)
+            ? DateTimeOffset.Parse(text.Length == 4 ? $"{text}-01" : text, CultureInfo.InvariantCulture,
+                DateTimeStyles.AssumeUniversal).ToUnixTimeMilliseconds()
+            : null),
+    };
+
+    /// <summary>A whole number in a base from 2 to 36.</summary>
+    public static string Format(BigInteger number, int radix) => number.Sign < 0 ? $"-{Format(-number, radix)}"
+        : $"{(number >= radix ? Format(number / radix, radix) : "")}{Digits[(int)(number % radix)]}";
+
+    private static string Format(DateTimeOffset time) => time.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+
+    private static double? Parse(string text) => !Number().IsMatch(text) ? null
+        : text is ['0', var letter, .. var digits]
+            && char.ToLowerInvariant(letter) switch { 'x' => 16, 'o' => 8, 'b' => 2, _ => 0 } is > 0 and var radix
+            ? digits.Aggregate(0.0, (number, digit) => (number * radix) + Digits.IndexOf(digit, StringComparison.OrdinalIgnoreCase))
+            : double.Parse(text, CultureInfo.InvariantCulture);
+
+    private static JsonataBuiltIn Of(string signature, Func<double, double?, double> apply) =>
+        new(signature, a => JsonataValues.Simplify(apply(JsonataValues.NumberOf(a[0])!.Value, JsonataValues.NumberOf(a.ElementAtOrDefault(1)))));
+
+    private static JsonataBuiltIn OfAll(Func<IEnumerable<double?>, double?> apply) => new(
+        "a<n>", a => apply(JsonataValues.ListOf(a[0]).Select(JsonataValues.NumberOf)) is { } result
+            ? JsonataValues.Simplify(result) : JsonataValues.Nothing);
+
+    /// <summary>Rounds half to even. The point is moved in the decimal text, because a multiplication would itself round.</summary>
+    private static double Round(double number, int digits)
+    {
+        return Shift(number, digits) is var shifted && double.IsFinite(shifted) ? Shift(Math.Round(shifted), -digits) : number;
+
+        static double Shift(double number, int digits)
+        {
+            var (mantissa, exponent) = JsonataText.Scientific(number);
+            return double.Parse(string.Create(CultureInfo.InvariantCulture, $"{mantissa}e{exponent + digits}"), CultureInfo.InvariantCulture);
+        }
+    }
+
+    [GeneratedRegex(@"\A(?:-?[0-9]+(?:\.[0-9]+)?(?:[eE][-+]?[0-9]+)?|0[xX][0-9a-fA-F]+|0[oO][0-7]+|0[bB][01]+)\z")]
+    private static partial Regex Number();
+
+    /// <summary>ISO 8601, cut off behind the year, the month, the day or the seconds.</summary>
+    [GeneratedRegex(@"\A[0-9]{4}(?:-[0-9]{2}(?:-[0-9]{2}(?:T[0-9]{2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?)?(?:Z|[-+][0-9]{2}:?[0-9]{2})?)?)?\z")]
+    private static partial Regex Time();
+}

@@ -1,0 +1,157 @@
+using System.Runtime.CompilerServices;
+
+namespace Milena.Schemas.Rules;
+
+/// <summary>The types of a function's parameters, as in <c>s-nn?:s</c>. Built-in functions and those of expressions share the notation.</summary>
+internal sealed class JsonataSignature
+{
+    private static readonly object Nothing = JsonataValues.Nothing;
+
+    private readonly List<Parameter> _parameters = [];
+
+    /// <param name="text">Without the angle brackets around it.</param>
+    /// <exception cref="JsonataException">The signature is invalid.</exception>
+    public JsonataSignature(string text)
+    {
+        for (var at = 0; at < text.Length && text[at] != ':'; at++)
+        {
+            var (sign, start) = (text[at], at + 1);
+            at = sign is '(' or '<' ? EndOf(text, at) : at;
+            switch (sign)
+            {
+                case '-' or '?' or '+' when _parameters.Count > 0:
+                    _parameters[^1] = _parameters[^1] with { Options = _parameters[^1].Options + sign };
+                    break;
+                case '<' when _parameters is [.., { Types: "a" or "f" } last]:
+                    _parameters[^1] = last with { Items = last.Types == "a" && at > start ? TypesOf(text[start..at]) : null };
+                    break;
+                case '(' when !text[start..at].Contains('<', StringComparison.Ordinal):
+                    _parameters.Add(new Parameter(text[start..at]));
+                    break;
+                default:
+                    _parameters.Add(new Parameter(TypesOf(sign.ToString())));
+                    break;
+            }
+        }
+    }
+
+    public int Count => _parameters.Count;
+
+    /// <summary>Finds the bracket that closes the one at <paramref name="start"/>.</summary>
+    /// <exception cref="JsonataException">There is none.</exception>
+    public static int EndOf(string text, int start)
+    {
+        for (var (at, depth) = (start, 0); at < text.Length; at++)
+        {
+            depth += text[at] switch { '(' or '<' => 1, ')' or '>' => -1, _ => 0 };
+            if (depth == 0)
+            {
+                return at;
+            }
+        }
+
+        throw new JsonataException("The expression is no JSONata: a signature has no end.");
+    }
+
+    /// <summary>Gives each parameter its argument: the context or nothing for one that is left out, and an array for a single item.</summary>
+    /// <returns>Null if the arguments do not fit.</returns>
+    public List<object?>? Fit(IReadOnlyList<object?> given, object? context)
+    {
+        var counts = new int[Count];
+        if (!Distribute(given, counts, 0, 0))
+        {
+            return null;
+        }
+
+        var (arguments, next) = (new List<object?>(Count), 0);
+        foreach (var (parameter, count) in _parameters.Zip(counts))
+        {
+            // As in JSONata's own engine, arguments move up into the place of an optional one that is left out.
+            for (var i = 0; i < Math.Max(count, parameter.Has('-') || next == given.Count ? 1 : 0); i++)
+            {
+                var value = count > 0 ? given[next++] : parameter.Has('-') ? context : Nothing;
+                if ((count == 0 && value != Nothing && !parameter.Takes(value)) || !parameter.TakesItemsOf(value))
+                {
+                    return null;
+                }
+
+                arguments.Add(parameter.Types == "a" && TypeOf(value) is not ('a' or 'm') ? new JsonataList(isFound: false) { value } : value);
+            }
+        }
+
+        return arguments;
+    }
+
+    private static string TypesOf(string type) => type[0] switch
+    {
+        'x' => "asnblof",
+        'j' => "asnblo",
+        'u' => "snbl",
+        '(' => type,
+        's' or 'n' or 'b' or 'l' or 'a' or 'o' or 'f' => type[..1],
+        _ => throw new JsonataException($"The expression is no JSONata: '{type[0]}' is not expected in a signature."),
+    };
+
+    private static char TypeOf(object? value) => value switch
+    {
+        null => 'l',
+        string => 's',
+        bool => 'b',
+        ValueMap => 'o',
+        JsonataFunction => 'f',
+        IReadOnlyList<object?> => 'a',
+        _ => value == Nothing ? 'm' : 'n',
+    };
+
+    /// <summary>Finds how many arguments each parameter gets. Earlier parameters get as many as the later ones can spare.</summary>
+    private bool Distribute(IReadOnlyList<object?> given, int[] counts, int index, int next)
+    {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
+        if (index == Count)
+        {
+            return next == given.Count;
+        }
+
+        var (parameter, count) = (_parameters[index], 0);
+        while (next + count < given.Count && (count == 0 || parameter.Has('+')) && parameter.Takes(given[next + count]))
+        {
+            count++;
+        }
+
+        for (; count > 0 || (count == 0 && (parameter.Has('?') || parameter.Has('-'))); count--)
+        {
+            counts[index] = count;
+            if (Distribute(given, counts, index + 1, next + count))
+            {
+                return true;
+            }
+
+            RuleBudget.Spend();
+        }
+
+        return false;
+    }
+
+    /// <param name="Types">The letters of the types that it takes.</param>
+    /// <param name="Options">- if the context may stand in for it, ? if it is optional, + if it may be repeated.</param>
+    /// <param name="Items">The types of an array's items; null for any.</param>
+    private sealed record Parameter(string Types, string Options = "", string? Items = null)
+    {
+        public bool Has(char option) => Options.Contains(option, StringComparison.Ordinal);
+
+        /// <summary>A missing value passes for any type but a function, and any single value passes for an array.</summary>
+        public bool Takes(object? value) =>
+            Types == "a" || (value == Nothing ? Types != "f" : Types.Contains(TypeOf(value), StringComparison.Ordinal));
+
+        public bool TakesItemsOf(object? value)
+        {
+            if (Items is null)
+            {
+                return true;
+            }
+
+            RuleBudget.SpendOnOne(value);
+            return JsonataValues.ListOf(value).All(item => Items.Contains(TypeOf(item), StringComparison.Ordinal));
+        }
+    }
+}

@@ -1,0 +1,91 @@
+using System.Globalization;
+using System.Text;
+
+namespace Milena.Schemas.Rules;
+
+/// <summary>Values as <c>$string</c> and <c>&amp;</c> write them: in the JSON of JavaScript, whose numbers and escapes differ from .NET's.</summary>
+internal static class JsonataText
+{
+    public static string Of(object? value, bool pretty = false) =>
+        value as string
+            ?? (value == JsonataValues.Nothing || value is JsonataFunction ? "" : Write(new StringBuilder(), value, pretty, 0).ToString());
+
+    /// <summary>The fewest digits that give the number back, with an exponent only below 1e-6 and from 1e21 on.</summary>
+    public static string OfNumber(double number)
+    {
+        if (number == 0 || !double.IsFinite(number))
+        {
+            return number == 0 ? "0" : throw new JsonataException("A number is out of range.");
+        }
+
+        var (mantissa, exponent) = Scientific(Math.Abs(number));
+        var digits = mantissa.Replace(".", "", StringComparison.Ordinal).TrimStart('0');
+        var point = exponent + digits.Length - (mantissa.IndexOf('.', StringComparison.Ordinal) is >= 0 and var at ? mantissa.Length - at - 1 : 0);
+        digits = digits.TrimEnd('0');
+        return (number < 0 ? "-" : "") + point switch
+        {
+            > 21 or <= -6 => $"{digits.Insert(1, ".").TrimEnd('.')}e{(point - 1).ToString("+0;-0", CultureInfo.InvariantCulture)}",
+            <= 0 => $"0.{new string('0', -point)}{digits}",
+            _ => digits.PadRight(point, '0').Insert(point, ".").TrimEnd('.'),
+        };
+    }
+
+    /// <summary>Splits the shortest text of a number into its digits, with their sign and point, and a power of ten.</summary>
+    public static (string Mantissa, int Exponent) Scientific(double number) => number.ToString(CultureInfo.InvariantCulture).Split('E') is var parts
+        && parts.Length > 1 ? (parts[0], int.Parse(parts[1], CultureInfo.InvariantCulture)) : (parts[0], 0);
+
+    private static StringBuilder Write(StringBuilder json, object? value, bool pretty, int depth)
+    {
+        RuleBudget.SpendOnOne(value);
+        return value switch
+        {
+            null => json.Append("null"),
+            bool flag => json.Append(flag ? "true" : "false"),
+            string text => Quote(json, text),
+            // Fractions have 15 digits, so that 0.1 + 0.2 is 0.3.
+            double number => json.Append(OfNumber(
+                double.IsInteger(number) ? number
+                    : double.Parse(number.ToString("G15", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture))),
+            long or ulong => json.Append(CultureInfo.InvariantCulture, $"{value}"),
+            ValueMap map => WriteAll(json, "{}", map.Select(member => ((string?)Of(member.Key), member.Value)), pretty, depth),
+            IReadOnlyList<object?> list => WriteAll(json, "[]", list.Select(item => ((string?)null, item)), pretty, depth),
+            _ => json.Append(value is JsonataFunction ? "\"\"" : "null"),
+        };
+    }
+
+    private static StringBuilder WriteAll(
+        StringBuilder json, string brackets, IEnumerable<(string? Name, object? Value)> members, bool pretty, int depth)
+    {
+        if (depth >= SchemaText.MaxDepth)
+        {
+            throw new JsonataException($"Values are nested more than {SchemaText.MaxDepth} levels deep.");
+        }
+
+        var start = json.Append(brackets[0]).Length;
+        foreach (var (name, value) in members)
+        {
+            RuleBudget.SpendOnText((name?.Length ?? 0) + (pretty ? 2 * depth : 0));
+            json.Append(json.Length > start ? "," : "").Append('\n', pretty ? 1 : 0).Append(' ', pretty ? 2 * (depth + 1) : 0);
+            Write(name is null ? json : Quote(json, name).Append(pretty ? ": " : ":"), value, pretty, depth + 1);
+        }
+
+        return (pretty && json.Length > start ? json.Append('\n').Append(' ', 2 * depth) : json).Append(brackets[1]);
+    }
+
+    private static StringBuilder Quote(StringBuilder json, string text)
+    {
+        json.Append('"');
+        for (var i = 0; i < text.Length; i++)
+        {
+            _ = text[i] switch
+            {
+                var one when "\"\\\b\f\n\r\t".IndexOf(one, StringComparison.Ordinal) is >= 0 and var at => json.Append('\\').Append("\"\\bfnrt"[at]),
+                _ when char.IsSurrogatePair(text, i) => json.Append(text[i]).Append(text[++i]),
+                var one when one < ' ' || char.IsSurrogate(one) => json.Append(CultureInfo.InvariantCulture, $@"\u{(int)one:x4}"),
+                var one => json.Append(one),
+            };
+        }
+
+        return json.Append('"');
+    }
+}
