@@ -37,6 +37,36 @@ public class Csv_files_as_people_save_them
         Assert.Equal(new DateTimeOffset(2025, 12, 31, 14, 5, 0, TimeSpan.Zero), records[0].Timestamp);
     }
 
+    [Theory]
+    [InlineData("n;price\n974 760 673;12,50\n912 345 678;3,00\n", "n=974 760 673 price=12.5", "n:string price:float64")]
+    [InlineData("n,price\n974\u00A0760\u00A0673,12.5\n5,3\n", "n=974\u00A0760\u00A0673 price=12.5", "n:string price:float64")]
+    [InlineData("n;price\n974 760 673;12,50\n1 000,5;3,00\n", "n=974760673 price=12.5", "n:float64 price:float64")]
+    [InlineData("n;price\n974.760.673;12,50\n5;3,00\n", "n=974760673 price=12.5", "n:int64 price:float64")]
+    [InlineData("n;price\n974.760.673;12.50\n5;3.00\n", "n=974760673 price=12.5", "n:int64 price:float64")]
+    [InlineData("n,price\n\"1,234\",1e3\n5,3\n", "n=1234 price=1000", "n:int64 price:float64")]
+    public async Task Groups_of_digits_without_decimals_are_no_floating_point_numbers(string text, string firstRow, string types)
+    {
+        await using var source = await FolderSource.OfCsv().StartAsync();
+        source.Write("a.csv", text);
+
+        var first = (await source.ReadAsync(2))[0];
+
+        Assert.Equal((firstRow, types), (Rows.Of(first.Value), Rows.TypesOf(first)));
+        Assert.Equal(types.Contains("string", StringComparison.Ordinal), source.Told.ContainsKey("a.csv"));
+    }
+
+    [Theory]
+    [InlineData("INT64")]
+    [InlineData("FLOAT64")]
+    public async Task A_schema_makes_numbers_of_groups_of_digits(string type)
+    {
+        var schema = $$"""{"name": "Row", "type": "STRUCT", "fieldSchemas": {"n": {"type": "{{type}}"}, "m": {"type": "{{type}}"} } }""";
+        await using var source = await FolderSource.OfCsv(("value.schema", schema)).StartAsync();
+        source.Write("a.csv", "n;m\n974 760 673;1.234.567\n");
+
+        Assert.Equal(["n=974760673 m=1234567"], Rows.Of(await source.ReadAsync(1)));
+    }
+
     /// <remarks>Each in the style of a program or an office that writes such files.</remarks>
     [Theory]
     [InlineData("a German bank", "windows-1252", "\"Kontoauszug\";\"Girokonto\"\r\n\"Kontostand vom 20.12.2025:\";\"1.234,56 EUR\"\r\n\r\n\"Buchungstag\";\"Empfänger\";\"Verwendungszweck\";\"Betrag\";\"Währung\"\r\n\"19.12.25\";\"Müller GmbH\";\"Miete\";\"-1.850,00\";\"EUR\"\r\n\"18.12.25\";\"Bäcker\";\"\";\"-4,20\";\"EUR\"\r\n",

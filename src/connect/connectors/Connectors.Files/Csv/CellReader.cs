@@ -28,7 +28,7 @@ internal sealed class CellReader(DateSpellings dates, char point)
     /// <exception cref="DataException">No cell can have a value of this type.</exception>
     public TryRead Of(Field field, CellType type)
     {
-        var schema = field.Schema;
+        var (schema, sign) = (field.Schema, type.Point ?? point);
         return (schema.Name, schema.Type) switch
         {
             (LogicalTypes.Date, _) => (ReadOnlySpan<byte> cell, out object? value) =>
@@ -67,12 +67,12 @@ internal sealed class CellReader(DateSpellings dates, char point)
             }
             ,
             (_, SchemaType.Boolean) => ReadBoolean,
-            (_, SchemaType.Int8) => WholeOf(sbyte.MinValue, sbyte.MaxValue, number => (sbyte)number),
-            (_, SchemaType.Int16) => WholeOf(short.MinValue, short.MaxValue, number => (short)number),
-            (_, SchemaType.Int32) => WholeOf(int.MinValue, int.MaxValue, number => (int)number),
-            (_, SchemaType.Int64) => WholeOf(long.MinValue, long.MaxValue, number => number),
-            (_, SchemaType.Float32) => NumberOf(type, number => (float)number),
-            (_, SchemaType.Float64) => NumberOf(type, number => number),
+            (_, SchemaType.Int8) => WholeOf(sign, sbyte.MinValue, sbyte.MaxValue, number => (sbyte)number),
+            (_, SchemaType.Int16) => WholeOf(sign, short.MinValue, short.MaxValue, number => (short)number),
+            (_, SchemaType.Int32) => WholeOf(sign, int.MinValue, int.MaxValue, number => (int)number),
+            (_, SchemaType.Int64) => WholeOf(sign, long.MinValue, long.MaxValue, number => number),
+            (_, SchemaType.Float32) => NumberOf(sign, number => (float)number),
+            (_, SchemaType.Float64) => NumberOf(sign, number => number),
             _ => throw new DataException($"The field '{field.Name}' is {schema}, and no cell can have such a value."),
         };
     }
@@ -91,17 +91,18 @@ internal sealed class CellReader(DateSpellings dates, char point)
         return isKnown;
     }
 
-    private TryRead WholeOf(long least, long greatest, Func<long, object> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
+    private static TryRead WholeOf(char sign, long min, long max, Func<long, object> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
     {
         value = null;
         Span<byte> plain = stackalloc byte[LongestNumber];
         if (!NumberSpelling.TryParseWhole(cell, out var number)
-            && !(cell.Length <= LongestNumber && NumberSpelling.TryNormalize(cell, point, plain, out var length, out _) && NumberSpelling.TryParseWhole(plain[..length], out number)))
+            && !(cell.Length <= LongestNumber && NumberSpelling.TryNormalize(cell, sign, plain, out var length, out _)
+                && NumberSpelling.TryParseWhole(plain[..length], out number)))
         {
             return false;
         }
 
-        if (number < least || number > greatest)
+        if (number < min || number > max)
         {
             return false;
         }
@@ -110,16 +111,12 @@ internal sealed class CellReader(DateSpellings dates, char point)
         return true;
     };
 
-    private TryRead NumberOf(CellType type, Func<double, object> convert)
+    private static TryRead NumberOf(char sign, Func<double, object> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
     {
-        var sign = type.Kind == CellKind.Number ? type.Point : point;
-        return (ReadOnlySpan<byte> cell, out object? value) =>
-        {
-            var isNumber = NumberSpelling.TryParse(cell, sign, out var number);
-            value = convert(number);
-            return isNumber;
-        };
-    }
+        var isNumber = NumberSpelling.TryParse(cell, sign, out var number);
+        value = convert(number);
+        return isNumber;
+    };
 
     private TryRead DecimalOf(int scale) => (ReadOnlySpan<byte> cell, out object? value) =>
     {

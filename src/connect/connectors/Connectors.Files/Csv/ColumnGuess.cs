@@ -10,6 +10,10 @@ internal sealed class ColumnGuess(DateSpellings spellings)
 
     private bool _mayBeBoolean = true;
     private NumberShapes _numbers = NumberShapes.Whole | NumberShapes.Point | NumberShapes.Comma;
+
+    /// <summary>The spellings in which some cell has decimals or an exponent.</summary>
+    private NumberShapes _fractions;
+    private bool _hasSpaces;
     private ulong _dates = spellings.All;
 
     /// <summary>How many cells have a value.</summary>
@@ -23,7 +27,7 @@ internal sealed class ColumnGuess(DateSpellings spellings)
 
     public bool IsText => Count == 0 || !(_mayBeBoolean || _numbers != 0 || _dates != 0);
 
-    /// <summary>The sign before decimals, where there can be one only.</summary>
+    /// <summary>The decimal sign, if only one fits all cells.</summary>
     public char? Point => Count == 0 || _numbers.HasFlag(NumberShapes.Whole) ? null : _numbers switch
     {
         NumberShapes.Point => '.',
@@ -80,6 +84,11 @@ internal sealed class ColumnGuess(DateSpellings spellings)
             {
                 Range = (Math.Min(Range.Least, number), Math.Max(Range.Greatest, number));
             }
+            else if ((_numbers & ~_fractions) != 0)
+            {
+                _fractions |= NumberSpelling.FractionsOf(cell);
+                _hasSpaces |= NumberSpelling.HasSpaces(cell);
+            }
         }
 
         if (_dates != 0)
@@ -88,9 +97,9 @@ internal sealed class ColumnGuess(DateSpellings spellings)
         }
     }
 
-    /// <param name="point">The file's sign before decimals, from other columns; null where none tells.</param>
+    /// <param name="point">The file's decimal sign, as other columns show it; null if none does.</param>
     /// <param name="order">The same for day and month.</param>
-    /// <param name="doubt">Why it stays a text although it looks like something else; null for nothing.</param>
+    /// <param name="doubt">Why the column stays a text although it looks like numbers or dates; otherwise null.</param>
     public CellType Decide(FieldTypes types, char? point, DateOrder? order, out string? doubt)
     {
         doubt = null;
@@ -111,13 +120,13 @@ internal sealed class ColumnGuess(DateSpellings spellings)
 
         if (_numbers != 0)
         {
-            if ((Point ?? point) is { } sign)
-            {
-                return new CellType(CellKind.Number, sign);
-            }
-
-            doubt = $"its numbers may have decimals or thousands behind the sign: {CsvConfig.Point} decides";
-            return CellType.Text;
+            var sign = Point ?? point;
+            var hasFractions = (_fractions & sign switch { '.' => NumberShapes.Point, ',' => NumberShapes.Comma, _ => _numbers }) != 0;
+            // Numbers of companies, accounts and telephones are written with spaces too.
+            doubt = _hasSpaces && !hasFractions ? $"its groups of digits may be codes or whole numbers: {SchemaConfig.Value} decides"
+                : sign is null ? $"its numbers may have decimals or thousands behind the sign: {CsvConfig.Point} decides"
+                : null;
+            return new CellType(doubt is not null ? CellKind.Text : hasFractions ? CellKind.Number : CellKind.Whole, sign);
         }
 
         if (spellings.Choose(_dates, order) is { } spelling)
@@ -146,9 +155,9 @@ internal enum CellKind
     Timestamp,
 }
 
-/// <param name="Point">Of a number: the sign before its decimals.</param>
-/// <param name="Spelling">Of a date or a time.</param>
-internal sealed record CellType(CellKind Kind, char Point = '.', DateSpelling? Spelling = null)
+/// <param name="Point">The decimal sign of a column of numbers; null for that of the file.</param>
+/// <param name="Spelling">The spelling of a column of dates or times.</param>
+internal sealed record CellType(CellKind Kind, char? Point = null, DateSpelling? Spelling = null)
 {
     public static readonly CellType Text = new(CellKind.Text);
 }

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>As what a text can be read without losing anything.</summary>
+/// <summary>The kinds of number that hold a text without loss.</summary>
 [Flags]
 internal enum NumberShapes
 {
@@ -30,7 +30,7 @@ internal static class NumberSpelling
     /// <summary>Not all greater whole numbers are floating-point numbers too.</summary>
     private const long SureWhole = 1L << 53;
 
-    /// <summary>Numbers with leading zeros are none: they are codes, such as those of towns.</summary>
+    /// <summary>Digits with leading zeros are codes, such as postal codes, and no numbers.</summary>
     public static NumberShapes ShapesOf(ReadOnlySpan<byte> text)
     {
         var digits = text is [(byte)'-', .. var rest] ? rest : text;
@@ -48,6 +48,14 @@ internal static class NumberSpelling
 
         return (IsNumber(text, '.') ? NumberShapes.Point : 0) | (IsNumber(text, ',') ? NumberShapes.Comma : 0);
     }
+
+    /// <summary>The spellings in which a number has decimals or an exponent.</summary>
+    public static NumberShapes FractionsOf(ReadOnlySpan<byte> number) =>
+        (number.ContainsAny(".eE"u8) ? NumberShapes.Point : 0) | (number.ContainsAny(",eE"u8) ? NumberShapes.Comma : 0);
+
+    /// <summary>Whether spaces stand between the groups of a number's digits.</summary>
+    public static bool HasSpaces(ReadOnlySpan<byte> number) =>
+        number.Contains((byte)' ') || number.IndexOf("\u00A0"u8) >= 0 || number.IndexOf("\u202F"u8) >= 0;
 
     public static bool TryParseWhole(ReadOnlySpan<byte> text, out long number) => Utf8Parser.TryParse(text, out number, out var used) && used == text.Length;
 
