@@ -80,7 +80,8 @@ public sealed class Folders_of_records
 
     private static string NameOf(string value) => new ObjectNames(Configure()).NameOf(Records.Plain(0), $"topics/orders/{value}");
 
-    private static string FolderOf(SinkRecord record, params (string Name, string Value)[] settings) => Partitioner.From(Configure(settings)).FolderOf(record, Evening);
+    private static string FolderOf(SinkRecord record, params (string Name, string Value)[] settings) =>
+        FolderPartitioner.From(Configure(settings)).FolderOf(record, Evening);
 
     private static ConfigValues Configure(params (string Name, string Value)[] settings) =>
         new S3SinkConnector().Config.Parse(settings.Append(("s3.bucket.name", "lake")).ToDictionary(one => one.Item1, one => (string?)one.Item2));
