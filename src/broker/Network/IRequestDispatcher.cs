@@ -152,7 +152,7 @@ public sealed class ClientConnection(string id, string listenerName, string remo
     /// <param name="host">Null for the address of the connection.</param>
     internal void LoggedIn(Principal principal, string? host = null) => (_principal, _host) = (principal, host ?? RemoteAddress);
 
-    /// <summary>A request other than a fetch has arrived.</summary>
+    /// <summary>Ends the wait of this connection's fetches. Called when a request other than a fetch has arrived.</summary>
     public void Hurry()
     {
         Interlocked.Increment(ref _hurries);

@@ -10,7 +10,10 @@ internal static class RequestRules
 {
     private const int MinFrameBytes = 8;
 
-    /// <summary>A produce request up to this size does not wait for memory, because a follower sends one to end the wait of its own fetch.</summary>
+    /// <summary>
+    /// A produce request up to this size does not wait for memory. A follower interrupts its own waiting fetch with an empty produce request (acks=0,
+    /// the only request without an answer), which must always get through.
+    /// </summary>
     private const int SmallProduceBytes = 1024;
 
     /// <summary>
