@@ -3,7 +3,7 @@ using Milena.RestProxy.V2;
 
 namespace Milena.RestProxy.V3.Documentation;
 
-/// <summary>What the document says of the routes of version 2, by method and path.</summary>
+/// <summary>The OpenAPI descriptions of the v2 routes, by method and path.</summary>
 internal static class V2Docs
 {
     private const string Instance = "/consumers/{group}/instances/{instance}";
