@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>What a column holds, whatever its database calls it.</summary>
+/// <summary>The kind of values in a column, independent of the database's name for the type.</summary>
 internal enum ColumnKind
 {
     Boolean,
@@ -18,17 +18,17 @@ internal enum ColumnKind
     Date,
     Time,
 
-    /// <summary>What a clock on the wall shows, in the time zone <c>db.timezone</c>.</summary>
+    /// <summary>A date and time without a time zone. It is interpreted in <c>db.timezone</c>.</summary>
     Timestamp,
 
-    /// <summary>A moment, in UTC.</summary>
+    /// <summary>An instant in UTC.</summary>
     Moment,
 }
 
 /// <param name="Precision">Digits of a decimal; 0 where the column has no limit.</param>
 internal readonly record struct ColumnType(ColumnKind Kind, int Precision = 0, int Scale = 0)
 {
-    /// <summary>The decimals of columns that have no limit: their topics need one.</summary>
+    /// <summary>The scale for decimal columns that declare no precision, because a Connect decimal schema needs a fixed scale.</summary>
     public const int ScaleWithoutLimit = 38;
 
     public bool IsNumber => Kind is >= ColumnKind.Int8 and <= ColumnKind.Decimal;
@@ -39,13 +39,13 @@ internal readonly record struct ColumnType(ColumnKind Kind, int Precision = 0, i
     public static implicit operator ColumnType(ColumnKind kind) => new(kind);
 }
 
-/// <summary>The parts of a text such as <c>decimal(10,2) unsigned</c> or <c>timestamp(3) without time zone</c>.</summary>
-/// <param name="Name">In small letters, without the numbers.</param>
+/// <summary>The parts of a type name such as <c>decimal(10,2) unsigned</c> or <c>timestamp(3) without time zone</c>.</summary>
+/// <param name="Name">In lower case, without the numbers in parentheses.</param>
 internal readonly record struct TypeName(string Name, int? First, int? Second)
 {
     public bool IsUnsigned => Name.EndsWith(" unsigned", StringComparison.Ordinal) || Name.EndsWith(" unsigned zerofill", StringComparison.Ordinal);
 
-    /// <summary>The first word.</summary>
+    /// <summary>The first word of the name.</summary>
     public string Word => Name.Split(' ', 2)[0];
 
     public static TypeName Parse(string text)
@@ -60,7 +60,10 @@ internal readonly record struct TypeName(string Name, int? First, int? Second)
 
         var numbers = text[(open + 1)..close].Split(',');
         return int.TryParse(numbers[0], NumberStyles.Integer, CultureInfo.InvariantCulture, out var first)
-            ? new TypeName(text[..open].Trim() + text[(close + 1)..], first, numbers.Length > 1 && int.TryParse(numbers[1], NumberStyles.Integer, CultureInfo.InvariantCulture, out var second) ? second : null)
+            ? new TypeName(
+                text[..open].Trim() + text[(close + 1)..],
+                first,
+                numbers.Length > 1 && int.TryParse(numbers[1], NumberStyles.Integer, CultureInfo.InvariantCulture, out var second) ? second : null)
             : new TypeName(text[..open].Trim(), null, null);
     }
 }

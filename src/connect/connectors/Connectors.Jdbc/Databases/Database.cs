@@ -3,9 +3,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>The database of one connector: how to reach it, and how to speak with it.</summary>
-/// <param name="Where">For messages: never with a password.</param>
-/// <param name="Ignored">Properties of the URL that have no counterpart here.</param>
+/// <summary>The database of one connector: its connection string and its SQL dialect.</summary>
+/// <param name="Where">Names the database in messages. Never contains a password.</param>
+/// <param name="Ignored">The properties of the JDBC URL that the .NET driver is not given.</param>
 internal sealed record Database(Dialect Dialect, string ConnectionString, string Where, IReadOnlyList<string> Ignored)
 {
     public const string Url = "connection.url";
@@ -15,10 +15,10 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
     public const string Quoting = "quote.sql.identifiers";
     public const string Zone = "db.timezone";
 
-    /// <summary>A statement for connections that write; null for none.</summary>
+    /// <summary>The SQL statement that a sink runs on each new connection; null for none.</summary>
     public string? BeforeWriting { get; private init; }
 
-    /// <exception cref="ConfigException">The URL is wrong, or its database is not known.</exception>
+    /// <exception cref="ConfigException">The URL is invalid, or its database is not supported.</exception>
     public static Database From(ConfigValues config)
     {
         var text = config.GetString(Url);
@@ -49,10 +49,10 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
         return new Database(dialect, builder.ConnectionString, dialect.Describe(builder), ignored) { BeforeWriting = dialect.BeforeWriting(url) };
     }
 
-    /// <summary>Without the connection string, which has a password.</summary>
+    /// <summary>Omits the connection string, because it may contain a password.</summary>
     public override string ToString() => Where;
 
-    /// <exception cref="ConnectException">The driver cannot work here.</exception>
+    /// <exception cref="ConnectException">The driver is not supported on this machine.</exception>
     public async Task<DbConnection> OpenAsync(CancellationToken cancellation)
     {
         var connection = Dialect.Factory.CreateConnection()!;

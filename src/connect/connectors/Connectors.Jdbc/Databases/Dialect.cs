@@ -6,63 +6,63 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>What differs from database to database.</summary>
+/// <summary>The SQL, the types and the driver settings that differ between databases.</summary>
 internal abstract class Dialect
 {
-    /// <summary>False leaves plain names without quotes, as <c>quote.sql.identifiers=never</c> wants.</summary>
+    /// <summary>If false, plain identifiers are not quoted (<c>quote.sql.identifiers=never</c>).</summary>
     public bool QuotesNames { get; init; } = true;
 
     public abstract string Name { get; }
 
     public abstract DbProviderFactory Factory { get; }
 
-    /// <summary>Whether open results keep others from writing: they are read in pages then.</summary>
+    /// <summary>True if an open result set blocks writers. The source then reads tables in pages.</summary>
     public virtual bool ReadsInPages => false;
 
-    /// <summary>Whether the server says of a query's column, and not only of a table's, that it is never null.</summary>
+    /// <summary>Whether the server reports nullability reliably for the columns of a query, not only for those of a table.</summary>
     public virtual bool KnowsNullsOfQueries => false;
 
-    /// <summary>Whether a column keeps a value that is not of its type.</summary>
+    /// <summary>Whether a column can store values of other types than its declared one.</summary>
     public virtual bool KeepsAnyValue => false;
 
-    /// <summary>Whether the server takes a time with its offset from UTC. If not, its sessions are in UTC.</summary>
+    /// <summary>Whether the server accepts a time with a UTC offset. If not, the dialect sets its sessions to UTC.</summary>
     public virtual bool ReadsOffsets => true;
 
     public virtual bool HoldsZeroBytes => true;
 
-    /// <summary>A statement for connections that read; null for none.</summary>
+    /// <summary>The SQL statement that a source runs on each new connection; null for none.</summary>
     public virtual string? BeforeReading => null;
 
-    /// <summary>Asks how many bytes the server takes at once; null where that is no matter.</summary>
+    /// <summary>The SQL query for the size of the largest message that the server accepts, in bytes. Null if no limit needs checking.</summary>
     public virtual string? LongestMessageSql => null;
 
-    /// <summary>What its driver wants of this machine, for the message when it refuses.</summary>
+    /// <summary>What the driver requires of the machine. Added to the error message when the driver reports that it is not supported.</summary>
     public virtual string? Needs => null;
 
     protected abstract (char Open, char Close) Quotes { get; }
 
-    /// <summary>Gives catalog, schema, name, type and <see cref="Reach"/> of all tables.</summary>
+    /// <summary>The SQL query for the catalog, schema, name, type and <see cref="Reach"/> of all tables.</summary>
     protected abstract string TablesSql { get; }
 
-    /// <summary>Gives the parts of <see cref="Column"/>, for the parameters catalog, schema, name and whole.</summary>
+    /// <summary>The SQL query for the fields of each <see cref="Column"/>. It may use @catalog, @schema, @name and @whole (the full name).</summary>
     protected abstract string ColumnsSql { get; }
 
     /// <summary>
-    /// Gives a text that changes when a table is made again, for the parameters of <see cref="ColumnsSql"/>. It may also change when the table is
-    /// altered, rebuilt or restored.
+    /// The SQL query for a table's incarnation: a string that changes when the table is recreated. It may also change when the table is altered,
+    /// rebuilt or restored. The query has the parameters of <see cref="ColumnsSql"/>.
     /// </summary>
     protected abstract string IncarnationSql { get; }
 
-    /// <param name="ignored">Takes the names of properties that mean nothing here.</param>
+    /// <param name="ignored">Receives the names of the URL properties that are not supported.</param>
     public abstract DbConnectionStringBuilder BuildConnection(JdbcUrl url, ICollection<string> ignored);
 
-    /// <param name="text">A connection string of .NET.</param>
+    /// <param name="text">A .NET connection string.</param>
     public abstract DbConnectionStringBuilder BuildConnection(string text);
 
-    /// <summary>Sets what the connectors rely on.</summary>
+    /// <summary>Adds the credentials, and the driver options that the connectors rely on.</summary>
     public abstract void Complete(DbConnectionStringBuilder connection, string? user, string? password);
 
-    /// <summary>Names the server and the database.</summary>
+    /// <summary>Names the server and the database for messages.</summary>
     public abstract string Describe(DbConnectionStringBuilder connection);
 
     /// <summary>Opens a connection, and sets what source and sink rely on in its session.</summary>
@@ -73,11 +73,11 @@ internal abstract class Dialect
     }
 
     /// <inheritdoc cref="Database.BeforeWriting"/>
-    /// <param name="url">Null for a connection string of .NET.</param>
+    /// <param name="url">Null if the user gave a .NET connection string.</param>
     public virtual string? BeforeWriting(JdbcUrl? url) => null;
 
-    /// <param name="level">As <c>transaction.isolation.mode</c> has it, with spaces: READ COMMITTED.</param>
-    /// <returns>Null where it has no meaning.</returns>
+    /// <param name="level">The value of <c>transaction.isolation.mode</c> with spaces, such as READ COMMITTED.</param>
+    /// <returns>The SQL statement, or null if the database has none.</returns>
     public virtual string? SetIsolation(string level) => null;
 
     public string Quote(string name)
@@ -88,7 +88,7 @@ internal abstract class Dialect
 
     public string Quote(TableName table) => string.Join('.', table.Parts.Select(Quote));
 
-    /// <summary>Reads a name as users write it: with quotes or without, and with what stands before it.</summary>
+    /// <summary>Parses a table name from the settings. It may be quoted, and qualified with a schema and a catalog.</summary>
     public virtual TableName ParseName(string text) => SplitName(text) switch
     {
         [var catalog, var schema, var name] => new TableName(catalog, schema, name),
@@ -105,13 +105,16 @@ internal abstract class Dialect
         var tables = new List<TableEntry>();
         while (await reader.ReadAsync(cancellation))
         {
-            tables.Add(new TableEntry(new TableName(TextOf(reader, 0), TextOf(reader, 1), reader.GetString(2)), reader.GetString(3), (Reach)Convert.ToInt32(reader.GetValue(4), CultureInfo.InvariantCulture)));
+            tables.Add(new TableEntry(
+                new TableName(TextOf(reader, 0), TextOf(reader, 1), reader.GetString(2)),
+                reader.GetString(3),
+                (Reach)Convert.ToInt32(reader.GetValue(4), CultureInfo.InvariantCulture)));
         }
 
         return tables;
     }
 
-    /// <returns>Empty where there is no such table.</returns>
+    /// <returns>Empty if the table does not exist.</returns>
     public async Task<IReadOnlyList<Column>> ListColumnsAsync(DbConnection connection, TableName table, CancellationToken cancellation)
     {
         await using var command = CommandAbout(table, connection, ColumnsSql);
@@ -119,7 +122,9 @@ internal abstract class Dialect
         var columns = new List<Column>();
         while (await reader.ReadAsync(cancellation))
         {
-            columns.Add(new Column(reader.GetString(0), reader.GetString(1).ToLowerInvariant(), IsTrue(reader, 2), IsTrue(reader, 3), IsTrue(reader, 4), IsTrue(reader, 5)));
+            columns.Add(new Column(
+                reader.GetString(0), reader.GetString(1).ToLowerInvariant(),
+                IsTrue(reader, 2), IsTrue(reader, 3), IsTrue(reader, 4), IsTrue(reader, 5)));
         }
 
         return columns;
@@ -128,29 +133,32 @@ internal abstract class Dialect
     /// <inheritdoc cref="IncarnationSql"/>
     public async Task<string> FindIncarnationAsync(DbConnection connection, TableName table, CancellationToken cancellation)
     {
-        // It names the table, so that it waits for a transaction that replaces the table, as the query for the rows would.
+        // The second subquery uses the table only to wait for a transaction that is replacing it, as the query for the rows would.
         await using var command = CommandAbout(table, connection, $"SELECT ({IncarnationSql}), (SELECT COUNT(*) FROM {Quote(table)} WHERE 1 = 0)");
         return Convert.ToString(await command.ExecuteScalarAsync(cancellation), CultureInfo.InvariantCulture) ?? "";
     }
 
-    /// <summary>The type of a query's column, written as <see cref="Column.Type"/>.</summary>
+    /// <summary>The type of a query's column, in the format of <see cref="Column.Type"/>.</summary>
     public virtual string TypeOf(DbColumn column) =>
-        column.DataTypeName is { } name && !name.Contains('(') && column.NumericScale is { } scale && name.ToLowerInvariant() is "decimal" or "numeric"
-            ? string.Create(CultureInfo.InvariantCulture, $"{column.DataTypeName}({column.NumericPrecision},{column.NumericScale})").ToLowerInvariant()
+        column.DataTypeName is { } name && !name.Contains('(') && column.NumericScale is { } scale
+        && name.ToLowerInvariant() is "decimal" or "numeric"
+            ? string.Create(CultureInfo.InvariantCulture, $"{column.DataTypeName}({column.NumericPrecision},{column.NumericScale})")
+                .ToLowerInvariant()
             : (column.DataTypeName ?? "").ToLowerInvariant();
 
     public abstract ColumnType Classify(TypeName type);
 
-    /// <summary>What stands after SELECT for a column, so that the driver gets its whole value.</summary>
+    /// <summary>The SELECT expression for a column. A dialect converts the column if the driver could not read its full value otherwise.</summary>
     public virtual string Select(Column column) => column.Formula ?? Quote(column.Name);
 
-    /// <summary>Says how the columns of a command's result are to be sent.</summary>
+    /// <summary>Sets the format in which the server sends each column of the command's result.</summary>
     public virtual void Expect(DbCommand command, IReadOnlyList<Column> columns)
     {
     }
 
-    /// <summary>A decimal number with all of its digits.</summary>
-    public virtual string ReadNumber(DbDataReader reader, int ordinal) => Convert.ToString(reader.GetValue(ordinal), CultureInfo.InvariantCulture) ?? "";
+    /// <summary>Reads a decimal number as a string, so that no digit is lost.</summary>
+    public virtual string ReadNumber(DbDataReader reader, int ordinal) =>
+        Convert.ToString(reader.GetValue(ordinal), CultureInfo.InvariantCulture) ?? "";
 
     /// <returns>Null for a date that does not exist, such as MySQL's 0000-00-00.</returns>
     public virtual WideTime? ReadTime(DbDataReader reader, int ordinal) => (WideTime)(reader.GetValue(ordinal) switch
@@ -163,45 +171,50 @@ internal abstract class Dialect
     /// <summary>The time since midnight. It may be 24:00, and in MySQL any duration.</summary>
     public virtual TimeSpan ReadTimeOfDay(DbDataReader reader, int ordinal) => reader.GetFieldValue<TimeSpan>(ordinal);
 
-    /// <summary>Columns whose times can be compared with each other, in place of those that tell the time of the last change.</summary>
+    /// <summary>Converts a table's timestamp columns, if necessary, so that their values can be compared with each other.</summary>
     public virtual IReadOnlyList<Column> Align(IReadOnlyList<Column> times) => times;
 
-    /// <summary>Whether a column may tell the time of the last change.</summary>
+    /// <summary>Whether a column of this kind can serve as a timestamp column, which holds the time of a row's last change.</summary>
     public virtual bool IsTime(ColumnKind kind) => kind is ColumnKind.Timestamp or ColumnKind.Moment or ColumnKind.Date;
 
-    /// <summary>The present time as a column of this type has it, less a delay, in SQL.</summary>
-    /// <param name="zone">Null where the user has named none.</param>
-    /// <param name="isEarly">Whether a time that is ahead of the column would leave out changes, and one behind it only delays them. It counts where no zone is named.</param>
+    /// <summary>The SQL expression for the current time minus a delay, comparable with a column of the given type.</summary>
+    /// <param name="zone">Null if <c>db.timezone</c> is not set.</param>
+    /// <param name="isEarly">
+    /// Matters only without a zone, when the column may hold local time or UTC. True prefers the earlier clock: a time ahead of the column would skip
+    /// changes, while a time behind it only delays them.
+    /// </param>
     public abstract string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly);
 
-    /// <summary>A column's time in a form that can be compared with <see cref="SetTime"/>.</summary>
+    /// <summary>The SQL expression for a column's time, comparable with a parameter from <see cref="SetTime"/>.</summary>
     public virtual string TimeIn(string quotedColumn) => quotedColumn;
 
     public virtual void SetTime(DbParameter parameter, WideTime time, string columnType) =>
         parameter.Value = DateTime.SpecifyKind(time.Clamped, DateTimeKind.Unspecified);
 
-    /// <summary>Ends a query after so many rows.</summary>
+    /// <summary>The SQL clause that limits the number of rows.</summary>
     public virtual string Limit(int rows) => string.Create(CultureInfo.InvariantCulture, $" LIMIT {rows}");
 
-    /// <summary>A new column's type for values of a schema.</summary>
-    /// <returns>Null where none can hold them.</returns>
+    /// <summary>The SQL type for a new column that stores values of the schema.</summary>
+    /// <returns>Null if the database has no suitable type.</returns>
     public abstract string? ColumnFor(Schema schema, bool isKey);
 
     public static string Insert(string table, IEnumerable<string> columns, IEnumerable<string> values) =>
         $"INSERT INTO {table} ({string.Join(", ", columns)}) VALUES ({string.Join(", ", values)})";
 
-    /// <param name="values">One for each key and then for each other column, ready to be written after VALUES.</param>
+    /// <param name="values">The SQL expressions for the VALUES clause: first for the keys, then for the other columns.</param>
     public abstract string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values);
 
-    /// <summary>Whether columns hold this NaN or infinity.</summary>
+    /// <summary>Whether the database can store the given NaN or infinity.</summary>
     public virtual bool Holds(double notFinite) => false;
 
-    /// <summary>Writes a date or time that the driver's own types cannot hold.</summary>
-    /// <param name="offset">Of the time from UTC; null for a date.</param>
-    /// <returns>Null where the database has no such year.</returns>
+    /// <summary>Formats a date or time that the driver's own types cannot hold.</summary>
+    /// <param name="offset">The time's UTC offset; null for a date.</param>
+    /// <returns>Null if the year is outside the database's range.</returns>
     public virtual string? WriteTime(WideTime time, TimeSpan? offset) => null;
 
-    /// <param name="value">As its schema has it, or as <see cref="ColumnWriter"/> has fitted it: moments are <see cref="DateTimeOffset"/>s.</param>
+    /// <param name="value">
+    /// The field's value, possibly converted by <see cref="ColumnWriter"/>. Instants are of type <see cref="DateTimeOffset"/>.
+    /// </param>
     public virtual void SetValue(DbParameter parameter, Schema schema, object? value) => parameter.Value = value switch
     {
         null => DBNull.Value,
@@ -211,13 +224,14 @@ internal abstract class Dialect
         _ => value,
     };
 
-    /// <summary>Whether the same call may work later: the server is away, or others are in the way.</summary>
+    /// <summary>Whether the error is transient, such as an unreachable server or a lock conflict, so that a retry may succeed.</summary>
     public virtual bool IsPassing(Exception error) =>
-        error is DbException { IsTransient: true } or TimeoutException or SocketException or IOException || (error.InnerException is { } inner && IsPassing(inner));
+        error is DbException { IsTransient: true } or TimeoutException or SocketException or IOException
+            || (error.InnerException is { } inner && IsPassing(inner));
 
     public abstract bool IsMissingTable(DbException error);
 
-    /// <summary>Splits at dots that stand outside of quotes.</summary>
+    /// <summary>Splits a qualified name at the dots outside quotes.</summary>
     protected static IReadOnlyList<string> SplitName(string text)
     {
         var parts = new List<string>();
@@ -278,9 +292,11 @@ internal abstract class Dialect
         return command;
     }
 
-    private static bool IsPlain(string name) => name.Length > 0 && !char.IsAsciiDigit(name[0]) && name.All(c => c == '_' || char.IsAsciiLetterOrDigit(c));
+    private static bool IsPlain(string name) =>
+        name.Length > 0 && !char.IsAsciiDigit(name[0]) && name.All(c => c == '_' || char.IsAsciiLetterOrDigit(c));
 
     private static string? TextOf(DbDataReader reader, int ordinal) => reader.IsDBNull(ordinal) ? null : reader.GetString(ordinal);
 
-    private static bool IsTrue(DbDataReader reader, int ordinal) => !reader.IsDBNull(ordinal) && Convert.ToBoolean(reader.GetValue(ordinal), CultureInfo.InvariantCulture);
+    private static bool IsTrue(DbDataReader reader, int ordinal) =>
+        !reader.IsDBNull(ordinal) && Convert.ToBoolean(reader.GetValue(ordinal), CultureInfo.InvariantCulture);
 }

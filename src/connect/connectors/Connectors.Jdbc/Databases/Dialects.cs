@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Finds the dialect for what a user wrote.</summary>
+/// <summary>Finds the dialect for a JDBC URL or a connection string.</summary>
 internal static class Dialects
 {
     public static Dialect OfScheme(string scheme, bool quotesNames) => scheme switch
@@ -14,7 +14,7 @@ internal static class Dialects
         _ => throw new ConfigException($"The database '{scheme}' is not known."),
     };
 
-    /// <param name="name">The setting <c>dialect.name</c>, with the names of Confluent's connector; null or empty to guess.</param>
+    /// <param name="name">The value of <c>dialect.name</c>, named as in Confluent's connector. If null or empty, the dialect is guessed.</param>
     public static Dialect OfConnectionString(string text, string? name, bool quotesNames)
     {
         var scheme = (name ?? "").Trim().ToLowerInvariant() switch
@@ -24,12 +24,14 @@ internal static class Dialects
             "postgresqldatabasedialect" => "postgresql",
             "sqlserverdatabasedialect" => "sqlserver",
             "sqlitedatabasedialect" => "sqlite",
-            _ => throw new ConfigException(Database.DialectName, name, "It may be MySqlDatabaseDialect, PostgreSqlDatabaseDialect, SqlServerDatabaseDialect or SqliteDatabaseDialect"),
+            _ => throw new ConfigException(
+                Database.DialectName, name,
+                "It may be MySqlDatabaseDialect, PostgreSqlDatabaseDialect, SqlServerDatabaseDialect or SqliteDatabaseDialect"),
         };
         return OfScheme(scheme, quotesNames);
     }
 
-    /// <summary>Each driver has names for settings that the others have not.</summary>
+    /// <summary>Guesses the database from keywords that are typical of its driver's connection strings.</summary>
     private static string Guess(string text)
     {
         var names = text.Split(';').Select(pair => pair.Split('=')[0].Trim().Replace(" ", "").ToLowerInvariant()).ToHashSet();
@@ -50,6 +52,8 @@ internal static class Dialects
 
         return names.Overlaps(["datasource", "filename"]) && !names.Overlaps(["userid", "database", "server"])
             ? "sqlite"
-            : throw new ConfigException($"The setting {Database.Url} is no JDBC URL such as jdbc:mysql://host:3306/shop. For a connection string of .NET, {Database.DialectName} says which database it is for, such as PostgreSqlDatabaseDialect.");
+            : throw new ConfigException(
+                $"The setting {Database.Url} is no JDBC URL such as jdbc:mysql://host:3306/shop. "
+                + $"For a connection string of .NET, {Database.DialectName} says which database it is for, such as PostgreSqlDatabaseDialect.");
     }
 }

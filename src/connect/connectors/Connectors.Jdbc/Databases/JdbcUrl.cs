@@ -3,17 +3,17 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>The parts of a URL as JDBC's drivers take it.</summary>
+/// <summary>The parts of a JDBC URL.</summary>
 /// <param name="Scheme">What follows <c>jdbc:</c>, such as <c>mysql</c>.</param>
-/// <param name="Database">Its name, or a file; null for none.</param>
-/// <param name="Properties">By names in any letter case.</param>
+/// <param name="Database">The name of the database, or its file; null for none.</param>
+/// <param name="Properties">The names are case-insensitive.</param>
 internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, string? Database, IReadOnlyDictionary<string, string> Properties)
 {
     private const string Prefix = "jdbc:";
 
     public static bool IsOne(string text) => text.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase);
 
-    /// <exception cref="ConfigException">It is none, or no database that is known.</exception>
+    /// <exception cref="ConfigException">The URL is malformed, or its database is not supported.</exception>
     public static JdbcUrl Parse(string text)
     {
         var rest = text[Prefix.Length..];
@@ -26,12 +26,16 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
             "postgresql" => ParseWithQuery(scheme, rest, 5432),
             "sqlserver" => ParseSqlServer(rest),
             "sqlite" => ParseSqlite(rest),
-            "oracle" => throw new ConfigException("Oracle's driver for .NET (Oracle.ManagedDataAccess.Core) is a package of its own, under Oracle's licence. A connector with it is missing yet."),
-            _ => throw new ConfigException($"No driver for 'jdbc:{scheme}:' is known. There are jdbc:mysql:, jdbc:mariadb:, jdbc:postgresql:, jdbc:sqlserver: and jdbc:sqlite:."),
+            "oracle" => throw new ConfigException(
+                "Oracle's driver for .NET (Oracle.ManagedDataAccess.Core) is a package of its own, under Oracle's licence. "
+                + "A connector with it is missing yet."),
+            _ => throw new ConfigException(
+                $"No driver for 'jdbc:{scheme}:' is known. "
+                + "There are jdbc:mysql:, jdbc:mariadb:, jdbc:postgresql:, jdbc:sqlserver: and jdbc:sqlite:."),
         };
     }
 
-    /// <summary><c>mysql:replication://</c> and the like name several servers; the first that answers is taken.</summary>
+    /// <summary>Removes a variant, as in <c>mysql:replication://</c>. Such URLs list several servers; the first that answers is used.</summary>
     private static string WithoutVariant(string rest)
     {
         var slashes = rest.IndexOf("//", StringComparison.Ordinal);
@@ -45,7 +49,7 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
         var place = mark < 0 ? rest : rest[..mark];
         if (!place.StartsWith("//", StringComparison.Ordinal))
         {
-            // PostgreSQL's driver takes 'jdbc:postgresql:shop' and 'jdbc:postgresql:/' for this machine.
+            // In PostgreSQL's Java driver, 'jdbc:postgresql:shop' and 'jdbc:postgresql:/' mean localhost.
             return scheme == "postgresql"
                 ? new JdbcUrl(scheme, [new JdbcHost("localhost", port)], NullIfEmpty(Uri.UnescapeDataString(place.TrimStart('/'))), properties)
                 : throw Malformed(scheme, "//host:port/database");
@@ -80,7 +84,11 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
         var (place, settings) = Split(rest[2..], ';');
         var properties = Pairs(settings ?? "", ';', value => value is ['{', .., '}'] ? value[1..^1].Replace("}}", "}") : value);
         var host = place.Length == 0 ? properties.GetValueOrDefault("serverName", "localhost") : place;
-        return new JdbcUrl("sqlserver", [JdbcHost.Parse(host, 0)], properties.GetValueOrDefault("databaseName") ?? properties.GetValueOrDefault("database"), properties);
+        return new JdbcUrl(
+            "sqlserver",
+            [JdbcHost.Parse(host, 0)],
+            properties.GetValueOrDefault("databaseName") ?? properties.GetValueOrDefault("database"),
+            properties);
     }
 
     private static JdbcUrl ParseSqlite(string rest)
@@ -89,7 +97,7 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
         return new JdbcUrl("sqlite", [], file.Length == 0 ? ":memory:" : file, Pairs(query ?? "", '&', Uri.UnescapeDataString));
     }
 
-    /// <summary>Separators within braces belong to a value.</summary>
+    /// <summary>Parses name=value pairs. If the separator is a semicolon, a value in braces may contain it.</summary>
     private static Dictionary<string, string> Pairs(string text, char separator, Func<string, string> decode)
     {
         var pairs = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
@@ -122,7 +130,7 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
     private static ConfigException Malformed(string scheme, string form) => new($"The connection URL must look like jdbc:{scheme}:{form}.");
 }
 
-/// <param name="Port">0 where the URL names none and the driver finds it.</param>
+/// <param name="Port">0 if the URL has no port and the driver must find it.</param>
 internal sealed record JdbcHost(string Name, int Port)
 {
     public static JdbcHost Parse(string text, int defaultPort)
@@ -133,7 +141,8 @@ internal sealed record JdbcHost(string Name, int Port)
             return new JdbcHost(NameOf(text), defaultPort);
         }
 
-        return int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port is > 0 and <= ushort.MaxValue
+        return int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            && port is > 0 and <= ushort.MaxValue
             ? new JdbcHost(NameOf(text[..colon]), port)
             : throw new ConfigException($"'{text[(colon + 1)..]}' in the connection URL is no port.");
     }

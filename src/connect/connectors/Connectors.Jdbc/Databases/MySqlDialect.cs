@@ -8,16 +8,16 @@ namespace Milena.Connectors.Jdbc;
 /// <summary>MySQL and MariaDB.</summary>
 internal sealed class MySqlDialect : Dialect
 {
-    /// <summary>Seconds after which an idle connection is probed, so that a server that vanished is noticed.</summary>
+    /// <summary>Idle connections are probed after this many seconds, to detect a server that is gone.</summary>
     private const uint KeepAliveSeconds = 60;
 
-    /// <summary>A variable of each session, with the time zone that the server gave it.</summary>
+    /// <summary>The session variable that keeps the session's original time zone after the switch to UTC.</summary>
     private const string ServerZone = "@milena_zone";
 
-    /// <summary>The type of a TIMESTAMP that is read by the server's clock.</summary>
+    /// <summary>The pseudo-type of a TIMESTAMP column that is converted to the server's local time.</summary>
     private const string LocalTime = "datetime local";
 
-    /// <summary>The property by which MySQL's Java driver leaves a server's lenient mode as it is.</summary>
+    /// <summary>The URL property of MySQL's Java driver that, when false, keeps the server's SQL mode and does not make it strict.</summary>
     private const string RefusesCutValues = "jdbccomplianttruncation";
 
     public override string Name => "MySQL";
@@ -28,7 +28,7 @@ internal sealed class MySqlDialect : Dialect
 
     public override bool ReadsOffsets => false;
 
-    // By default the server gives up after a minute in which a client takes no rows, and topics may be slower.
+    // By default the server disconnects a client that reads no rows for a minute. Writing to topics can stall the source for longer.
     public override string? BeforeReading => "SET SESSION net_write_timeout = 86400";
 
     public override string? LongestMessageSql => "SELECT @@max_allowed_packet";
@@ -58,7 +58,7 @@ internal sealed class MySqlDialect : Dialect
         ORDER BY ORDINAL_POSITION
         """;
 
-    /// <summary>The SQL for what the server's own clock shows at a time in UTC.</summary>
+    /// <summary>The SQL expression that converts a UTC time to the server's local time.</summary>
     public static string ByServerClock(string time) => $"CONVERT_TZ({time}, '+00:00', {ServerZone})";
 
     public override DbConnectionStringBuilder BuildConnection(JdbcUrl url, ICollection<string> ignored)
@@ -69,7 +69,12 @@ internal sealed class MySqlDialect : Dialect
             throw new ConfigException("The servers in the connection URL must have the same port.");
         }
 
-        var connection = new MySqlConnectionStringBuilder { Server = string.Join(',', url.Hosts.Select(host => host.Name)), Port = (uint)port, Database = url.Database ?? "" };
+        var connection = new MySqlConnectionStringBuilder
+        {
+            Server = string.Join(',', url.Hosts.Select(host => host.Name)),
+            Port = (uint)port,
+            Database = url.Database ?? ""
+        };
         foreach (var (name, value) in url.Properties)
         {
             switch (name.ToLowerInvariant())
@@ -123,7 +128,7 @@ internal sealed class MySqlDialect : Dialect
         var mine = (MySqlConnectionStringBuilder)connection;
         (mine.UserID, mine.Password) = (user ?? mine.UserID, password ?? mine.Password);
 
-        // A server could ask for this machine's files.
+        // With LOAD DATA LOCAL, a server could read this machine's files.
         mine.AllowLoadLocalInfile = false;
         (mine.AllowUserVariables, mine.AllowZeroDateTime, mine.TreatTinyAsBoolean, mine.GuidFormat) = (true, true, false, MySqlGuidFormat.None);
         (mine.Pooling, mine.DefaultCommandTimeout, mine.Keepalive) = (false, 0, KeepAliveSeconds);
@@ -136,8 +141,8 @@ internal sealed class MySqlDialect : Dialect
     }
 
     /// <remarks>
-    /// Only a session in UTC has one text for each TIMESTAMP: a local clock repeats an hour in autumn and skips one in spring.
-    /// The driver escapes values by itself, and must be told before it connects whether the server reads backslashes as escapes.
+    /// The session uses UTC so that each TIMESTAMP has an unambiguous string: local time repeats an hour in autumn and skips one in spring.
+    /// The driver escapes values itself, and must know before it connects whether the server treats backslashes as escapes.
     /// </remarks>
     public override async Task OpenAsync(DbConnection connection, string connectionString, CancellationToken cancellation)
     {
@@ -160,7 +165,7 @@ internal sealed class MySqlDialect : Dialect
         await command.ExecuteNonQueryAsync(cancellation);
     }
 
-    /// <remarks>A lenient server cuts values that do not fit their columns, and only warns.</remarks>
+    /// <remarks>Enables strict mode. Otherwise the server truncates values that do not fit their columns, with only a warning.</remarks>
     public override string? BeforeWriting(JdbcUrl? url) => url?.Properties.GetValueOrDefault(RefusesCutValues) is { } value && !IsTrue(value)
         ? null
         : "SET sql_mode = TRIM(LEADING ',' FROM CONCAT(@@sql_mode, ',STRICT_TRANS_TABLES'))";
@@ -169,7 +174,7 @@ internal sealed class MySqlDialect : Dialect
 
     public override TableName ParseName(string text) => base.ParseName(text) switch
     {
-        // Its databases are what others call catalogs.
+        // A MySQL database is what other systems call a catalog.
         { Catalog: null, Schema: { } database } table => new TableName(database, null, table.Name),
         { Schema: not null } => throw new ConfigException($"'{text}' has a schema, and {Name} has databases with tables alone."),
         var table => table,
@@ -180,13 +185,17 @@ internal sealed class MySqlDialect : Dialect
         var type = column is MySqlDbColumn { ProviderType: var provider }
             ? provider switch
             {
-                MySqlDbType.NewDecimal or MySqlDbType.Decimal => string.Create(CultureInfo.InvariantCulture, $"decimal({column.NumericPrecision},{column.NumericScale})"),
+                MySqlDbType.NewDecimal or MySqlDbType.Decimal =>
+                    string.Create(CultureInfo.InvariantCulture, $"decimal({column.NumericPrecision},{column.NumericScale})"),
                 MySqlDbType.Bit => string.Create(CultureInfo.InvariantCulture, $"bit({column.ColumnSize})"),
                 _ => base.TypeOf(column),
             }
             : base.TypeOf(column);
-        var isUnsigned = column.DataType == typeof(byte) || column.DataType == typeof(ushort) || column.DataType == typeof(uint) || column.DataType == typeof(ulong);
-        return isUnsigned && !type.Contains("unsigned", StringComparison.Ordinal) && !type.StartsWith("bit", StringComparison.Ordinal) ? type + " unsigned" : type;
+        var isUnsigned = column.DataType == typeof(byte) || column.DataType == typeof(ushort)
+            || column.DataType == typeof(uint) || column.DataType == typeof(ulong);
+        return isUnsigned && !type.Contains("unsigned", StringComparison.Ordinal) && !type.StartsWith("bit", StringComparison.Ordinal)
+            ? type + " unsigned"
+            : type;
     }
 
     public override ColumnType Classify(TypeName type) => type.Word switch
@@ -205,16 +214,19 @@ internal sealed class MySqlDialect : Dialect
         "datetime" => ColumnKind.Timestamp,
         "timestamp" => ColumnKind.Moment,
         "binary" or "varbinary" or "tinyblob" or "blob" or "mediumblob" or "longblob" => ColumnKind.Bytes,
-        "geometry" or "point" or "linestring" or "polygon" or "multipoint" or "multilinestring" or "multipolygon" or "geometrycollection" or "vector" => ColumnKind.Bytes,
+        "geometry" or "point" or "linestring" or "polygon" or "multipoint" or "multilinestring" or "multipolygon" or "geometrycollection"
+            or "vector" => ColumnKind.Bytes,
         _ => ColumnKind.String,
     };
 
-    /// <remarks>The server writes six digits of a FLOAT, and all digits of a DOUBLE.</remarks>
+    /// <remarks>Converts FLOAT to DOUBLE, because the server sends only six digits of a FLOAT but all digits of a DOUBLE.</remarks>
     public override string Select(Column column) =>
         TypeName.Parse(column.Type).Word == "float" ? $"{base.Select(column)} + 0e0" : base.Select(column);
 
     public override string ReadNumber(DbDataReader reader, int ordinal) =>
-        reader.GetFieldType(ordinal) == typeof(decimal) ? ((MySqlDataReader)reader).GetMySqlDecimal(ordinal).ToString() : base.ReadNumber(reader, ordinal);
+        reader.GetFieldType(ordinal) == typeof(decimal)
+            ? ((MySqlDataReader)reader).GetMySqlDecimal(ordinal).ToString()
+            : base.ReadNumber(reader, ordinal);
 
     public override WideTime? ReadTime(DbDataReader reader, int ordinal) => reader.GetValue(ordinal) switch
     {
@@ -225,14 +237,15 @@ internal sealed class MySqlDialect : Dialect
         _ => base.ReadTime(reader, ordinal),
     };
 
-    /// <remarks>A DATETIME beside a TIMESTAMP mostly holds the server's local time, so both are compared by that clock.</remarks>
+    /// <remarks>If the columns mix DATETIME and TIMESTAMP, they are compared in the server's local time, which a DATETIME usually holds.</remarks>
     public override IReadOnlyList<Column> Align(IReadOnlyList<Column> times) => times.All(column => IsMoment(column.Type))
         ? times
         : [.. times.Select(time => IsMoment(time.Type) ? time with { Type = LocalTime, Formula = ByServerClock(Quote(time.Name)) } : time)];
 
     /// <remarks>
-    /// Whole seconds: rows that are written in the same second as a query would have the time of rows that it has read already.
-    /// Most DATETIME columns hold the server's local time. A time ahead of a column would let each query read the second that is still being written.
+    /// The time is truncated to whole seconds. Otherwise a row written later in the same second would have the timestamp of rows already read, and be
+    /// missed. The default is the server's local time, which most DATETIME columns hold. A time ahead of the column would make each query read the
+    /// second that is still being written.
     /// </remarks>
     public override string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly)
     {
@@ -240,8 +253,12 @@ internal sealed class MySqlDialect : Dialect
         var now = IsMoment(columnType) ? "UTC_TIMESTAMP"
             : columnType == LocalTime ? local
             : zone is null ? (isEarly ? $"CAST(LEAST({local}, UTC_TIMESTAMP) AS DATETIME)" : local)
-            : string.Create(CultureInfo.InvariantCulture, $"(UTC_TIMESTAMP + INTERVAL {(int)zone.GetUtcOffset(DateTime.UtcNow).TotalMinutes} MINUTE)");
-        return delay == TimeSpan.Zero ? now : string.Create(CultureInfo.InvariantCulture, $"({now} - INTERVAL {(long)delay.TotalMicroseconds} MICROSECOND)");
+            : string.Create(
+                CultureInfo.InvariantCulture,
+                $"(UTC_TIMESTAMP + INTERVAL {(int)zone.GetUtcOffset(DateTime.UtcNow).TotalMinutes} MINUTE)");
+        return delay == TimeSpan.Zero
+            ? now
+            : string.Create(CultureInfo.InvariantCulture, $"({now} - INTERVAL {(long)delay.TotalMicroseconds} MICROSECOND)");
     }
 
     public override string? ColumnFor(Schema schema, bool isKey) => (schema.Name, schema.Type) switch
@@ -258,14 +275,15 @@ internal sealed class MySqlDialect : Dialect
         (_, SchemaType.Float64) => "DOUBLE",
         (_, SchemaType.Boolean) => "TINYINT",
 
-        // An index needs a limit.
+        // Key columns need a maximum length to be indexed.
         (_, SchemaType.String) => isKey ? "VARCHAR(255)" : "LONGTEXT",
         (_, SchemaType.Bytes) => isKey ? "VARBINARY(255)" : "LONGBLOB",
         _ => null,
     };
 
     public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values) =>
-        $"{Insert(table, keys.Concat(others), values)} ON DUPLICATE KEY UPDATE {string.Join(", ", (others.Count > 0 ? others : keys).Select(column => $"{column} = VALUES({column})"))}";
+        $"{Insert(table, keys.Concat(others), values)} ON DUPLICATE KEY UPDATE "
+        + $"{string.Join(", ", (others.Count > 0 ? others : keys).Select(column => $"{column} = VALUES({column})"))}";
 
     public override string? WriteTime(WideTime time, TimeSpan? offset) =>
         time.Year is >= 0 and <= 9999 ? time.ToString(offset is null ? "" : " HH:mm:ss.ffffff") : null;
@@ -276,7 +294,8 @@ internal sealed class MySqlDialect : Dialect
 
     private static bool IsTrue(string value) => value.Equals("true", StringComparison.OrdinalIgnoreCase);
 
-    private static uint Seconds(string name, string milliseconds) => uint.TryParse(milliseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var value)
+    private static uint Seconds(string name, string milliseconds) =>
+        uint.TryParse(milliseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var value)
         ? (uint)Math.Ceiling(value / 1000.0)
         : throw new ConfigException($"'{milliseconds}' is no number for '{name}' in the connection URL.");
 

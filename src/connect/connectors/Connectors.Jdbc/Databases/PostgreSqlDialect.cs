@@ -8,7 +8,7 @@ namespace Milena.Connectors.Jdbc;
 
 internal sealed class PostgreSqlDialect : Dialect
 {
-    /// <summary>The server counts days and microseconds from here.</summary>
+    /// <summary>PostgreSQL counts days and microseconds from this date.</summary>
     private static readonly WideTime Epoch = new DateTime(2000, 1, 1);
 
     public override string Name => "PostgreSQL";
@@ -30,7 +30,8 @@ internal sealed class PostgreSqlDialect : Dialect
         """;
 
     /// <remarks>
-    /// The number of the table's file also changes with TRUNCATE. A partitioned table has none, but a sequence that restarts gets a new one.
+    /// Includes the table's file number (relfilenode), which also changes with TRUNCATE. A partitioned table has no file, so the file numbers of its
+    /// sequences are included too: they change when a sequence restarts.
     /// </remarks>
     protected override string IncarnationSql =>
         """
@@ -57,7 +58,11 @@ internal sealed class PostgreSqlDialect : Dialect
 
     public override DbConnectionStringBuilder BuildConnection(JdbcUrl url, ICollection<string> ignored)
     {
-        var connection = new NpgsqlConnectionStringBuilder { Host = string.Join(',', url.Hosts.Select(host => $"{host.Name}:{host.Port}")), Database = url.Database };
+        var connection = new NpgsqlConnectionStringBuilder
+        {
+            Host = string.Join(',', url.Hosts.Select(host => $"{host.Name}:{host.Port}")),
+            Database = url.Database
+        };
         if (url.Hosts.Count == 1)
         {
             (connection.Host, connection.Port) = (url.Hosts[0].Name, url.Hosts[0].Port);
@@ -74,13 +79,15 @@ internal sealed class PostgreSqlDialect : Dialect
                     connection.Password = value;
                     break;
                 case "ssl" when !url.Properties.ContainsKey("sslmode"):
-                    // Its Java driver checks the certificate as soon as TLS is asked for.
+                    // As in PostgreSQL's Java driver, ssl=true also verifies the certificate.
                     connection.SslMode = value.Equals("false", StringComparison.OrdinalIgnoreCase) ? SslMode.Disable : SslMode.VerifyFull;
                     break;
                 case "ssl":
                     break;
                 case "sslmode":
-                    connection.SslMode = Enum.TryParse<SslMode>(value.Replace("-", ""), ignoreCase: true, out var mode) ? mode : throw new ConfigException($"'{value}' is no sslmode for the connection URL.");
+                    connection.SslMode = Enum.TryParse<SslMode>(value.Replace("-", ""), ignoreCase: true, out var mode)
+                        ? mode
+                        : throw new ConfigException($"'{value}' is no sslmode for the connection URL.");
                     break;
                 case "sslrootcert":
                     connection.RootCertificate = value;
@@ -104,7 +111,9 @@ internal sealed class PostgreSqlDialect : Dialect
                     connection.Options = value;
                     break;
                 case "connecttimeout" or "logintimeout":
-                    connection.Timeout = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) ? Math.Min(seconds, 1024) : throw new ConfigException($"'{value}' is no number for '{name}' in the connection URL.");
+                    connection.Timeout = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
+                        ? Math.Min(seconds, 1024)
+                        : throw new ConfigException($"'{value}' is no number for '{name}' in the connection URL.");
                     break;
                 case "targetservertype":
                     connection.TargetSessionAttributes = value.ToLowerInvariant() switch
@@ -159,13 +168,17 @@ internal sealed class PostgreSqlDialect : Dialect
         _ => ColumnKind.String,
     };
 
-    /// <summary>Texts and numbers come as the server writes them: its types without a counterpart (json, uuid, arrays, intervals), and numbers longer than .NET's.</summary>
+    /// <summary>
+    /// Requests string and decimal columns in the server's text format. This covers types that Connect lacks (json, uuid, arrays, intervals) and
+    /// numbers too long for .NET's decimal.
+    /// </summary>
     public override void Expect(DbCommand command, IReadOnlyList<Column> columns) =>
-        ((NpgsqlCommand)command).UnknownResultTypeList = [.. columns.Select(column => Classify(TypeName.Parse(column.Type)).Kind is ColumnKind.String or ColumnKind.Decimal)];
+        ((NpgsqlCommand)command).UnknownResultTypeList =
+            [.. columns.Select(column => Classify(TypeName.Parse(column.Type)).Kind is ColumnKind.String or ColumnKind.Decimal)];
 
     public override string ReadNumber(DbDataReader reader, int ordinal) => reader.GetString(ordinal);
 
-    /// <remarks>Reads the server's own count, because the driver's types end with the years 1 and 9999.</remarks>
+    /// <remarks>Reads the raw count of days or microseconds, because the driver's types cover only the years 1 to 9999.</remarks>
     public override WideTime? ReadTime(DbDataReader reader, int ordinal) => reader.GetFieldType(ordinal) == typeof(DateOnly)
         ? WideTime.OfDays(reader.GetFieldValue<int>(ordinal)) + TimeSpan.FromDays(Epoch.Days)
         : reader.GetFieldValue<long>(ordinal) switch
@@ -176,9 +189,9 @@ internal sealed class PostgreSqlDialect : Dialect
         };
 
     /// <remarks>
-    /// Whole seconds, as columns may have: rows that are written in the same second as a query would have the time of rows that it has read already.
-    /// A column without a time zone may hold the server's local time or UTC. Where the user has not said which, the later one is taken: the other would hold rows back for hours.
-    /// A delay counts by UTC then.
+    /// The time is truncated to whole seconds, because a column may store only seconds: a row written later in the same second would have the
+    /// timestamp of rows already read, and be missed. A column without a time zone may hold the server's local time or UTC. Without
+    /// <c>db.timezone</c> the later of the two clocks is used, because the earlier could hold rows back for hours. With a delay, UTC is used.
     /// </remarks>
     public override string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly)
     {
@@ -236,7 +249,9 @@ internal sealed class PostgreSqlDialect : Dialect
         return string.Create(CultureInfo.InvariantCulture, $"{year:0000}-{time.Folded:MM-dd}{rest}{era}");
     }
 
-    /// <summary>Most values go as texts without a type, which the server reads as the column's own: uuid, jsonb, enums, numbers of any length.</summary>
+    /// <summary>
+    /// Sends most values as untyped strings, which the server parses as the column's type: uuid, jsonb, enums, numbers of any length.
+    /// </summary>
     public override void SetValue(DbParameter parameter, Schema schema, object? value)
     {
         var mine = (NpgsqlParameter)parameter;
@@ -246,7 +261,7 @@ internal sealed class PostgreSqlDialect : Dialect
             byte[] bytes => (NpgsqlDbType.Bytea, bytes),
             bool flag => (NpgsqlDbType.Unknown, flag ? "true" : "false"),
 
-            // A column without a time zone takes the local time and leaves out the offset.
+            // A column without a time zone stores the local time and ignores the offset.
             DateTimeOffset moment => (NpgsqlDbType.Unknown, moment.ToString("yyyy-MM-dd HH:mm:ss.ffffffzzz", CultureInfo.InvariantCulture)),
             DateOnly date => (NpgsqlDbType.Unknown, date.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)),
             TimeOnly time => (NpgsqlDbType.Unknown, time.ToString("HH:mm:ss.ffffff", CultureInfo.InvariantCulture)),

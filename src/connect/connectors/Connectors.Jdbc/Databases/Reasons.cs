@@ -6,11 +6,13 @@ internal static class Reasons
 {
     private const int LongestValue = 100;
 
-    /// <summary>What drivers say, with the cause that some of them keep within.</summary>
+    /// <summary>The exception's message, followed by those of its inner exceptions, where some drivers put the real cause.</summary>
     public static string Of(Exception error) =>
-        error.InnerException is { } inner && !error.Message.Contains(inner.Message, StringComparison.Ordinal) ? $"{error.Message.TrimEnd()} {Of(inner)}" : error.Message;
+        error.InnerException is { } inner && !error.Message.Contains(inner.Message, StringComparison.Ordinal)
+            ? $"{error.Message.TrimEnd()} {Of(inner)}"
+            : error.Message;
 
-    /// <summary>A value for a message. A long one is cut.</summary>
+    /// <summary>Formats a value for an error message, and truncates a long one.</summary>
     public static string Show(object? value)
     {
         var text = value is byte[] bytes ? Convert.ToHexString(bytes, 0, Math.Min(bytes.Length, LongestValue)) : JavaText.Of(value);

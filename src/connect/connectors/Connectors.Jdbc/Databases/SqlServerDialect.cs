@@ -11,11 +11,12 @@ internal sealed class SqlServerDialect : Dialect
 {
     private const int InvalidObjectName = 208;
 
-    /// <summary>Stands for the name of a type that a user has written in .NET.</summary>
+    /// <summary>The type name that this dialect uses for all user-defined CLR types.</summary>
     private const string AssemblyType = "assembly";
 
-    /// <summary>Lost connections, timeouts, deadlocks, and what Azure says while it moves a database.</summary>
-    private static readonly HashSet<int> PassingErrors = [-2, -1, 2, 20, 53, 64, 121, 233, 258, 596, 1205, 1222, 10053, 10054, 10060, 10061, 40143, 40197, 40501, 40540, 40613, 49918, 49919, 49920];
+    /// <summary>The numbers of transient errors: lost connections, timeouts, deadlocks, and those of Azure while it moves a database.</summary>
+    private static readonly HashSet<int> PassingErrors =
+        [-2, -1, 2, 20, 53, 64, 121, 233, 258, 596, 1205, 1222, 10053, 10054, 10060, 10061, 40143, 40197, 40501, 40540, 40613, 49918, 49919, 49920];
 
     public override string Name => "SQL Server";
 
@@ -38,8 +39,8 @@ internal sealed class SqlServerDialect : Dialect
     protected override string IncarnationSql => "SELECT OBJECT_ID(@whole)";
 
     /// <remarks>
-    /// Types written in .NET, the spatial ones among them, have no system type. Their columns count as nullable: a topic that began without
-    /// them accepts only optional fields.
+    /// CLR types, including the spatial ones, have no system type. Their columns are reported as nullable, because a topic whose schema began without
+    /// these columns accepts only optional new fields.
     /// </remarks>
     protected override string ColumnsSql =>
         $"""
@@ -63,7 +64,11 @@ internal sealed class SqlServerDialect : Dialect
         var host = url.Hosts[0];
         var port = properties.GetValueOrDefault("portNumber") ?? (host.Port == 0 ? null : host.Port.ToString(CultureInfo.InvariantCulture));
         var instance = properties.TryGetValue("instanceName", out var name) && !host.Name.Contains('\\') ? $"\\{name}" : "";
-        var connection = new SqlConnectionStringBuilder { DataSource = $"{host.Name}{instance}{(port is null ? "" : "," + port)}", InitialCatalog = url.Database ?? "" };
+        var connection = new SqlConnectionStringBuilder
+        {
+            DataSource = $"{host.Name}{instance}{(port is null ? "" : "," + port)}",
+            InitialCatalog = url.Database ?? ""
+        };
         foreach (var (property, value) in properties)
         {
             switch (property.ToLowerInvariant())
@@ -92,13 +97,17 @@ internal sealed class SqlServerDialect : Dialect
                     connection.ApplicationName = value;
                     break;
                 case "applicationintent":
-                    connection.ApplicationIntent = value.Equals("ReadOnly", StringComparison.OrdinalIgnoreCase) ? ApplicationIntent.ReadOnly : ApplicationIntent.ReadWrite;
+                    connection.ApplicationIntent = value.Equals("ReadOnly", StringComparison.OrdinalIgnoreCase)
+                        ? ApplicationIntent.ReadOnly
+                        : ApplicationIntent.ReadWrite;
                     break;
                 case "multisubnetfailover":
                     connection.MultiSubnetFailover = value.Equals("true", StringComparison.OrdinalIgnoreCase);
                     break;
                 case "logintimeout":
-                    connection.ConnectTimeout = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) ? seconds : throw new ConfigException($"'{value}' is no number for '{property}' in the connection URL.");
+                    connection.ConnectTimeout = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
+                        ? seconds
+                        : throw new ConfigException($"'{value}' is no number for '{property}' in the connection URL.");
                     break;
                 default:
                     ignored.Add(property);
@@ -126,7 +135,7 @@ internal sealed class SqlServerDialect : Dialect
 
     public override string? SetIsolation(string level) => $"SET TRANSACTION ISOLATION LEVEL {level}";
 
-    /// <remarks>The driver names a type written in .NET with its database and schema: <c>shop.sys.geography</c>.</remarks>
+    /// <remarks>The driver qualifies a CLR type with its database and schema: <c>shop.sys.geography</c>.</remarks>
     public override string TypeOf(DbColumn column) => base.TypeOf(column).Split('.') switch
     {
         [.., "sys", var name] => name,
@@ -134,7 +143,7 @@ internal sealed class SqlServerDialect : Dialect
         _ => AssemblyType,
     };
 
-    /// <remarks>The driver would need the assemblies of these types.</remarks>
+    /// <remarks>Converts CLR types on the server, because the driver would need their assemblies to read them.</remarks>
     public override string Select(Column column) => column.Type switch
     {
         "geography" or "geometry" or "hierarchyid" => $"{base.Select(column)}.ToString()",
@@ -163,21 +172,31 @@ internal sealed class SqlServerDialect : Dialect
     };
 
     public override string ReadNumber(DbDataReader reader, int ordinal) =>
-        reader.GetFieldType(ordinal) == typeof(decimal) && reader.GetProviderSpecificValue(ordinal) is System.Data.SqlTypes.SqlDecimal number ? number.ToString() : base.ReadNumber(reader, ordinal);
+        reader.GetFieldType(ordinal) == typeof(decimal) && reader.GetProviderSpecificValue(ordinal) is System.Data.SqlTypes.SqlDecimal number
+            ? number.ToString()
+            : base.ReadNumber(reader, ordinal);
 
     public override string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly)
     {
         var (now, type) = Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment ? ("SYSDATETIMEOFFSET()", "datetimeoffset(0)")
             : zone is null ? ("SYSDATETIME()", "datetime2(0)")
-            : (string.Create(CultureInfo.InvariantCulture, $"DATEADD(minute, {(int)zone.GetUtcOffset(DateTime.UtcNow).TotalMinutes}, SYSUTCDATETIME())"), "datetime2(0)");
-        // Whole seconds, as columns may have: rows that are written in the same second as a query would have the time of rows that it has read already. The conversion rounds.
-        return string.Create(CultureInfo.InvariantCulture, $"CAST(DATEADD(second, -{(long)delay.TotalSeconds}, DATEADD(millisecond, -{delay.Milliseconds + 500}, {now})) AS {type})");
+            : (string.Create(
+                CultureInfo.InvariantCulture,
+                $"DATEADD(minute, {(int)zone.GetUtcOffset(DateTime.UtcNow).TotalMinutes}, SYSUTCDATETIME())"),
+                "datetime2(0)");
+        // Truncate to whole seconds, because a column may store only seconds: a row written later in the same second would have the timestamp of rows
+        // already read, and be missed. CAST rounds, so subtract 500 ms first.
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"CAST(DATEADD(second, -{(long)delay.TotalSeconds}, DATEADD(millisecond, -{delay.Milliseconds + 500}, {now})) AS {type})");
     }
 
     public override void SetTime(DbParameter parameter, WideTime time, string columnType)
     {
-        // The old type counts in 1/300 s: a finer value would never equal it.
-        parameter.DbType = columnType == "datetime" ? DbType.DateTime : Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment ? DbType.DateTimeOffset : DbType.DateTime2;
+        // The old type datetime counts in 1/300 s. A more precise parameter would never equal the column's value.
+        parameter.DbType = columnType == "datetime" ? DbType.DateTime
+            : Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment ? DbType.DateTimeOffset
+            : DbType.DateTime2;
         parameter.Value = parameter.DbType == DbType.DateTimeOffset ? new DateTimeOffset(time.Clamped) : (object)time.Clamped;
     }
 
@@ -190,7 +209,7 @@ internal sealed class SqlServerDialect : Dialect
         (LogicalTypes.Time, _) => "time",
         (LogicalTypes.Timestamp, _) => "datetime2",
 
-        // Its smallest type has no negative numbers.
+        // SQL Server's tinyint is unsigned, so Int8 needs smallint too.
         (_, SchemaType.Int8 or SchemaType.Int16) => "smallint",
         (_, SchemaType.Int32) => "int",
         (_, SchemaType.Int64) => "bigint",
@@ -198,7 +217,7 @@ internal sealed class SqlServerDialect : Dialect
         (_, SchemaType.Float64) => "float",
         (_, SchemaType.Boolean) => "bit",
 
-        // An index takes 900 bytes.
+        // An index key is limited to 900 bytes.
         (_, SchemaType.String) => isKey ? "nvarchar(450)" : "nvarchar(max)",
         (_, SchemaType.Bytes) => isKey ? "varbinary(900)" : "varbinary(max)",
         _ => null,
@@ -207,12 +226,16 @@ internal sealed class SqlServerDialect : Dialect
     public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
     {
         var columns = keys.Concat(others).ToList();
-        var update = others.Count == 0 ? "" : $" WHEN MATCHED THEN UPDATE SET {string.Join(", ", others.Select(column => $"{column} = incoming.{column}"))}";
+        var update = others.Count == 0
+            ? ""
+            : $" WHEN MATCHED THEN UPDATE SET {string.Join(", ", others.Select(column => $"{column} = incoming.{column}"))}";
 
         // Without the lock, two writers may both find no row and insert it.
-        return $"MERGE INTO {table} WITH (HOLDLOCK) AS target USING (SELECT {string.Join(", ", columns.Zip(values, (column, value) => $"{value} AS {column}"))}) AS incoming"
+        return $"MERGE INTO {table} WITH (HOLDLOCK) AS target"
+            + $" USING (SELECT {string.Join(", ", columns.Zip(values, (column, value) => $"{value} AS {column}"))}) AS incoming"
             + $" ON ({string.Join(" AND ", keys.Select(column => $"target.{column} = incoming.{column}"))}){update}"
-            + $" WHEN NOT MATCHED THEN INSERT ({string.Join(", ", columns)}) VALUES ({string.Join(", ", columns.Select(column => "incoming." + column))});";
+            + $" WHEN NOT MATCHED THEN INSERT ({string.Join(", ", columns)})"
+            + $" VALUES ({string.Join(", ", columns.Select(column => "incoming." + column))});";
     }
 
     public override void SetValue(DbParameter parameter, Schema schema, object? value)
@@ -220,17 +243,18 @@ internal sealed class SqlServerDialect : Dialect
         base.SetValue(parameter, schema, value);
         if (value is DateTimeOffset moment)
         {
-            // Columns without a time zone take its local time.
+            // A column without a time zone stores the value's local time.
             (parameter.DbType, parameter.Value) = (DbType.DateTimeOffset, moment);
         }
         else if (schema is { Type: SchemaType.Bytes, Name: not LogicalTypes.Decimal })
         {
-            // A null without a type would be a text, which bytes are not made of.
+            // An untyped null is sent as a string, which SQL Server does not convert to binary.
             parameter.DbType = DbType.Binary;
         }
     }
 
-    public override bool IsPassing(Exception error) => (error is SqlException { Number: var number } && PassingErrors.Contains(number)) || base.IsPassing(error);
+    public override bool IsPassing(Exception error) =>
+        (error is SqlException { Number: var number } && PassingErrors.Contains(number)) || base.IsPassing(error);
 
     public override bool IsMissingTable(DbException error) => error is SqlException { Number: InvalidObjectName };
 }

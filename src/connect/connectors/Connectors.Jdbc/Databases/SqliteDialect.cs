@@ -5,7 +5,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>SQLite keeps any value in any column, so that the declared types are no more than hints.</summary>
+/// <summary>SQLite stores any value in any column, so the declared types are only hints.</summary>
 internal sealed class SqliteDialect : Dialect
 {
     private const string ClockFormat = " HH:mm:ss.fff";
@@ -25,12 +25,13 @@ internal sealed class SqliteDialect : Dialect
 
     protected override (char Open, char Close) Quotes => ('"', '"');
 
-    protected override string TablesSql => @"SELECT NULL, NULL, name, upper(type), 0 FROM sqlite_master WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name";
+    protected override string TablesSql =>
+        @"SELECT NULL, NULL, name, upper(type), 0 FROM sqlite_master WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name";
 
-    // A single INTEGER key is the row's own number, which SQLite gives out by itself.
-    /// <remarks>SQLite only counts the changes of all tables together.</remarks>
+    /// <remarks>SQLite has only one counter for the schema changes of all tables.</remarks>
     protected override string IncarnationSql => "SELECT schema_version FROM pragma_schema_version";
 
+    /// <remarks>A single INTEGER primary key is the rowid, which SQLite assigns itself, so it counts as auto-increment.</remarks>
     protected override string ColumnsSql =>
         """
         SELECT name, type, "notnull" = 0 AND NOT (pk = 1 AND upper(type) = 'INTEGER'), pk > 0,
@@ -73,7 +74,8 @@ internal sealed class SqliteDialect : Dialect
 
     public override string Describe(DbConnectionStringBuilder connection) => $"{Name} in {((SqliteConnectionStringBuilder)connection).DataSource}";
 
-    public override TableName ParseName(string text) => text.Length > 1 && text[0] is '"' or '`' or '[' ? base.ParseName(text) : new TableName(null, null, text);
+    public override TableName ParseName(string text) =>
+        text.Length > 1 && text[0] is '"' or '`' or '[' ? base.ParseName(text) : new TableName(null, null, text);
 
     public override ColumnType Classify(TypeName type) => type.Word switch
     {
@@ -105,18 +107,22 @@ internal sealed class SqliteDialect : Dialect
             : TimeOnly.Parse(text, CultureInfo.InvariantCulture).ToTimeSpan();
 
     public override string TimeIn(string quotedColumn) =>
-        $"CASE typeof({quotedColumn}) WHEN 'integer' THEN strftime('%Y-%m-%d %H:%M:%f', {quotedColumn} / 1000.0, 'unixepoch') ELSE strftime('%Y-%m-%d %H:%M:%f', {quotedColumn}) END";
+        $"CASE typeof({quotedColumn}) WHEN 'integer' THEN strftime('%Y-%m-%d %H:%M:%f', {quotedColumn} / 1000.0, 'unixepoch') "
+        + $"ELSE strftime('%Y-%m-%d %H:%M:%f', {quotedColumn}) END";
 
-    // Whole seconds, as CURRENT_TIMESTAMP writes them.
+    // The time is truncated to whole seconds, as SQLite's CURRENT_TIMESTAMP is.
     public override string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly) =>
-        string.Create(CultureInfo.InvariantCulture, $"strftime('%Y-%m-%d %H:%M:%S.000', 'now', '{((zone?.GetUtcOffset(DateTime.UtcNow) ?? TimeSpan.Zero) - delay).TotalSeconds:+0.000;-0.000} seconds')");
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"strftime('%Y-%m-%d %H:%M:%S.000', 'now', "
+            + $"'{((zone?.GetUtcOffset(DateTime.UtcNow) ?? TimeSpan.Zero) - delay).TotalSeconds:+0.000;-0.000} seconds')");
 
     public override void SetTime(DbParameter parameter, WideTime time, string columnType) =>
         parameter.Value = (time + new TimeSpan(TimeSpan.TicksPerMillisecond / 2)).ToString(ClockFormat);
 
     public override string? ColumnFor(Schema schema, bool isKey) => (schema.Name, schema.Type) switch
     {
-        // Its own numbers have 15 digits that are sure.
+        // Decimals are stored as text, because SQLite's numbers keep only 15 digits.
         (LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) => "TEXT",
         (_, SchemaType.Boolean or SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64) => "INTEGER",
         (_, SchemaType.Float32 or SchemaType.Float64) => "REAL",
@@ -154,7 +160,9 @@ internal sealed class SqliteDialect : Dialect
         }
     }
 
-    public override bool IsPassing(Exception error) => error is SqliteException { SqliteErrorCode: Busy or Locked or CannotOpen } || base.IsPassing(error);
+    public override bool IsPassing(Exception error) =>
+        error is SqliteException { SqliteErrorCode: Busy or Locked or CannotOpen } || base.IsPassing(error);
 
-    public override bool IsMissingTable(DbException error) => error is SqliteException { SqliteErrorCode: Error } && error.Message.Contains("no such table", StringComparison.Ordinal);
+    public override bool IsMissingTable(DbException error) =>
+        error is SqliteException { SqliteErrorCode: Error } && error.Message.Contains("no such table", StringComparison.Ordinal);
 }

@@ -3,23 +3,26 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Turns the times that a database keeps without a time zone into moments, and back.</summary>
-/// <param name="Zone">Null where the user has named none: UTC then.</param>
+/// <summary>Converts between UTC and the local times that a database stores without a time zone.</summary>
+/// <param name="Zone">Null if <c>db.timezone</c> is not set, which means UTC.</param>
 internal sealed record WallClock(TimeZoneInfo? Zone)
 {
     private TimeZoneInfo Used => Zone ?? TimeZoneInfo.Utc;
 
-    /// <param name="name">As Java knows it: Europe/Oslo, UTC, +02:00.</param>
+    /// <param name="name">A time zone id as in Java: Europe/Oslo, UTC, +02:00.</param>
     /// <exception cref="ConfigException">There is no such zone.</exception>
-    public static WallClock Of(string? name) => string.IsNullOrWhiteSpace(name) ? new WallClock((TimeZoneInfo?)null) : new WallClock(Find(name.Trim()) ?? throw new ConfigException(Database.Zone, name, "Invalid time zone identifier"));
+    public static WallClock Of(string? name) => string.IsNullOrWhiteSpace(name)
+        ? new WallClock((TimeZoneInfo?)null)
+        : new WallClock(Find(name.Trim()) ?? throw new ConfigException(Database.Zone, name, "Invalid time zone identifier"));
 
-    public static string? FindProblem(string name) => string.IsNullOrWhiteSpace(name) || Find(name.Trim()) is not null ? null : "Invalid time zone identifier";
+    public static string? FindProblem(string name) =>
+        string.IsNullOrWhiteSpace(name) || Find(name.Trim()) is not null ? null : "Invalid time zone identifier";
 
     public WideTime ToUtc(WideTime time)
     {
         var shown = DateTime.SpecifyKind(time.Folded, DateTimeKind.Unspecified);
 
-        // The hour that clocks skip in spring is in no time zone, but a database may hold it.
+        // The hour that clocks skip in spring is not a valid local time, but a database may hold it. Treat it as standard time.
         return time - (Used.IsInvalidTime(shown) ? Used.BaseUtcOffset : Used.GetUtcOffset(shown));
     }
 
@@ -35,7 +38,9 @@ internal sealed record WallClock(TimeZoneInfo? Zone)
             return TimeZoneInfo.Utc;
         }
 
-        if (offset[0] is '+' or '-' && TimeSpan.TryParseExact(offset[1..], [@"hh\:mm", "hhmm", "hh", "%h"], CultureInfo.InvariantCulture, out var distance) && distance <= TimeSpan.FromHours(14))
+        if (offset[0] is '+' or '-'
+            && TimeSpan.TryParseExact(offset[1..], [@"hh\:mm", "hhmm", "hh", "%h"], CultureInfo.InvariantCulture, out var distance)
+            && distance <= TimeSpan.FromHours(14))
         {
             return TimeZoneInfo.CreateCustomTimeZone(name, offset[0] == '-' ? -distance : distance, name, name);
         }

@@ -6,12 +6,17 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Fits one field's values to the column that the table has. Databases round and cut in silence, so this class refuses or tells.</summary>
+/// <summary>
+/// Converts one field's values for the table's column. Databases round and truncate silently, so this class rejects such a value or reports the
+/// change.
+/// </summary>
 internal sealed class ColumnWriter(Dialect dialect, TableName table, Column column, Schema schema, WallClock clock, IPluginContext context)
 {
     public const string Cure = $"Change the column's type with ALTER TABLE, or leave the field out with {SinkSettings.FieldsKey}.";
 
-    /// <summary>MySQL reads 20260131 as a date. It would read a smaller number, which counts days since 1970, as another date.</summary>
+    /// <summary>
+    /// Smaller numbers are rejected for a date column. MySQL reads 20260131 as a date, and would misread a count of days since 1970 in the same way.
+    /// </summary>
     private const long LeastDateInDigits = 10_000_000;
 
     private readonly TypeName _name = TypeName.Parse(column.Type);
@@ -20,7 +25,7 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
 
     public string Name => column.Name;
 
-    /// <summary>MySQL's YEAR, which the source reads as the first day of that year.</summary>
+    /// <summary>Whether the column is MySQL's YEAR, which the source reads as the first day of that year.</summary>
     private bool IsYear => _name.Word == "year";
 
     /// <exception cref="DataException">The column cannot hold the value.</exception>
@@ -61,7 +66,7 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
             return Written(local, offset, value);
         }
 
-        // The end of the year 9999 often means "still valid", and only the time zone has moved it out of range.
+        // Clamp the time. The end of the year 9999 often means "still valid", and only the time zone has moved it out of range.
         Tell($"holds its closest time in place of {local}");
         return new DateTimeOffset(local.Clamped.Ticks, TimeSpan.Zero);
     }
@@ -79,7 +84,7 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
             return FitTimeText(text, time, offset);
         }
 
-        // PostgreSQL refuses such a text too, but names neither it nor the column.
+        // PostgreSQL also rejects a string that is too long, but its error names neither the value nor the column.
         if (_name is { Word: "character", First: { } most } && text.Length > most && !dialect.KeepsAnyValue
             && text.TrimEnd(' ').EnumerateRunes().Count() > most)
         {
@@ -91,7 +96,7 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
             throw Refuse(text, $"{dialect.Name} has no zero bytes in texts.");
         }
 
-        // Half of a surrogate pair has no UTF-8. The encoder replaces it.
+        // A lone surrogate cannot be encoded in UTF-8. The encoder replaces it.
         if (text.AsSpan().ContainsAnyInRange('\ud800', '\udfff')
             && Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) is var whole && whole != text)
         {
@@ -102,7 +107,7 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
         return text;
     }
 
-    /// <summary>A text stays as it is where the server reads it rightly.</summary>
+    /// <summary>Converts a string that holds a date or time, unless the server parses it correctly as it is.</summary>
     private object FitTimeText(string text, WideTime time, TimeSpan? offset)
     {
         if (_type.Kind == ColumnKind.Date)
@@ -167,7 +172,7 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
             Tell($"rounds numbers such as {Reasons.Show(number)}");
         }
 
-        // PostgreSQL would keep 15 digits of a double.
+        // Send a float or double as a decimal, because PostgreSQL's own conversion keeps only 15 digits.
         return value is float or double ? number : value;
     }
 
@@ -176,7 +181,7 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
         var isSingle = _type.Kind == ColumnKind.Float32;
         if (value is float single)
         {
-            // MySQL reads the shortest text of the largest float as a double that is out of range.
+            // Send the float as a double: MySQL parses the shortest string of the largest float as a double that is out of range.
             return isSingle ? (double)single : value;
         }
 

@@ -25,17 +25,24 @@ public sealed class JdbcSinkConnector : SinkConnector
         var settings = SinkSettings.From(config);
         if (settings.Deletes && settings.Keys != KeyMode.RecordKey)
         {
-            problems.Add(new ConfigProblem(SinkSettings.DeletesKey, $"Rows are deleted by the records' keys: {SinkSettings.DeletesKey} needs {SinkSettings.KeyModeKey}=record_key."));
+            problems.Add(new ConfigProblem(
+                SinkSettings.DeletesKey,
+                $"Rows are deleted by the records' keys: {SinkSettings.DeletesKey} needs {SinkSettings.KeyModeKey}=record_key."));
         }
 
         if (settings.Insert != InsertMode.Insert && settings.Keys == KeyMode.None)
         {
-            problems.Add(new ConfigProblem(SinkSettings.KeyModeKey, $"Rows are found by their primary key: {SinkSettings.InsertModeKey}={settings.Insert.ToString().ToLowerInvariant()} needs a {SinkSettings.KeyModeKey} other than none."));
+            problems.Add(new ConfigProblem(
+                SinkSettings.KeyModeKey,
+                $"Rows are found by their primary key: {SinkSettings.InsertModeKey}={settings.Insert.ToString().ToLowerInvariant()} "
+                + $"needs a {SinkSettings.KeyModeKey} other than none."));
         }
 
         if (settings.Keys == KeyMode.Kafka && settings.KeyFields.Count is not (0 or 3))
         {
-            problems.Add(new ConfigProblem(SinkSettings.KeyFieldsKey, $"With {SinkSettings.KeyModeKey}=kafka there are three columns, for topic, partition and offset."));
+            problems.Add(new ConfigProblem(
+                SinkSettings.KeyFieldsKey,
+                $"With {SinkSettings.KeyModeKey}=kafka there are three columns, for topic, partition and offset."));
         }
 
         return new(problems);
@@ -45,11 +52,14 @@ public sealed class JdbcSinkConnector : SinkConnector
     {
         _settings = config.Settings;
         var database = Database.From(config);
-        context.Tell("connection.url", database.Ignored.Count == 0 ? null : $"These properties of the URL have no meaning here: {string.Join(", ", database.Ignored)}.");
+        context.Tell(
+            "connection.url",
+            database.Ignored.Count == 0 ? null : $"These properties of the URL have no meaning here: {string.Join(", ", database.Ignored)}.");
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) => new([.. Enumerable.Repeat(_settings, max)]);
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+        new([.. Enumerable.Repeat(_settings, max)]);
 
     public override SinkTask CreateTask() => new JdbcSinkTask();
 }

@@ -5,12 +5,17 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Writes records in transactions. Where one fails, halves of it are tried, until the records that are wrong stand alone and are rejected. Where the user wants the task to end then, nothing of the transaction stays.</summary>
+/// <summary>
+/// Writes records in transactions. If a batch fails, the task halves it repeatedly to find the bad records, and rejects those. If the settings make a
+/// rejected record fail the task, the whole transaction is rolled back.
+/// </summary>
 internal sealed class JdbcSinkTask : SinkTask
 {
     private const string Savepoint = "milena";
 
-    /// <summary>The offset after the last record that is in the database. Records before it are left out when they are given again.</summary>
+    /// <summary>
+    /// For each partition, the offset after the last record in the database. Earlier records are skipped if they are delivered again.
+    /// </summary>
     private readonly Dictionary<SinkPartition, long?> _written = [];
 
     private ISinkTaskContext _context = null!;
@@ -30,7 +35,9 @@ internal sealed class JdbcSinkTask : SinkTask
         (_context, _database, _settings) = (context, Database.From(config), SinkSettings.From(config));
         (_maker, _tables) = (new RowMaker(_settings, _database.Dialect), new TableKeeper(_settings, _database.Dialect, context));
         _writer = new RowWriter(_database.Dialect, _tables);
-        _offsets = config.GetBoolean(SinkSettings.ExactlyOnceKey) ? new OffsetTable(_database.Dialect, config.GetString(SinkSettings.OffsetTableKey), context.ConnectorName) : null;
+        _offsets = config.GetBoolean(SinkSettings.ExactlyOnceKey)
+            ? new OffsetTable(_database.Dialect, config.GetString(SinkSettings.OffsetTableKey), context.ConnectorName)
+            : null;
         var limit = config.Find(SinkSettings.RetriesKey) is null ? (int?)null : config.GetInt(SinkSettings.RetriesKey);
         _retries = config.Find(SourceConfig.Attempts) is null ? limit : Math.Min(limit ?? int.MaxValue, config.GetInt(SourceConfig.Attempts) - 1);
         return Task.CompletedTask;
@@ -110,7 +117,7 @@ internal sealed class JdbcSinkTask : SinkTask
         _failures = 0;
         if (_offsets is null)
         {
-            // It was for a second try of the same records. A topic that is created anew begins with lower offsets.
+            // Without an offset table, the offsets serve only to retry the same records. Forget them: a recreated topic starts at lower offsets.
             _written.Clear();
         }
 
@@ -135,7 +142,7 @@ internal sealed class JdbcSinkTask : SinkTask
 
     private static SinkPartition PartitionOf(SinkRecord record) => new(record.Origin.Topic, record.Origin.Partition);
 
-    /// <param name="wrong">Records that are no rows.</param>
+    /// <param name="wrong">The records that could not be converted to rows.</param>
     private async Task WriteAsync(IReadOnlyList<Row> rows, IReadOnlyList<Rejected> wrong, CancellationToken cancellation)
     {
         if (rows.Count + wrong.Count == 0)
@@ -149,7 +156,7 @@ internal sealed class JdbcSinkTask : SinkTask
         }
         catch (Exception e) when (IsWrong(e))
         {
-            // Tables may have changed since their statements were made.
+            // A table may have changed since its statements were built.
             _tables.Forget();
             try
             {
@@ -162,7 +169,7 @@ internal sealed class JdbcSinkTask : SinkTask
         }
     }
 
-    /// <param name="isCareful">Whether to look for single rows that are wrong.</param>
+    /// <param name="isCareful">Whether to isolate and reject bad rows, instead of failing the whole batch.</param>
     private async Task CommitAsync(IReadOnlyList<Row> rows, IReadOnlyList<Rejected> wrong, bool isCareful, CancellationToken cancellation)
     {
         var connection = await ConnectAsync(cancellation);
@@ -183,7 +190,9 @@ internal sealed class JdbcSinkTask : SinkTask
             await _context.RejectAsync(record, cause, cancellation);
         }
 
-        var next = rows.Select(row => row.Record).Concat(wrong.Select(one => one.Record)).GroupBy(PartitionOf).ToDictionary(group => group.Key, group => group.Max(record => record.Origin.Offset) + 1);
+        var next = rows.Select(row => row.Record).Concat(wrong.Select(one => one.Record))
+            .GroupBy(PartitionOf)
+            .ToDictionary(group => group.Key, group => group.Max(record => record.Origin.Offset) + 1);
         await MoveAsync(connection, transaction, next, cancellation);
         await transaction.CommitAsync(cancellation);
         foreach (var (partition, offset) in next)
@@ -192,9 +201,10 @@ internal sealed class JdbcSinkTask : SinkTask
         }
     }
 
-    /// <summary>Has the tables ready. Their changes end a transaction in MySQL, so they come before it.</summary>
-    /// <param name="rejected">Takes the rows without a table; null to throw.</param>
-    private async Task<IReadOnlyList<Row>> PrepareAsync(DbConnection connection, IReadOnlyList<Row> rows, List<Rejected>? rejected, CancellationToken cancellation)
+    /// <summary>Creates or alters the tables for the rows. This precedes the transaction, because DDL would commit it in MySQL.</summary>
+    /// <param name="rejected">Receives the rows whose table cannot be prepared. If null, the error is thrown.</param>
+    private async Task<IReadOnlyList<Row>> PrepareAsync(
+        DbConnection connection, IReadOnlyList<Row> rows, List<Rejected>? rejected, CancellationToken cancellation)
     {
         var ready = new List<Row>(rows.Count);
         var problems = new Dictionary<(TableName, RowShape), ConnectException>();
@@ -204,7 +214,7 @@ internal sealed class JdbcSinkTask : SinkTask
             {
                 try
                 {
-                    // In a table that is missing, there is nothing to delete.
+                    // Skip a delete if its table does not exist.
                     if (await _tables.PrepareAsync(connection, row, cancellation) is not null)
                     {
                         ready.Add(row);
@@ -224,7 +234,8 @@ internal sealed class JdbcSinkTask : SinkTask
         return ready;
     }
 
-    private async Task WriteHalvesAsync(DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, List<Rejected> rejected, CancellationToken cancellation)
+    private async Task WriteHalvesAsync(
+        DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, List<Rejected> rejected, CancellationToken cancellation)
     {
         if (rows.Count == 0)
         {
@@ -251,7 +262,8 @@ internal sealed class JdbcSinkTask : SinkTask
         }
     }
 
-    private async Task MoveAsync(DbConnection connection, DbTransaction transaction, IReadOnlyDictionary<SinkPartition, long> next, CancellationToken cancellation)
+    private async Task MoveAsync(
+        DbConnection connection, DbTransaction transaction, IReadOnlyDictionary<SinkPartition, long> next, CancellationToken cancellation)
     {
         if (_offsets is null)
         {
@@ -263,12 +275,13 @@ internal sealed class JdbcSinkTask : SinkTask
             if (!await _offsets.TryMoveAsync(connection, transaction, partition, _written[partition], offset, cancellation))
             {
                 _written.Remove(partition);
-                throw new RetriableException($"Another task has written records of {partition.Topic}-{partition.Partition}. This one goes on behind them.");
+                throw new RetriableException(
+                    $"Another task has written records of {partition.Topic}-{partition.Partition}. This one goes on behind them.");
             }
         }
     }
 
-    /// <returns>Null where nothing was written yet.</returns>
+    /// <returns>The offset after the last record written; null if none was written yet.</returns>
     private async ValueTask<long?> WrittenAsync(SinkPartition partition, CancellationToken cancellation)
     {
         if (!_written.TryGetValue(partition, out var next))
@@ -286,7 +299,7 @@ internal sealed class JdbcSinkTask : SinkTask
         return next;
     }
 
-    /// <exception cref="ConnectException">The database refuses.</exception>
+    /// <exception cref="ConnectException">The database refuses the connection.</exception>
     private async ValueTask<DbConnection> ConnectAsync(CancellationToken cancellation)
     {
         if (_connection is not null)
@@ -326,8 +339,9 @@ internal sealed class JdbcSinkTask : SinkTask
         }
     }
 
-    /// <summary>Whether the records are the cause, and not the way to the database.</summary>
-    private bool IsWrong(Exception error) => error is (DbException or ConnectException or InvalidCastException or OverflowException) and not RetriableException && !IsAway(error);
+    /// <summary>Whether the error is caused by the records, not by the connection.</summary>
+    private bool IsWrong(Exception error) =>
+        error is (DbException or ConnectException or InvalidCastException or OverflowException) and not RetriableException && !IsAway(error);
 
     private bool IsAway(Exception error) => _database.Dialect.IsPassing(error) || _connection is { State: not ConnectionState.Open };
 
@@ -343,7 +357,7 @@ internal sealed class JdbcSinkTask : SinkTask
         _tables?.Forget();
         if (_offsets is not null)
         {
-            // Whether the last transaction was committed is known to the table alone.
+            // Only the offset table shows whether the last transaction was committed, so read it again.
             _written.Clear();
         }
 

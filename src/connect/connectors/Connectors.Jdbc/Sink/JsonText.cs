@@ -3,7 +3,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Values for which columns have no type.</summary>
+/// <summary>Converts structs, maps and arrays to JSON strings, because columns have no type for them.</summary>
 internal static class JsonText
 {
     private static readonly PlainJson Json =
@@ -11,7 +11,7 @@ internal static class JsonText
 
     public static string Of(object? value) => Json.ToText(null, value);
 
-    /// <summary>Gives a map without a schema, as JSON without one brings it, the fields that it has.</summary>
+    /// <summary>Converts a map, as schemaless JSON produces it, to a struct with one field per entry. Other values are unchanged.</summary>
     public static object? WithFields(object? value)
     {
         if (value is not IReadOnlyDictionary<object, object?> map)
@@ -19,7 +19,11 @@ internal static class JsonText
             return value;
         }
 
-        var fields = map.Select(one => (Name: Convert.ToString(one.Key, CultureInfo.InvariantCulture)!, Value: one.Value is Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> ? Of(one.Value) : one.Value)).ToList();
+        var fields = map
+            .Select(one => (
+                Name: Convert.ToString(one.Key, CultureInfo.InvariantCulture)!,
+                Value: one.Value is Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> ? Of(one.Value) : one.Value))
+            .ToList();
         var result = new Struct(Schema.OfStruct(null, [.. fields.Select(field => new Field(field.Name, SchemaOf(field.Value).Optional()))]));
         foreach (var (name, one) in fields)
         {

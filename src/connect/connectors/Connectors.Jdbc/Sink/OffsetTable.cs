@@ -4,12 +4,13 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Keeps how far a connector has written, in the same transactions as its rows.</summary>
+/// <summary>Stores a sink connector's offsets in a table, in the same transactions as its rows.</summary>
 internal sealed class OffsetTable(Dialect dialect, string name, string connector)
 {
     private readonly TableName _table = dialect.ParseName(name);
 
-    private string Where => $"{dialect.Quote("connector")} = @connector AND {dialect.Quote("topic")} = @topic AND {dialect.Quote("partition_id")} = @partition";
+    private string Where =>
+        $"{dialect.Quote("connector")} = @connector AND {dialect.Quote("topic")} = @topic AND {dialect.Quote("partition_id")} = @partition";
 
     public async Task CreateAsync(DbConnection connection, CancellationToken cancellation)
     {
@@ -22,7 +23,9 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
         try
         {
             await using var command = connection.CreateCommand();
-            command.CommandText = $"CREATE TABLE {dialect.Quote(_table)} ({columns[0]} VARCHAR(200) NOT NULL, {columns[1]} VARCHAR(249) NOT NULL, {columns[2]} INT NOT NULL, {dialect.Quote("next_offset")} BIGINT NOT NULL, PRIMARY KEY ({string.Join(", ", columns)}))";
+            command.CommandText = $"CREATE TABLE {dialect.Quote(_table)} "
+                + $"({columns[0]} VARCHAR(200) NOT NULL, {columns[1]} VARCHAR(249) NOT NULL, {columns[2]} INT NOT NULL, "
+                + $"{dialect.Quote("next_offset")} BIGINT NOT NULL, PRIMARY KEY ({string.Join(", ", columns)}))";
             await command.ExecuteNonQueryAsync(cancellation);
         }
         catch (DbException e) when (!dialect.IsPassing(e))
@@ -38,16 +41,22 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
     /// <returns>The offset after the last record that was written; null for none.</returns>
     public async Task<long?> FindAsync(DbConnection connection, SinkPartition partition, CancellationToken cancellation)
     {
-        await using var command = Command(connection, null, $"SELECT {dialect.Quote("next_offset")} FROM {dialect.Quote(_table)} WHERE {Where}", partition);
-        return await command.ExecuteScalarAsync(cancellation) is { } value and not DBNull ? Convert.ToInt64(value, CultureInfo.InvariantCulture) : null;
+        await using var command = Command(
+            connection, null, $"SELECT {dialect.Quote("next_offset")} FROM {dialect.Quote(_table)} WHERE {Where}", partition);
+        return await command.ExecuteScalarAsync(cancellation) is { } value and not DBNull
+            ? Convert.ToInt64(value, CultureInfo.InvariantCulture)
+            : null;
     }
 
-    /// <param name="last">What this task knows as the present offset; null for none.</param>
-    /// <returns>False where another task has written meanwhile: the transaction must not be committed.</returns>
-    public async Task<bool> TryMoveAsync(DbConnection connection, DbTransaction transaction, SinkPartition partition, long? last, long next, CancellationToken cancellation)
+    /// <param name="last">The offset that this task expects in the table; null for none.</param>
+    /// <returns>False if another task has written in the meantime. The transaction must then not be committed.</returns>
+    public async Task<bool> TryMoveAsync(
+        DbConnection connection, DbTransaction transaction, SinkPartition partition, long? last, long next, CancellationToken cancellation)
     {
         var statement = last is null
-            ? $"INSERT INTO {dialect.Quote(_table)} ({dialect.Quote("connector")}, {dialect.Quote("topic")}, {dialect.Quote("partition_id")}, {dialect.Quote("next_offset")}) VALUES (@connector, @topic, @partition, @next)"
+            ? $"INSERT INTO {dialect.Quote(_table)} "
+                + $"({dialect.Quote("connector")}, {dialect.Quote("topic")}, {dialect.Quote("partition_id")}, {dialect.Quote("next_offset")}) "
+                + "VALUES (@connector, @topic, @partition, @next)"
             : $"UPDATE {dialect.Quote(_table)} SET {dialect.Quote("next_offset")} = @next WHERE {Where} AND {dialect.Quote("next_offset")} = @last";
         await using var command = Command(connection, transaction, statement, partition);
         Add(command, "@next", next);

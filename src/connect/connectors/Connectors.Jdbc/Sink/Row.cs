@@ -2,23 +2,23 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>A column as the records have it.</summary>
+/// <summary>A column with the name and the schema of a record's field.</summary>
 internal sealed record SinkColumn(string Name, Schema Schema);
 
-/// <summary>The columns that rows of one kind fill.</summary>
+/// <summary>The key columns and other columns that records with the same schemas fill.</summary>
 internal sealed record RowShape(IReadOnlyList<SinkColumn> Keys, IReadOnlyList<SinkColumn> Others)
 {
     public IEnumerable<SinkColumn> All => Keys.Concat(Others);
 }
 
-/// <summary>A record on its way into a table.</summary>
-/// <param name="Values">Of the keys, and then of the other columns.</param>
+/// <summary>A record, converted to a row of a table.</summary>
+/// <param name="Values">First the values of the keys, then those of the other columns.</param>
 internal sealed record Row(SinkRecord Record, TableName Table, RowShape Shape, IReadOnlyList<object?> Values, bool IsDelete);
 
 /// <summary>Turns records into rows.</summary>
 internal sealed class RowMaker(SinkSettings settings, Dialect dialect)
 {
-    /// <summary>Schemas change seldom; a topic without any would bring a new one with each set of fields.</summary>
+    /// <summary>Bounds the cache of plans. Schemas change rarely, but schemaless records add a plan for each new set of fields.</summary>
     private const int MostShapes = 1000;
 
     private static readonly string[] KafkaColumns = ["__connect_topic", "__connect_partition", "__connect_offset"];
@@ -45,7 +45,8 @@ internal sealed class RowMaker(SinkSettings settings, Dialect dialect)
         var valueSchema = isDelete ? null : (value as Struct)?.Schema ?? Schema.String;
         if (!isDelete && value is not (Struct or string))
         {
-            throw new DataException($"A row is made of fields or of a text, and the record's value is {record.ValueSchema?.ToString() ?? value!.GetType().Name}.");
+            throw new DataException(
+                $"A row is made of fields or of a text, and the record's value is {record.ValueSchema?.ToString() ?? value!.GetType().Name}.");
         }
 
         if (!_plans.TryGetValue((keySchema, valueSchema), out var plan))
@@ -87,7 +88,12 @@ internal sealed class RowMaker(SinkSettings settings, Dialect dialect)
                 AddFields(key, (_, from, _) => from);
                 break;
             case KeyMode.RecordKey:
-                Add(settings.KeyFields is [var name] ? name : throw new DataException($"The record's key is a single value: name its column in {SinkSettings.KeyFieldsKey}."), key, (_, from, _) => from);
+                Add(
+                    settings.KeyFields is [var name]
+                        ? name
+                        : throw new DataException($"The record's key is a single value: name its column in {SinkSettings.KeyFieldsKey}."),
+                    key,
+                    (_, from, _) => from);
                 break;
             case KeyMode.RecordValue when value?.Type == SchemaType.Struct:
                 AddFields(value, (_, _, from) => from);
@@ -114,7 +120,9 @@ internal sealed class RowMaker(SinkSettings settings, Dialect dialect)
             read.Add((_, _, from) => from);
         }
 
-        return keys.Count + others.Count > 0 ? new Plan(new RowShape(keys, others), read) : throw new DataException("The record has no field to write.");
+        return keys.Count + others.Count > 0
+            ? new Plan(new RowShape(keys, others), read)
+            : throw new DataException("The record has no field to write.");
 
         void Add(string name, Schema schema, Reading reading)
         {
@@ -127,15 +135,23 @@ internal sealed class RowMaker(SinkSettings settings, Dialect dialect)
             foreach (var name in settings.KeyFields.Count > 0 ? settings.KeyFields : [.. schema.Fields.Select(field => field.Name)])
             {
                 var index = schema.IndexOf(name);
-                Add(name, index < 0 ? throw new DataException($"{SinkSettings.KeyFieldsKey} names '{name}', and the record's {(settings.Keys == KeyMode.RecordKey ? "key" : "value")} has no such field.") : schema.Fields[index].Schema, (record, key, value) => FieldOf((Struct)source(record, key, value)!, name, index));
+                Add(
+                    name,
+                    index < 0
+                        ? throw new DataException(
+                            $"{SinkSettings.KeyFieldsKey} names '{name}', "
+                            + $"and the record's {(settings.Keys == KeyMode.RecordKey ? "key" : "value")} has no such field.")
+                        : schema.Fields[index].Schema,
+                    (record, key, value) => FieldOf((Struct)source(record, key, value)!, name, index));
             }
         }
     }
 
     private object? FieldOf(Struct from, string name, int index) => settings.UsesDefaults ? from[index] : from.WithoutDefault(name);
 
-    /// <summary>Values with parts of their own are written as JSON.</summary>
-    private static Schema ColumnSchema(Schema schema) => schema.Type is SchemaType.Struct or SchemaType.Array or SchemaType.Map ? Schema.String with { IsOptional = schema.IsOptional } : schema;
+    /// <summary>Structs, arrays and maps are written as JSON strings.</summary>
+    private static Schema ColumnSchema(Schema schema) =>
+        schema.Type is SchemaType.Struct or SchemaType.Array or SchemaType.Map ? Schema.String with { IsOptional = schema.IsOptional } : schema;
 
     private static object? ToColumn(object? value) => value switch
     {

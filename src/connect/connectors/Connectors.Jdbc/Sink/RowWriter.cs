@@ -4,19 +4,21 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Sends rows in their order: a key may come several times, written and deleted.</summary>
+/// <summary>Sends rows in the order of their records, because the same key may be written and deleted several times.</summary>
 internal sealed class RowWriter(Dialect dialect, TableKeeper tables)
 {
-    /// <summary>Statements in one message to the server. More gain little.</summary>
+    /// <summary>The most statements in one message to the server. Larger batches are hardly faster.</summary>
     private const int MostStatements = 500;
 
-    /// <summary>Bytes in one message, where it has several statements.</summary>
+    /// <summary>The most bytes in a message with several statements.</summary>
     private const long MostContent = 2 << 20;
 
-    /// <summary>For the separators of one row.</summary>
+    /// <summary>The bytes that a row is assumed to need besides its statement and values, such as separators.</summary>
     private const int Overhead = 1024;
 
-    /// <summary>What the server takes at once. It cuts the connection of a client that sends more, which looks as if it were away.</summary>
+    /// <summary>
+    /// The largest message that the server accepts, in bytes. The server disconnects a client that sends more, which would look like an outage.
+    /// </summary>
     public long LongestMessage { get; set; } = long.MaxValue;
 
     public async Task WriteAsync(DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, CancellationToken cancellation)
@@ -57,10 +59,10 @@ internal sealed class RowWriter(Dialect dialect, TableKeeper tables)
         }
     }
 
-    /// <summary>Adds the cure to the server's error about a value that does not fit, and the value where the error names its column.</summary>
+    /// <summary>Adds advice to the server's error about a value that does not fit. Also adds the value if the error names its column.</summary>
     public async Task<Exception> ExplainAsync(DbConnection connection, Row row, Exception error, CancellationToken cancellation)
     {
-        // The class 22 is SQL's "data exception". MySQL's "Data truncated" keeps the state of a warning.
+        // SQLSTATE class 22 is "data exception". MySQL reports "Data truncated" with 01000, the state of a warning.
         if (error is not DbException { SqlState: ['2', '2', ..] or "01000" })
         {
             return error;
@@ -117,7 +119,7 @@ internal sealed class RowWriter(Dialect dialect, TableKeeper tables)
         }
     }
 
-    /// <summary>The bytes of a value, with those that MySQL's quotes need.</summary>
+    /// <summary>The size of a value in bytes, including MySQL's escape characters.</summary>
     private static long SizeOf(object? value) => value switch
     {
         string text => Encoding.UTF8.GetByteCount(text) + text.AsSpan().Count('\'') + text.AsSpan().Count('\\'),
@@ -125,7 +127,7 @@ internal sealed class RowWriter(Dialect dialect, TableKeeper tables)
         _ => 0,
     };
 
-    /// <summary>The tables have been prepared before the transaction, which their changes would end.</summary>
+    /// <summary>Finds the statement for a row. Its table was already prepared before the transaction, because DDL would commit it.</summary>
     private async ValueTask<(string? Sql, IReadOnlyList<ColumnWriter> Columns)> StatementOfAsync(
         DbConnection connection, Row row, CancellationToken cancellation) =>
         await tables.PrepareAsync(connection, row, cancellation) is { } statements

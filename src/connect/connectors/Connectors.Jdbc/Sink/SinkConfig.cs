@@ -18,8 +18,10 @@ internal enum KeyMode
     RecordValue,
 }
 
-/// <summary>The settings of the sink, by the names of Confluent's connector.</summary>
-internal sealed record SinkSettings(InsertMode Insert, KeyMode Keys, IReadOnlyList<string> KeyFields, IReadOnlySet<string> Fields, string TableFormat, string TextColumn, bool Deletes, bool Creates, bool Evolves, bool UsesDefaults, int BatchSize, WallClock Clock)
+/// <summary>The settings of the sink, named as in Confluent's connector.</summary>
+internal sealed record SinkSettings(
+    InsertMode Insert, KeyMode Keys, IReadOnlyList<string> KeyFields, IReadOnlySet<string> Fields, string TableFormat, string TextColumn,
+    bool Deletes, bool Creates, bool Evolves, bool UsesDefaults, int BatchSize, WallClock Clock)
 {
     public const string InsertModeKey = "insert.mode";
     public const string KeyModeKey = "pk.mode";
@@ -39,20 +41,56 @@ internal sealed record SinkSettings(InsertMode Insert, KeyMode Keys, IReadOnlyLi
     public static ConfigDefinition Definition() =>
     [
         .. SourceConfig.ConnectionKeys(),
-        new(InsertModeKey, ConfigType.String, "insert adds rows, upsert replaces those with the same key, update changes rows that are there.") { Default = "insert", Importance = ConfigImportance.High, Group = "Writes", AllowedValues = ["insert", "upsert", "update"] },
-        new(DeletesKey, ConfigType.Boolean, "A record without a value deletes the row of its key. Needs pk.mode=record_key.") { Default = "false", Group = "Writes" },
-        new(BatchSizeKey, ConfigType.Int, "The most records in one transaction.") { Default = "3000", Group = "Writes", FindProblem = SourceConfig.AtLeast(1) },
-        new(TableKey, ConfigType.String, "The table's name; ${topic} stands for the topic. A dot separates schema and table, outside of quotes.") { Default = "${topic}", Group = "Data Mapping" },
-        new(KeyModeKey, ConfigType.String, "Where the primary key comes from: none, the record's place in Kafka, its key, or its value.") { Default = "none", Importance = ConfigImportance.High, Group = "Data Mapping", AllowedValues = ["none", "kafka", "record_key", "record_value"] },
-        new(KeyFieldsKey, ConfigType.List, "The fields of the primary key, or the names of its columns. Left out, all fields of the key or the value.") { Group = "Data Mapping" },
+        new(InsertModeKey, ConfigType.String, "insert adds rows, upsert replaces those with the same key, update changes rows that are there.")
+        {
+            Default = "insert", Importance = ConfigImportance.High, Group = "Writes", AllowedValues = ["insert", "upsert", "update"]
+        },
+        new(DeletesKey, ConfigType.Boolean, "A record without a value deletes the row of its key. Needs pk.mode=record_key.")
+        {
+            Default = "false", Group = "Writes"
+        },
+        new(BatchSizeKey, ConfigType.Int, "The most records in one transaction.")
+        {
+            Default = "3000", Group = "Writes", FindProblem = SourceConfig.AtLeast(1)
+        },
+        new(TableKey, ConfigType.String, "The table's name; ${topic} stands for the topic. A dot separates schema and table, outside of quotes.")
+        {
+            Default = "${topic}", Group = "Data Mapping"
+        },
+        new(KeyModeKey, ConfigType.String, "Where the primary key comes from: none, the record's place in Kafka, its key, or its value.")
+        {
+            Default = "none", Importance = ConfigImportance.High, Group = "Data Mapping",
+            AllowedValues = ["none", "kafka", "record_key", "record_value"]
+        },
+        new(KeyFieldsKey, ConfigType.List,
+            "The fields of the primary key, or the names of its columns. Left out, all fields of the key or the value.")
+        {
+            Group = "Data Mapping"
+        },
         new(FieldsKey, ConfigType.List, "The fields of the value that are written. Left out, all are.") { Group = "Data Mapping" },
-        new(TextColumnKey, ConfigType.String, "The column for values that are texts without fields.") { Default = "record_value", Group = "Data Mapping", Importance = ConfigImportance.Low },
-        new(DefaultsKey, ConfigType.Boolean, "Write the schema's default where a field is null.") { Default = "true", Group = "Data Mapping", Importance = ConfigImportance.Low },
+        new(TextColumnKey, ConfigType.String, "The column for values that are texts without fields.")
+        {
+            Default = "record_value", Group = "Data Mapping", Importance = ConfigImportance.Low
+        },
+        new(DefaultsKey, ConfigType.Boolean, "Write the schema's default where a field is null.")
+        {
+            Default = "true", Group = "Data Mapping", Importance = ConfigImportance.Low
+        },
         new(CreatesKey, ConfigType.Boolean, "Create tables that are missing.") { Default = "false", Group = "DDL Support" },
         new(EvolvesKey, ConfigType.Boolean, "Add columns that are missing.") { Default = "false", Group = "DDL Support" },
-        new(RetriesKey, ConfigType.Int, "How often to try again while the database is away, before the task fails. Left out, it tries for ever.") { Group = "Retries", FindProblem = SourceConfig.AtLeast(0) },
-        new(ExactlyOnceKey, ConfigType.Boolean, "Keep the offsets in a table of the same database, in the same transactions: no record is written twice.") { Default = "false", Group = "Writes" },
-        new(OffsetTableKey, ConfigType.String, "The table for these offsets. It is created.") { Default = "milena_offsets", Group = "Writes", Importance = ConfigImportance.Low },
+        new(RetriesKey, ConfigType.Int, "How often to try again while the database is away, before the task fails. Left out, it tries for ever.")
+        {
+            Group = "Retries", FindProblem = SourceConfig.AtLeast(0)
+        },
+        new(ExactlyOnceKey, ConfigType.Boolean,
+            "Keep the offsets in a table of the same database, in the same transactions: no record is written twice.")
+        {
+            Default = "false", Group = "Writes"
+        },
+        new(OffsetTableKey, ConfigType.String, "The table for these offsets. It is created.")
+        {
+            Default = "milena_offsets", Group = "Writes", Importance = ConfigImportance.Low
+        },
     ];
 
     public static SinkSettings From(ConfigValues config) => new(

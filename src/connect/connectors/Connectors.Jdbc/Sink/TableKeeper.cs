@@ -4,20 +4,20 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>The statements for rows of one shape.</summary>
-/// <param name="Write">Null where nothing but a key is known, and no row is written by it.</param>
-/// <param name="Delete">Null without a key.</param>
+/// <param name="Write">The INSERT, upsert or UPDATE. Null for an UPDATE of rows that have only key columns: there is nothing to set.</param>
+/// <param name="Delete">The DELETE. Null if the rows have no key.</param>
 /// <param name="Columns">In the order of a row's values.</param>
 internal sealed record TableStatements(string? Write, string? Delete, IReadOnlyList<ColumnWriter> Columns);
 
-/// <summary>Knows the tables, and creates or extends them where the user wants that.</summary>
+/// <summary>Builds and caches the statements for each table. Creates tables and adds columns if the settings allow it.</summary>
 internal sealed class TableKeeper(SinkSettings settings, Dialect dialect, IPluginContext context)
 {
     private readonly Dictionary<(TableName Table, RowShape Shape), TableStatements?> _statements = [];
 
     public void Forget() => _statements.Clear();
 
-    /// <returns>Null where rows would be deleted from a table that is not there.</returns>
-    /// <exception cref="ConnectException">The table, or a column of it, is missing and may not be made.</exception>
+    /// <returns>Null if the row is a delete and its table does not exist.</returns>
+    /// <exception cref="ConnectException">The table or one of its columns is missing and cannot be created.</exception>
     public async ValueTask<TableStatements?> PrepareAsync(DbConnection connection, Row row, CancellationToken cancellation)
     {
         if (!_statements.TryGetValue((row.Table, row.Shape), out var statements))
@@ -49,14 +49,21 @@ internal sealed class TableKeeper(SinkSettings settings, Dialect dialect, IPlugi
             }
 
             var keys = shape.Keys.Count == 0 ? "" : $", PRIMARY KEY ({string.Join(", ", shape.Keys.Select(column => dialect.Quote(column.Name)))})";
-            columns = await ChangeAsync(connection, table, $"CREATE TABLE {dialect.Quote(table)} ({string.Join(", ", shape.Keys.Select(column => Define(column, isKey: true)).Concat(shape.Others.Select(column => Define(column, isKey: false))))}{keys})", shape, cancellation);
+            columns = await ChangeAsync(
+                connection, table,
+                $"CREATE TABLE {dialect.Quote(table)} "
+                + $"({string.Join(", ", shape.Keys.Select(column => Define(column, isKey: true))
+                    .Concat(shape.Others.Select(column => Define(column, isKey: false))))}{keys})",
+                shape, cancellation);
         }
 
         if (Missing(columns, shape) is { Count: > 0 } missing)
         {
             if (!settings.Evolves)
             {
-                throw new ConnectException($"The table {table} has no column {string.Join(", ", missing.Select(column => column.Name))}. {SinkSettings.EvolvesKey}=true adds what is missing, and {SinkSettings.FieldsKey} leaves fields out.");
+                throw new ConnectException(
+                    $"The table {table} has no column {string.Join(", ", missing.Select(column => column.Name))}. "
+                    + $"{SinkSettings.EvolvesKey}=true adds what is missing, and {SinkSettings.FieldsKey} leaves fields out.");
             }
 
             if (missing.FirstOrDefault(column => shape.Keys.Contains(column)) is { } key)
@@ -64,10 +71,14 @@ internal sealed class TableKeeper(SinkSettings settings, Dialect dialect, IPlugi
                 throw new ConnectException($"The table {table} has no column {key.Name}, and a primary key is never changed.");
             }
 
-            // Rows that are there have no value for it, so every new column may be null.
+            // Every new column is nullable, because existing rows have no value for it.
             foreach (var column in missing)
             {
-                columns = await ChangeAsync(connection, table, $"ALTER TABLE {dialect.Quote(table)} ADD {Define(column with { Schema = column.Schema.Optional() }, isKey: false)}", new RowShape([], [column]), cancellation);
+                columns = await ChangeAsync(
+                    connection, table,
+                    $"ALTER TABLE {dialect.Quote(table)} ADD {Define(column with { Schema = column.Schema.Optional() }, isKey: false)}",
+                    new RowShape([], [column]),
+                    cancellation);
             }
         }
 
@@ -85,13 +96,16 @@ internal sealed class TableKeeper(SinkSettings settings, Dialect dialect, IPlugi
         {
             InsertMode.Insert => Dialect.Insert(name, keys.Concat(others), values),
             InsertMode.Upsert => dialect.Upsert(name, keys, others, values),
-            _ => others.Count == 0 ? null : $"UPDATE {name} SET {string.Join(", ", others.Select((column, index) => $"{column} = @p{keys.Count + index}"))} WHERE {where}",
+            _ => others.Count == 0
+                ? null
+                : $"UPDATE {name} SET {string.Join(", ", others.Select((column, index) => $"{column} = @p{keys.Count + index}"))} WHERE {where}",
         };
         var writers = shape.All.Select(field => new ColumnWriter(dialect, table, Find(columns, field.Name)!, field.Schema, settings.Clock, context));
         return new TableStatements(write, keys.Count == 0 ? null : $"DELETE FROM {name} WHERE {where}", [.. writers]);
     }
 
-    private async Task<IReadOnlyList<Column>> ChangeAsync(DbConnection connection, TableName table, string statement, RowShape shape, CancellationToken cancellation)
+    private async Task<IReadOnlyList<Column>> ChangeAsync(
+        DbConnection connection, TableName table, string statement, RowShape shape, CancellationToken cancellation)
     {
         try
         {
@@ -101,9 +115,11 @@ internal sealed class TableKeeper(SinkSettings settings, Dialect dialect, IPlugi
         }
         catch (DbException e) when (!dialect.IsPassing(e))
         {
-            // Another task may have done the same at the same time.
+            // Another task may have made the same change at the same time.
             var there = await dialect.ListColumnsAsync(connection, table, cancellation);
-            return there.Count > 0 && Missing(there, shape).Count == 0 ? there : throw new ConnectException($"The table {table} cannot be changed: {Reasons.Of(e)} ({statement})", e);
+            return there.Count > 0 && Missing(there, shape).Count == 0
+                ? there
+                : throw new ConnectException($"The table {table} cannot be changed: {Reasons.Of(e)} ({statement})", e);
         }
 
         return await dialect.ListColumnsAsync(connection, table, cancellation);
@@ -111,12 +127,15 @@ internal sealed class TableKeeper(SinkSettings settings, Dialect dialect, IPlugi
 
     private string Define(SinkColumn column, bool isKey)
     {
-        var type = dialect.ColumnFor(column.Schema, isKey) ?? throw new ConnectException($"{dialect.Name} has no type for the field '{column.Name}' ({column.Schema}).");
+        var type = dialect.ColumnFor(column.Schema, isKey)
+            ?? throw new ConnectException($"{dialect.Name} has no type for the field '{column.Name}' ({column.Schema}).");
         return $"{dialect.Quote(column.Name)} {type}{(isKey || !column.Schema.IsOptional ? " NOT NULL" : " NULL")}";
     }
 
-    private static IReadOnlyList<SinkColumn> Missing(IReadOnlyList<Column> columns, RowShape shape) => [.. shape.All.Where(column => Find(columns, column.Name) is null)];
+    private static IReadOnlyList<SinkColumn> Missing(IReadOnlyList<Column> columns, RowShape shape) =>
+        [.. shape.All.Where(column => Find(columns, column.Name) is null)];
 
     private static Column? Find(IReadOnlyList<Column> columns, string name) =>
-        columns.FirstOrDefault(column => column.Name == name) ?? columns.FirstOrDefault(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+        columns.FirstOrDefault(column => column.Name == name)
+        ?? columns.FirstOrDefault(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 }

@@ -8,12 +8,12 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Turns one column's values into those of a record's field.</summary>
+/// <summary>Converts one column's values to the values of a record's field.</summary>
 internal sealed class ColumnReader
 {
     private const int LongDigits = 18;
 
-    /// <summary>A double gives back every decimal number of so many digits.</summary>
+    /// <summary>A double preserves every decimal number of up to this many digits.</summary>
     private const int DoubleDigits = 15;
 
     private readonly Dialect _dialect;
@@ -26,7 +26,8 @@ internal sealed class ColumnReader
     {
         (_dialect, _column, _ordinal, _settings) = (dialect, column, ordinal, settings);
         var name = TypeName.Parse(column.Type);
-        var type = name is { Word: "bigint", IsUnsigned: true } && settings.Config.GetString(SourceConfig.UnsignedLongs).Equals("decimal", StringComparison.OrdinalIgnoreCase)
+        var type = name is { Word: "bigint", IsUnsigned: true }
+            && settings.Config.GetString(SourceConfig.UnsignedLongs).Equals("decimal", StringComparison.OrdinalIgnoreCase)
             ? new ColumnType(ColumnKind.Decimal, 20)
             : dialect.Classify(name);
         (var schema, _read) = Map(type);
@@ -35,7 +36,7 @@ internal sealed class ColumnReader
 
     public Field Field { get; }
 
-    /// <exception cref="DataException">The value has no counterpart in the field's schema.</exception>
+    /// <exception cref="DataException">The value does not fit the field's schema.</exception>
     public object? Read(DbDataReader row)
     {
         if (row.IsDBNull(_ordinal))
@@ -111,7 +112,11 @@ internal sealed class ColumnReader
         var schema = LogicalTypes.DecimalSchema(scale);
         schema = schema with
         {
-            Parameters = new ReadOnlyDictionary<string, string>(new Dictionary<string, string>(schema.Parameters) { ["connect.decimal.precision"] = precision.ToString(CultureInfo.InvariantCulture) }),
+            Parameters = new ReadOnlyDictionary<string, string>(
+                new Dictionary<string, string>(schema.Parameters)
+                {
+                    ["connect.decimal.precision"] = precision.ToString(CultureInfo.InvariantCulture)
+                }),
         };
         return (schema, row => BigDecimal.Parse(_dialect.ReadNumber(row, _ordinal)).WithScale(scale));
 
@@ -145,10 +150,10 @@ internal sealed class ColumnReader
         static long ToInt64(Int128 count) => count == (long)count ? (long)count : throw new DataException($"{count} has too many digits.");
     }
 
-    /// <summary>Stands for MySQL's 0000-00-00 where a value is needed: 1970-01-01.</summary>
+    /// <summary>1970-01-01, which replaces MySQL's 0000-00-00 in a field that cannot be null.</summary>
     private static WideTime WithoutDate => default;
 
-    /// <summary>PostgreSQL's infinite times become the first and the last time that nearly every sink holds.</summary>
+    /// <summary>Clamps PostgreSQL's infinite times to the years 1 and 9999, which nearly every sink can store.</summary>
     private static WideTime Finite(WideTime time) => time.IsInfinite ? time.Clamped : time;
 
     private static string TextOf(TimeSpan time) => time < TimeSpan.Zero
@@ -164,7 +169,7 @@ internal sealed class ColumnReader
         var time => throw new DataException($"{TextOf(time)} is a duration and no time of day."),
     };
 
-    /// <remarks>SQLite keeps fractions and texts in columns of whole numbers.</remarks>
+    /// <remarks>The value is checked, because SQLite can store fractions and strings in integer columns.</remarks>
     private object ReadWhole<T>(DbDataReader row)
         where T : IBinaryInteger<T> => Value(row) switch
         {
@@ -188,7 +193,7 @@ internal sealed class ColumnReader
         byte[] bytes => bytes,
         string text => Encoding.UTF8.GetBytes(text),
 
-        // MySQL's BIT(n), the first bit first.
+        // MySQL's BIT(n), with the most significant bit first.
         ulong bits => new BigInteger(bits).ToByteArray(isUnsigned: true, isBigEndian: true),
         var value => throw new InvalidCastException($"{value.GetType().Name} are no bytes."),
     };

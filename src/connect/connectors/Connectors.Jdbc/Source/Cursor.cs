@@ -3,8 +3,11 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>The columns by which new rows of a table are found.</summary>
-/// <param name="Counter">With <see cref="ReadMode.Timestamp"/>, it only orders rows of the same time: the table's key, where that is one whole number.</param>
-/// <param name="Times">Of several, the first that is not null counts.</param>
+/// <param name="Counter">
+/// The incrementing column. With <see cref="ReadMode.Timestamp"/> it only orders rows with the same timestamp, and is the table's primary key if that
+/// is a single integer.
+/// </param>
+/// <param name="Times">The timestamp columns. The first that is not null in a row is used.</param>
 internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Column> Times)
 {
     private static readonly Cursor Bulk = new(ReadMode.Bulk, null, []);
@@ -12,20 +15,24 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
     private static readonly HashSet<string> NamesOfChange =
     [
         "updated", "updatedat", "updatedon", "updatetime", "updatets", "lastupdate", "lastupdated", "lastupdatedat", "updatedate", "dateupdated",
-        "modified", "modifiedat", "modifiedon", "modifytime", "lastmodified", "lastmodifiedat", "modifieddate", "datemodified", "changedat", "lastchanged", "lastchange",
+        "modified", "modifiedat", "modifiedon", "modifytime", "lastmodified", "lastmodifiedat", "modifieddate", "datemodified",
+        "changedat", "lastchanged", "lastchange",
     ];
 
-    private static readonly HashSet<string> NamesOfBirth = ["created", "createdat", "createdon", "createtime", "createdate", "createddate", "datecreated", "insertedat"];
+    private static readonly HashSet<string> NamesOfBirth =
+        ["created", "createdat", "createdon", "createtime", "createdate", "createddate", "datecreated", "insertedat"];
 
-    /// <summary>Whether a position names a single row, so that a query can go on behind it.</summary>
+    /// <summary>Whether a position identifies a single row, so that a query can continue right after it.</summary>
     public bool IsExact => Counter is not null;
 
-    /// <param name="choice">Says what was chosen where the user has not; null otherwise.</param>
+    /// <param name="choice">A message for the user about the automatically chosen mode, or about nullable columns; null if there is none.</param>
     /// <exception cref="ConfigException">The table has no such column.</exception>
     public static Cursor Choose(SourceSettings settings, Dialect dialect, string table, IReadOnlyList<Column> columns, out string? choice)
     {
-        var counterName = ColumnMappings.Find(settings.Config, SourceConfig.CounterMapping, table)?[0] ?? NullIfEmpty(settings.Config.Find(SourceConfig.Counter));
-        var timeNames = ColumnMappings.Find(settings.Config, SourceConfig.TimesMapping, table) ?? [.. settings.Config.GetList(SourceConfig.Times).Where(name => name.Length > 0)];
+        var counterName = ColumnMappings.Find(settings.Config, SourceConfig.CounterMapping, table)?[0]
+            ?? NullIfEmpty(settings.Config.Find(SourceConfig.Counter));
+        var timeNames = ColumnMappings.Find(settings.Config, SourceConfig.TimesMapping, table)
+            ?? [.. settings.Config.GetList(SourceConfig.Times).Where(name => name.Length > 0)];
         var key = columns.Where(column => column.IsKey).ToList() is [var only] && IsWhole(only) ? only : null;
         var counter = counterName is null ? columns.FirstOrDefault(column => column.IsAutoIncrement) : Find(counterName);
         IReadOnlyList<Column> times = timeNames.Count == 0 ? GuessTimes() : [.. timeNames.Select(Find)];
@@ -38,7 +45,7 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
         var mode = settings.Mode;
         if (mode is null)
         {
-            // A column that the user names says what is wanted.
+            // If the user named columns, only those decide the mode.
             var hasCounter = counterName is not null || (timeNames.Count == 0 && counter is not null);
             var hasTimes = timeNames.Count > 0 || (counterName is null && times.Count > 0);
             mode = (hasCounter, hasTimes) switch
@@ -50,7 +57,8 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             };
             choice = mode switch
             {
-                ReadMode.TimestampIncrementing => $"New and changed rows of {table} are found by {Names(times)} and {counter!.Name} (mode=timestamp+incrementing).",
+                ReadMode.TimestampIncrementing =>
+                    $"New and changed rows of {table} are found by {Names(times)} and {counter!.Name} (mode=timestamp+incrementing).",
                 ReadMode.Incrementing => $"New rows of {table} are found by {counter!.Name} (mode=incrementing); changes of old rows are not.",
                 ReadMode.Timestamp => $"New and changed rows of {table} are found by {Names(times)} (mode=timestamp).",
                 _ => null,
@@ -73,11 +81,14 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             ReadMode.Timestamp => new Cursor(ReadMode.Timestamp, key, times),
             _ => new Cursor(ReadMode.TimestampIncrementing, counter, times),
         };
-        if ((cursor.Mode != ReadMode.Timestamp && cursor.Counter!.IsNullable) || (cursor.Times.Count > 0 && cursor.Times.All(column => column.IsNullable)))
+        if ((cursor.Mode != ReadMode.Timestamp && cursor.Counter!.IsNullable)
+            || (cursor.Times.Count > 0 && cursor.Times.All(column => column.IsNullable)))
         {
             var columnsWithNulls = Names([.. cursor.Times, .. cursor.Mode == ReadMode.Timestamp ? [] : new[] { cursor.Counter! }]);
             var problem = $"Rows of {table} without a value in {columnsWithNulls} are never read.";
-            choice = settings.Config.Find(SourceConfig.NonNull) is "True" ? throw new ConfigException($"{problem} Set {SourceConfig.NonNull}=false to read the others.") : $"{choice} {problem}".Trim();
+            choice = settings.Config.Find(SourceConfig.NonNull) is "True"
+                ? throw new ConfigException($"{problem} Set {SourceConfig.NonNull}=false to read the others.")
+                : $"{choice} {problem}".Trim();
         }
 
         return cursor;
@@ -87,18 +98,25 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             ?? columns.FirstOrDefault(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
             ?? throw new ConfigException($"{table} has no column '{name}'. It has {Names(columns)}.");
 
-        bool IsWhole(Column column) => dialect.Classify(TypeName.Parse(column.Type)).Kind is ColumnKind.Int8 or ColumnKind.Int16 or ColumnKind.Int32 or ColumnKind.Int64;
+        bool IsWhole(Column column) =>
+            dialect.Classify(TypeName.Parse(column.Type)).Kind is ColumnKind.Int8 or ColumnKind.Int16 or ColumnKind.Int32 or ColumnKind.Int64;
 
         IReadOnlyList<Column> GuessTimes()
         {
-            var all = columns.Where(column => dialect.Classify(TypeName.Parse(column.Type)).Kind is ColumnKind.Timestamp or ColumnKind.Moment).ToList();
-            if ((all.FirstOrDefault(column => column.IsTouched) ?? all.FirstOrDefault(column => NamesOfChange.Contains(Plain(column.Name)))) is not { } changed)
+            var all = columns
+                .Where(column => dialect.Classify(TypeName.Parse(column.Type)).Kind is ColumnKind.Timestamp or ColumnKind.Moment)
+                .ToList();
+            if ((all.FirstOrDefault(column => column.IsTouched)
+                ?? all.FirstOrDefault(column => NamesOfChange.Contains(Plain(column.Name)))) is not { } changed)
             {
                 return [];
             }
 
-            // Some programs leave it empty until the first change.
-            return !changed.IsNullable ? [changed] : all.FirstOrDefault(column => !column.IsNullable && NamesOfBirth.Contains(Plain(column.Name))) is { } born ? [changed, born] : settings.Mode is null ? [] : [changed];
+            // Some applications leave this column null until the first update. Fall back on the creation time for such rows.
+            return !changed.IsNullable ? [changed]
+                : all.FirstOrDefault(column => !column.IsNullable && NamesOfBirth.Contains(Plain(column.Name))) is { } born ? [changed, born]
+                : settings.Mode is null ? []
+                : [changed];
         }
     }
 
@@ -109,10 +127,10 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
     private static string? NullIfEmpty(string? text) => string.IsNullOrWhiteSpace(text) ? null : text;
 }
 
-/// <summary>Columns by tables: <c>shop\.orders:[updated_at|created_at],.*:id</c>.</summary>
+/// <summary>Parses settings that map table patterns to columns: <c>shop\.orders:[updated_at|created_at],.*:id</c>.</summary>
 internal static class ColumnMappings
 {
-    /// <returns>Null where no pattern fits.</returns>
+    /// <returns>Null if no pattern matches the table.</returns>
     public static IReadOnlyList<string>? Find(ConfigValues config, string setting, string table)
     {
         foreach (var mapping in config.GetList(setting).Where(one => one.Length > 0))

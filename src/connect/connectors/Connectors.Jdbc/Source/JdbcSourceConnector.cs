@@ -3,7 +3,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Brings the rows of a database's tables into topics, and those that are added or changed.</summary>
+/// <summary>Copies the rows of a database's tables to topics, and then polls for new and changed rows.</summary>
 [Plugin("io.confluent.connect.jdbc.JdbcSourceConnector")]
 public sealed class JdbcSourceConnector : SourceConnector
 {
@@ -25,7 +25,9 @@ public sealed class JdbcSourceConnector : SourceConnector
             problems.Add(new ConfigProblem(Database.Url, e.Message));
         }
 
-        if (SourceSettings.QueryOf(config) is not null && new[] { SourceConfig.Include, SourceConfig.Exclude, SourceConfig.IncludePatterns, SourceConfig.ExcludePatterns }.FirstOrDefault(name => config.GetList(name).Any(one => one.Length > 0)) is { } list)
+        if (SourceSettings.QueryOf(config) is not null
+            && new[] { SourceConfig.Include, SourceConfig.Exclude, SourceConfig.IncludePatterns, SourceConfig.ExcludePatterns }
+                .FirstOrDefault(name => config.GetList(name).Any(one => one.Length > 0)) is { } list)
         {
             problems.Add(new ConfigProblem(list, $"A connector reads a query or tables: {SourceConfig.Query} and {list} exclude each other."));
         }
@@ -42,7 +44,9 @@ public sealed class JdbcSourceConnector : SourceConnector
     {
         (_context, _config) = (context, config);
         var database = Database.From(config);
-        context.Tell("connection.url", database.Ignored.Count == 0 ? null : $"These properties of the URL have no meaning here: {string.Join(", ", database.Ignored)}.");
+        context.Tell(
+            "connection.url",
+            database.Ignored.Count == 0 ? null : $"These properties of the URL have no meaning here: {string.Join(", ", database.Ignored)}.");
         if (SourceSettings.QueryOf(config) is null)
         {
             _watch = new TableWatch(database, new TableFilter(config, database.Dialect), context, config.GetMs(SourceConfig.LookEvery));
@@ -65,14 +69,18 @@ public sealed class JdbcSourceConnector : SourceConnector
 
     public override SourceTask CreateTask() => new JdbcSourceTask();
 
-    /// <summary>Whether a time alone tells where to go on, or nothing does, depends on each table.</summary>
-    public override bool? IsExactlyOnce(ConfigValues config) => SourceSettings.From(config).Mode is ReadMode.Incrementing or ReadMode.TimestampIncrementing;
+    /// <summary>
+    /// True only for modes with an incrementing column. In other modes a table may have only a timestamp to resume from, or no position at all.
+    /// </summary>
+    public override bool? IsExactlyOnce(ConfigValues config) =>
+        SourceSettings.From(config).Mode is ReadMode.Incrementing or ReadMode.TimestampIncrementing;
 
     public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         if (!partition.ContainsKey(TablePosition.TableKey) && !partition.ContainsKey(TablePosition.QueryKey))
         {
-            throw new ConnectException("The partition of this connector is {\"protocol\": \"1\", \"table\": \"schema.name\"}, or {\"query\": \"query\"}.");
+            throw new ConnectException(
+                "The partition of this connector is {\"protocol\": \"1\", \"table\": \"schema.name\"}, or {\"query\": \"query\"}.");
         }
 
         TablePosition.From(offset);
@@ -84,5 +92,6 @@ public sealed class JdbcSourceConnector : SourceConnector
         await base.DisposeAsync();
     }
 
-    private Dictionary<string, string?> SettingsOf(IReadOnlyList<TableTopic> tables) => new(_config.Settings) { [SourceConfig.Tables] = JsonSerializer.Serialize(tables) };
+    private Dictionary<string, string?> SettingsOf(IReadOnlyList<TableTopic> tables) =>
+        new(_config.Settings) { [SourceConfig.Tables] = JsonSerializer.Serialize(tables) };
 }

@@ -5,10 +5,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Reads its tables in turn, over one connection. While the database is away, it says so and tries again.</summary>
+/// <summary>Reads its tables in turn, over one connection. While the database is unavailable, the task reports that and retries.</summary>
 internal sealed class JdbcSourceTask : SourceTask
 {
-    /// <summary>The longest wait for a table to become due: others may ask for the task meanwhile.</summary>
+    /// <summary>The longest that a poll waits for a table to become due, so that the task returns control to the worker regularly.</summary>
     private const long LongestWaitMs = 5000;
     private const int FirstPauseMs = 500;
 
@@ -25,9 +25,12 @@ internal sealed class JdbcSourceTask : SourceTask
     {
         var settings = SourceSettings.From(config);
         (_context, _database) = (context, Database.From(config));
-        (_attempts, _longestPause) = (config.Find(SourceConfig.Attempts) is null ? null : config.GetInt(SourceConfig.Attempts), config.GetMs(SourceConfig.Backoff));
+        (_attempts, _longestPause) =
+            (config.Find(SourceConfig.Attempts) is null ? null : config.GetInt(SourceConfig.Attempts), config.GetMs(SourceConfig.Backoff));
         var isolation = config.GetString(SourceConfig.Isolation).ToUpperInvariant();
-        _session = isolation == "DEFAULT" ? null : _database.Dialect.SetIsolation(isolation == "SQL_SERVER_SNAPSHOT" ? "SNAPSHOT" : isolation.Replace('_', ' '));
+        _session = isolation == "DEFAULT"
+            ? null
+            : _database.Dialect.SetIsolation(isolation == "SQL_SERVER_SNAPSHOT" ? "SNAPSHOT" : isolation.Replace('_', ' '));
         if (settings.Query is not null)
         {
             var partition = new Dictionary<string, object?> { [TablePosition.QueryKey] = "query" };
@@ -38,7 +41,9 @@ internal sealed class JdbcSourceTask : SourceTask
         }
 
         var tables = JsonSerializer.Deserialize<List<TableTopic>>(config.Settings.GetValueOrDefault(SourceConfig.Tables) ?? "[]")!;
-        var database = new DbConnectionStringBuilder { ConnectionString = _database.ConnectionString }.TryGetValue("Database", out var name) ? name as string : null;
+        var database = new DbConnectionStringBuilder { ConnectionString = _database.ConnectionString }.TryGetValue("Database", out var name)
+            ? name as string
+            : null;
         foreach (var (table, topic) in tables)
         {
             var partitions = TablePosition.PartitionsOf(table, database).ToList();
@@ -47,7 +52,7 @@ internal sealed class JdbcSourceTask : SourceTask
             {
                 if (await context.FindOffsetAsync(candidate, cancellation) is { Count: > 0 } offset)
                 {
-                    // The oldest form knows no schemas, and is not written any more.
+                    // An offset in the oldest format, whose table name has no schema, is read but then stored in the newest format.
                     (partition, position) = (candidate.Count > 1 ? candidate : partition, TablePosition.From(offset));
                     break;
                 }
@@ -79,7 +84,8 @@ internal sealed class JdbcSourceTask : SourceTask
 
             return records;
         }
-        catch (Exception e) when (!cancellation.IsCancellationRequested && (_database.Dialect.IsPassing(e) || _connection is { State: not ConnectionState.Open }))
+        catch (Exception e) when (!cancellation.IsCancellationRequested
+            && (_database.Dialect.IsPassing(e) || _connection is { State: not ConnectionState.Open }))
         {
             await WaitForDatabaseAsync(e, cancellation);
             return [];

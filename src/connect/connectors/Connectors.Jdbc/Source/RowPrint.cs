@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>A number by which a row is recognised later: a hash of its columns' names above a hash of its values, 24 bits each.</summary>
-/// <remarks>It is stored in offsets, so every process and version computes it alike, and JSON holds it exactly.</remarks>
+/// <summary>A fingerprint to recognise a row later: a 24-bit hash of its column names, followed by a 24-bit hash of its values.</summary>
+/// <remarks>It is stored in offsets, so every process and version must compute the same value, and a JSON number must hold it exactly.</remarks>
 internal struct RowPrint
 {
     private const int Bits = 24;
@@ -13,7 +13,7 @@ internal struct RowPrint
     private readonly long _columns;
     private ulong _hash;
 
-    /// <summary>Begins a print without values. A copy of it serves for each row.</summary>
+    /// <summary>Starts a fingerprint without values. Copy it for each row.</summary>
     public RowPrint(IEnumerable<Column> columns)
     {
         Add(string.Join(',', columns.Select(column => column.Name)));

@@ -4,25 +4,25 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Keeps positions in MySQL's TIMESTAMP columns safe for both ways to read an offset.</summary>
+/// <summary>Keeps offsets in MySQL's TIMESTAMP columns from skipping rows, although the stored timestamp has two possible meanings.</summary>
 /// <remarks>
-/// Earlier versions store what the server's clock shows, taken as a time of <c>db.timezone</c>. Confluent's connector and users store the
-/// moment. An offset without a <see cref="TablePosition.Shift"/> may be either, so the task continues from the earlier of the two.
+/// Earlier versions store the server's local time, interpreted in <c>db.timezone</c>. Confluent's connector and users store the real instant. An
+/// offset without a <see cref="TablePosition.Shift"/> may be either, so the task continues from the earlier of the two.
 /// </remarks>
 internal static class ServerClock
 {
-    /// <summary>Three days that are this far apart meet both summer and winter time.</summary>
+    /// <summary>Three dates this far apart include both daylight saving time and standard time.</summary>
     private static readonly TimeSpan Season = TimeSpan.FromDays(122);
 
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
-    /// <summary>Gives the position a shift with which a worker of an earlier version skips no row either.</summary>
+    /// <summary>Resolves an ambiguous position, and sets its shift so that a worker of an earlier version would not skip rows either.</summary>
     public static async Task<TablePosition> SettleAsync(
         DbConnection connection, TablePosition position, WallClock clock, CancellationToken cancellation)
     {
         if (position is { Shift: null, Time: { FitsDateTime: true } stored })
         {
-            // Near a change of the clocks, the larger offset gives the earlier moment.
+            // Near a daylight saving change, use the larger UTC offset: it gives the earlier instant.
             var shown = stored + clock.OffsetAt(stored);
             var (before, after) = (await OffsetAtAsync(shown - Day), await OffsetAtAsync(shown + Day));
             var moment = shown - (before > after ? before : after);

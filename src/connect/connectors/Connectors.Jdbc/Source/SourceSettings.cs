@@ -2,10 +2,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>How the rows that are new are found.</summary>
+/// <summary>How the source finds new rows.</summary>
 internal enum ReadMode
 {
-    /// <summary>They are not: all rows are read each time.</summary>
+    /// <summary>Every poll reads all rows.</summary>
     Bulk,
     Incrementing,
     Timestamp,
@@ -19,14 +19,16 @@ internal enum NumberMapping
     BestFit,
     BestFitEagerDouble,
 
-    /// <summary>Numbers where they keep all digits, and otherwise texts.</summary>
+    /// <summary>An integer or a double if that keeps all digits, otherwise a string.</summary>
     Plain,
 }
 
-/// <summary>The settings of a source's task.</summary>
+/// <summary>The settings of a source task.</summary>
 /// <param name="Mode">Null to choose one for each table.</param>
-/// <param name="PollEvery">Null where the user has not said it.</param>
-internal sealed record SourceSettings(ConfigValues Config, ReadMode? Mode, TimeSpan? PollEvery, string? Query, string Suffix, int BatchRows, TimeSpan Delay, NumberMapping Numbers, string Granularity, WallClock Clock)
+/// <param name="PollEvery">Null if <c>poll.interval.ms</c> is not set.</param>
+internal sealed record SourceSettings(
+    ConfigValues Config, ReadMode? Mode, TimeSpan? PollEvery, string? Query, string Suffix, int BatchRows, TimeSpan Delay,
+    NumberMapping Numbers, string Granularity, WallClock Clock)
 {
     public const string Plain = "plain";
 
@@ -61,7 +63,8 @@ internal sealed record SourceSettings(ConfigValues Config, ReadMode? Mode, TimeS
         config.Find(SourceConfig.Granularity)?.ToLowerInvariant() ?? (IsPlain(config) ? Plain : "connect_logical"),
         WallClock.Of(config.Find(Database.Zone)));
 
-    /// <returns>Null where tables are read.</returns>
+    /// <returns>Null if the connector reads tables instead of a query.</returns>
     public static string? QueryOf(ConfigValues config) =>
-        new[] { config.Find(SourceConfig.Query), config.Find(SourceConfig.MaskedQuery) }.FirstOrDefault(query => !string.IsNullOrWhiteSpace(query))?.Trim().TrimEnd(';');
+        new[] { config.Find(SourceConfig.Query), config.Find(SourceConfig.MaskedQuery) }
+            .FirstOrDefault(query => !string.IsNullOrWhiteSpace(query))?.Trim().TrimEnd(';');
 }

@@ -3,10 +3,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>A table that is read, and where its rows go.</summary>
+/// <summary>A table to read, and the topic for its rows.</summary>
 internal sealed record TableTopic(TableName Table, string Topic);
 
-/// <summary>Chooses the tables that a user wants.</summary>
+/// <summary>Selects the tables that match the settings.</summary>
 internal sealed class TableFilter(ConfigValues config, Dialect dialect)
 {
     private const int LongestTopic = 249;
@@ -24,7 +24,7 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
 
     public static Regex Compile(string pattern) => new($"^(?:{pattern})$", RegexOptions.CultureInvariant, Patience);
 
-    /// <param name="missing">Names on the list that no table has.</param>
+    /// <param name="missing">The names in <c>table.whitelist</c> that match no table.</param>
     public IReadOnlyList<TableTopic> Choose(IReadOnlyList<TableEntry> tables, out IReadOnlyList<string> missing)
     {
         var possible = tables.Where(table => IsWithin(_catalog, table.Name.Catalog) && IsWithin(_schema, table.Name.Schema)).ToList();
@@ -38,7 +38,7 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
         }
         else
         {
-            // The partitions of a table are read with it.
+            // Partitions have the type PARTITION and are not selected here: their rows are read through the parent table.
             chosen = possible.Where(table => _types.Contains(table.Type) && (table.Reach != Reach.Named || _catalog is not null));
         }
 
@@ -49,16 +49,19 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
         return [.. wanted.Select(table => new TableTopic(table.Name, TopicOf(table, wanted)))];
     }
 
-    /// <summary>Characters that topics cannot have become underscores.</summary>
+    /// <summary>Makes a valid topic name: replaces illegal characters with underscores, and truncates a long name.</summary>
     public static string Legal(string topic)
     {
         var legal = string.Concat(topic.Select(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' ? c : '_'));
         return legal.Length > LongestTopic ? legal[..LongestTopic] : legal;
     }
 
-    private static bool IsLike(IEnumerable<Regex> patterns, TableName table) => patterns.Any(pattern => pattern.IsMatch(table.ToString()) || pattern.IsMatch(table.Name));
+    private static bool IsLike(IEnumerable<Regex> patterns, TableName table) =>
+        patterns.Any(pattern => pattern.IsMatch(table.ToString()) || pattern.IsMatch(table.Name));
 
-    /// <summary>Two tables of one name, in different schemas, would mix in one topic.</summary>
+    /// <summary>
+    /// The topic for a table. Tables with the same name get their schema as a prefix, except in the default schema, so that their rows do not mix.
+    /// </summary>
     private string TopicOf(TableEntry table, IReadOnlyList<TableEntry> all)
     {
         var isAlone = table.Reach == Reach.Default || !all.Any(other => other != table && other.Name.Name == table.Name.Name);
@@ -69,7 +72,10 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
     {
         foreach (var comparison in new[] { StringComparison.Ordinal, StringComparison.OrdinalIgnoreCase })
         {
-            var found = tables.Where(table => (_types.Contains(table.Type) || (table.Type == "PARTITION" && _types.Contains("TABLE"))) && IsNamed(table.Name, name, comparison)).ToList();
+            var found = tables
+                .Where(table => (_types.Contains(table.Type) || (table.Type == "PARTITION" && _types.Contains("TABLE")))
+                    && IsNamed(table.Name, name, comparison))
+                .ToList();
             var nearest = found.Count == 0 ? Reach.Default : found.Min(table => table.Reach);
             var isWhole = found.Any(table => table.Name.ToString().Equals(name, comparison) && table.Name.ToString() != table.Name.Name);
             found = isWhole ? found : [.. found.Where(table => table.Reach == nearest && nearest != Reach.Named)];
@@ -90,7 +96,8 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
         || (table.Catalog is not null && table.Schema is not null && name.Equals($"{table.Schema}.{table.Name}", comparison));
 
     private static bool IsWithin(string? pattern, string? name) =>
-        string.IsNullOrEmpty(pattern) || Regex.IsMatch(name ?? "", $"^{Regex.Escape(pattern).Replace("%", ".*").Replace("_", ".")}$", RegexOptions.CultureInvariant, Patience);
+        string.IsNullOrEmpty(pattern)
+        || Regex.IsMatch(name ?? "", $"^{Regex.Escape(pattern).Replace("%", ".*").Replace("_", ".")}$", RegexOptions.CultureInvariant, Patience);
 
     private static IReadOnlyList<string> Names(ConfigValues config, string setting) => [.. config.GetList(setting).Where(name => name.Length > 0)];
 }

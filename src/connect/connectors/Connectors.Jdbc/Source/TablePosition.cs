@@ -3,9 +3,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>How far a table has been read, kept in the form of Confluent's connector.</summary>
-/// <param name="Time">In UTC; null before the first one.</param>
-/// <param name="Counter">Null before the first one.</param>
+/// <summary>How far a table has been read. It is stored in the offset format of Confluent's connector.</summary>
+/// <param name="Time">The last timestamp read, in UTC; null if there is none yet.</param>
+/// <param name="Counter">The last value read from the incrementing column; null if there is none yet.</param>
 internal sealed record TablePosition(WideTime? Time, long? Counter)
 {
     public const string TableKey = "table";
@@ -14,7 +14,7 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
     private const string CounterKey = "incrementing";
     private const string TimeKey = "timestamp";
 
-    /// <summary>The fraction of the second, as Java's timestamps have it.</summary>
+    /// <summary>The key for the whole fraction of the second in nanoseconds, as in Java's Timestamp.</summary>
     private const string NanosKey = "timestamp_nanos";
     private const int NanosPerTick = 100;
 
@@ -24,19 +24,21 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
 
     public static readonly TablePosition Start = new(null, null);
 
-    /// <summary>How offsets hold PostgreSQL's -infinity. Rows that really have this time come again after a restart.</summary>
+    /// <summary>Represents PostgreSQL's -infinity in offsets. Rows that really have this time are read again after a restart.</summary>
     private static readonly WideTime StoredMinusInfinity = DateTime.MinValue;
 
-    /// <summary>What the database said of the table when the counter was read. Null where unknown, as in offsets that a user has set.</summary>
+    /// <summary>
+    /// Identifies the table as it was when the counter was read, to detect that it was recreated. Null if unknown, as in offsets that a user has set.
+    /// </summary>
     public string? Incarnation { get; init; }
 
-    /// <summary>The <see cref="RowPrint"/> of the row that had the counter, or of the nearest one before it. Null where unknown.</summary>
+    /// <summary>The <see cref="RowPrint"/> of the row with this counter value, or of the nearest row before it. Null if unknown.</summary>
     public long? Row { get; init; }
 
     /// <summary>How much earlier than <see cref="Time"/> the offset's timestamp is: see <see cref="ServerClock"/>. Null where unknown.</summary>
     public TimeSpan? Shift { get; init; }
 
-    /// <exception cref="ConnectException">A part is no number.</exception>
+    /// <exception cref="ConnectException">A field of the offset is not a number.</exception>
     public static TablePosition From(IReadOnlyDictionary<string, object?>? offset)
     {
         if (offset is null)
@@ -87,8 +89,8 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
         return offset;
     }
 
-    /// <summary>Where offsets of a table may stand, the newest form first.</summary>
-    /// <param name="database">Newer drivers of Java put its name before the schema.</param>
+    /// <summary>The source partitions under which a table's offset may be stored, newest format first.</summary>
+    /// <param name="database">The name of the database, which newer Java drivers put before the schema.</param>
     public static IEnumerable<IReadOnlyDictionary<string, object?>> PartitionsOf(TableName table, string? database)
     {
         yield return Versioned(table);

@@ -3,15 +3,17 @@ using System.Text;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Writes the query for the rows behind a position.</summary>
+/// <summary>Builds the query for the rows after a position.</summary>
 internal static class TableQuery
 {
     private const string Time = "@milena_time";
     private const string Counter = "@milena_counter";
 
-    /// <param name="from">What stands after FROM.</param>
+    /// <param name="from">The table or subquery for the FROM clause.</param>
     /// <param name="limit">Null for all rows.</param>
-    public static DbCommand Create(DbConnection connection, Dialect dialect, SourceSettings settings, string from, IReadOnlyList<Column> columns, Cursor cursor, TablePosition position, int? limit)
+    public static DbCommand Create(
+        DbConnection connection, Dialect dialect, SourceSettings settings, string from, IReadOnlyList<Column> columns, Cursor cursor,
+        TablePosition position, int? limit)
     {
         var command = connection.CreateCommand();
         var text = new StringBuilder($"SELECT {string.Join(", ", columns.Select(dialect.Select))} FROM {from}");
@@ -21,8 +23,11 @@ internal static class TableQuery
             var time = cursor.Times.Count == 1 ? TimeOf(cursor.Times[0]) : $"COALESCE({string.Join(", ", cursor.Times.Select(TimeOf))})";
             var type = cursor.Times[0].Type;
 
-            // What has the time of this moment may not be complete yet. With a delay, the earlier clock counts: the later one could be hours ahead of the column.
-            text.Append($" WHERE {time} < {dialect.Now(type, settings.Delay, settings.Clock.Zone, isEarly: settings.Delay > TimeSpan.Zero && !cursor.Times[0].IsTouched)}");
+            // Exclude the current time, because more rows may still get this timestamp. With a delay, use the earlier of local time and UTC: the
+            // later one could be hours ahead of the column.
+            text.Append(
+                $" WHERE {time} < "
+                + $"{dialect.Now(type, settings.Delay, settings.Clock.Zone, isEarly: settings.Delay > TimeSpan.Zero && !cursor.Times[0].IsTouched)}");
             if (position.Time is { } last)
             {
                 if (cursor.Mode == ReadMode.TimestampIncrementing || (counter is not null && position.Counter is not null))
@@ -68,7 +73,7 @@ internal static class TableQuery
         }
     }
 
-    /// <summary>Writes the query for the row with the highest counter up to a value. Where there is none, it gives the table's last row.</summary>
+    /// <summary>Builds the query for the row with the highest counter up to a value. If there is none, it returns the table's last row.</summary>
     public static DbCommand CreateLookup(
         DbConnection connection, Dialect dialect, string from, IReadOnlyList<Column> columns, Column counter, long value)
     {

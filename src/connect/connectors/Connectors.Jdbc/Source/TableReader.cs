@@ -6,13 +6,19 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Reads one table, or the result of a query, again and again. The rows come one by one from the server and are never held as a whole.</summary>
-internal sealed class TableReader(Database database, SourceSettings settings, TableName? table, string topic, IReadOnlyDictionary<string, object?> partition, TablePosition start, ISourceTaskContext context) : IAsyncDisposable
+/// <summary>Polls one table or query. Rows are streamed from the server, so the whole result is never held in memory.</summary>
+internal sealed class TableReader(
+    Database database, SourceSettings settings, TableName? table, string topic, IReadOnlyDictionary<string, object?> partition,
+    TablePosition start, ISourceTaskContext context) : IAsyncDisposable
 {
-    /// <summary>In place of a <see cref="TablePosition.Incarnation"/>: whatever table comes next is another one.</summary>
+    /// <summary>
+    /// The <see cref="TablePosition.Incarnation"/> after the table was found missing. Any table that appears later differs from it.
+    /// </summary>
     private const string Gone = "gone";
 
-    /// <summary>Where neither a mode nor a pause was asked for, whole tables are not repeated every few seconds.</summary>
+    /// <summary>
+    /// The poll interval if bulk mode was chosen automatically and no interval is set, so that whole tables are not copied every few seconds.
+    /// </summary>
     private static readonly TimeSpan PauseOfChosenBulk = TimeSpan.FromHours(1);
 
     private readonly Dialect _dialect = database.Dialect;
@@ -32,10 +38,12 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
     private RowPrint _print;
     private bool _isMissing;
 
-    /// <summary>The last row, where only the next one tells whether its time is complete.</summary>
+    /// <summary>
+    /// The last row read, if the cursor has no counter. It is held back until the next row shows whether more rows have the same timestamp.
+    /// </summary>
     private (Struct Value, WideTime? Time)? _waiting;
 
-    /// <summary>For the next call, where this one has rows to return.</summary>
+    /// <summary>An error that the next call throws, because the current call still has rows to return.</summary>
     private ExceptionDispatchInfo? _failure;
 
     /// <summary>When to read next, as <see cref="Environment.TickCount64"/>.</summary>
@@ -43,7 +51,7 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
 
     public string Name => table?.ToString() ?? "the query";
 
-    /// <returns>The next rows; none when there are no more now.</returns>
+    /// <returns>The next rows; empty if there are none now.</returns>
     public async Task<IReadOnlyList<SourceRecord>> ReadAsync(DbConnection connection, CancellationToken cancellation)
     {
         var records = new List<SourceRecord>();
@@ -72,7 +80,7 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         }
         catch (Exception e) when (records.Count > 0 && e is not OperationCanceledException)
         {
-            // What came before is good.
+            // Return the rows that were read before the error.
             _failure = ExceptionDispatchInfo.Capture(e);
             await StopAsync();
             return records;
@@ -93,7 +101,7 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
 
     public async ValueTask DisposeAsync() => await StopAsync();
 
-    /// <summary>Leaves the rest of the rows, and goes on from the last position.</summary>
+    /// <summary>Abandons the running query. The next read continues from the last position.</summary>
     public async ValueTask StopAsync()
     {
         var (rows, command) = (_rows, _command);
@@ -102,7 +110,7 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         {
             if (rows is { IsClosed: false })
             {
-                // Without it, a driver fetches all that is left.
+                // Without Cancel, disposing the reader would fetch all remaining rows.
                 command!.Cancel();
             }
 
@@ -110,7 +118,7 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         }
         catch (Exception e) when (e is DbException or InvalidOperationException or IOException)
         {
-            // The connection has ended before.
+            // The connection is already closed.
         }
 
         await (command?.DisposeAsync() ?? ValueTask.CompletedTask);
@@ -118,7 +126,7 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
 
     private string From => table is null ? $"(\n{settings.Query}\n) milena_query" : _dialect.Quote(table);
 
-    /// <summary>A table that is not there is looked for often, however seldom it is read.</summary>
+    /// <summary>Schedules another try for a table that cannot be read yet. It comes soon, even if the poll interval is long.</summary>
     private void Postpone()
     {
         var pause = settings.PollEvery < SourceSettings.UsualPoll ? settings.PollEvery.Value : SourceSettings.UsualPoll;
@@ -135,10 +143,12 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         }
     }
 
-    /// <returns>Null where nothing can be read yet.</returns>
+    /// <returns>Null if the table cannot be read yet.</returns>
     private async Task<DbDataReader?> BeginAsync(DbConnection connection, CancellationToken cancellation)
     {
-        var columns = table is null ? await DescribeQueryAsync(connection, cancellation) : await _dialect.ListColumnsAsync(connection, table, cancellation);
+        var columns = table is null
+            ? await DescribeQueryAsync(connection, cancellation)
+            : await _dialect.ListColumnsAsync(connection, table, cancellation);
         if (columns.Count == 0)
         {
             NoteMissing();
@@ -155,7 +165,10 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         _cursor = cursor;
         if (cursor.Mode == ReadMode.Bulk && settings.Mode is null)
         {
-            choice = string.Create(CultureInfo.InvariantCulture, $"{Name} has no column that tells new rows, so it is read whole {(settings.PollEvery is { } pause ? $"every {pause.TotalSeconds} s" : "once an hour")} (mode=bulk).");
+            choice = string.Create(
+                CultureInfo.InvariantCulture,
+                $"{Name} has no column that tells new rows, so it is read whole "
+                + $"{(settings.PollEvery is { } pause ? $"every {pause.TotalSeconds} s" : "once an hour")} (mode=bulk).");
         }
 
         if (choice != _choice)
@@ -177,7 +190,7 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         _print = new RowPrint(columns);
         if (cursor.Mode != ReadMode.Incrementing)
         {
-            // Times go on, whatever becomes of the table.
+            // Timestamps keep increasing when a table is recreated, so there is no need to detect that.
             _position = _position with { Incarnation = null, Row = null };
         }
         else if (!await TryFollowTableAsync(connection, columns, cursor.Counter!, cancellation))
@@ -212,13 +225,16 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         }
     }
 
-    /// <summary>A table that was made again may count from its beginning. It counts on if it has the row that was read last.</summary>
-    /// <returns>False while such a table is empty, so that there is no telling.</returns>
+    /// <summary>
+    /// Detects a recreated table, whose counter may have restarted. Reading continues if the table still has the row that was read last, and
+    /// otherwise starts from the beginning.
+    /// </summary>
+    /// <returns>False while a recreated table is empty, so that the decision must wait.</returns>
     private async Task<bool> TryFollowTableAsync(
         DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
     {
-        // Rows are updated and deleted, and a new index can look like a new table: the row to look for is the one that is there now.
-        // It is read first, so that it cannot be a row of the next table.
+        // Refresh the fingerprint on each poll: rows are updated and deleted, and a new index can look like a new table. Read the row before the
+        // incarnation, so that a row of a newer table is never stored with the old incarnation.
         var isBetweenPages = _dialect.ReadsInPages && _countOfPage == settings.BatchRows;
         var current = table is null || isBetweenPages ? null : await FindLastRowAsync(connection, columns, counter, cancellation);
         var incarnation = table is null ? "" : await _dialect.FindIncarnationAsync(connection, table, cancellation);
@@ -251,7 +267,7 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         return true;
     }
 
-    /// <summary>The row that was read last, or the nearest one before it.</summary>
+    /// <summary>Finds the row that was read last, or the nearest one before it.</summary>
     /// <returns>Null where the table is empty, or no row was read yet.</returns>
     private async Task<(long Counter, long Print)?> FindLastRowAsync(
         DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
@@ -296,7 +312,7 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         var time = hasTimes ? TimeOf(row) : null;
         if (_cursor.IsExact)
         {
-            // MySQL's 0000-00-00 comes first and has no place among the times: such rows are read again after a restart.
+            // MySQL's 0000-00-00 sorts first and cannot be stored as a position, so such rows are read again after a restart.
             var counter = Convert.ToInt64(row.GetValue(_counterAt), CultureInfo.InvariantCulture);
             _position = hasTimes && time is null ? _position
                 : _position with { Time = time, Counter = counter, Row = isPrinted ? print.Value : null };
@@ -330,9 +346,10 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         (_rows, _command) = (null, null);
     }
 
-    private SourceRecord Record(Struct value) => new(partition, _cursor!.Mode == ReadMode.Bulk ? new Dictionary<string, object?>() : _position.ToOffset(), topic, _schema, value);
+    private SourceRecord Record(Struct value) =>
+        new(partition, _cursor!.Mode == ReadMode.Bulk ? new Dictionary<string, object?>() : _position.ToOffset(), topic, _schema, value);
 
-    /// <summary>The first of the times that is not null, in UTC.</summary>
+    /// <summary>The row's first timestamp column that is not null, in UTC.</summary>
     private WideTime? TimeOf(DbDataReader row)
     {
         foreach (var column in _cursor!.Times)
@@ -357,8 +374,9 @@ internal sealed class TableReader(Database database, SourceSettings settings, Ta
         command.CommandText = settings.Query;
         await using var reader = await command.ExecuteReaderAsync(CommandBehavior.SchemaOnly, cancellation);
 
-        // A column that cannot be null in its table can be in an outer join: only servers that say so for the query itself are believed.
-        return [.. (await reader.GetColumnSchemaAsync(cancellation)).Select(column => new Column(column.ColumnName, _dialect.TypeOf(column), !_dialect.KnowsNullsOfQueries || column.AllowDBNull != false))];
+        // An outer join can make a NOT NULL column null. Trust the nullability only if the server reports it for the query itself.
+        return [.. (await reader.GetColumnSchemaAsync(cancellation)).Select(column => new Column(
+            column.ColumnName, _dialect.TypeOf(column), !_dialect.KnowsNullsOfQueries || column.AllowDBNull != false))];
     }
 
     private async Task<WideTime> InitialTimeAsync(DbConnection connection, Cursor cursor, CancellationToken cancellation)

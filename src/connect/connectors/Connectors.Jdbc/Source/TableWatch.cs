@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Looks for tables, and has them divided anew when some have come or gone.</summary>
+/// <summary>Polls the list of tables, and requests new tasks when tables appear or disappear.</summary>
 internal sealed class TableWatch(Database database, TableFilter filter, IConnectorContext context, TimeSpan interval) : IAsyncDisposable
 {
     private static readonly TimeSpan WhileAway = TimeSpan.FromSeconds(5);
@@ -14,8 +14,8 @@ internal sealed class TableWatch(Database database, TableFilter filter, IConnect
     private volatile bool _isAway;
     private Task? _watching;
 
-    /// <returns>The tables that are there now; none while the database is away, which is told.</returns>
-    /// <exception cref="ConnectException">The database refuses.</exception>
+    /// <returns>The current tables. While the database is unavailable, reports that and returns the last known tables, if any.</returns>
+    /// <exception cref="ConnectException">The database refuses to list its tables.</exception>
     public async Task<IReadOnlyList<TableTopic>> LookAsync(CancellationToken cancellation)
     {
         _known = await FindAsync(cancellation) ?? _known;
@@ -43,7 +43,7 @@ internal sealed class TableWatch(Database database, TableFilter filter, IConnect
         }
     }
 
-    /// <returns>Null while the database is away.</returns>
+    /// <returns>Null while the database is unavailable.</returns>
     private async Task<IReadOnlyList<TableTopic>?> FindAsync(CancellationToken cancellation)
     {
         try
@@ -52,7 +52,11 @@ internal sealed class TableWatch(Database database, TableFilter filter, IConnect
             var tables = filter.Choose(await database.Dialect.ListTablesAsync(connection, cancellation), out var missing);
             _isAway = false;
             context.Tell("database", null);
-            context.Tell("tables", missing.Count > 0 ? $"Waits for tables that {database.Where} does not have: {string.Join(", ", missing)}." : tables.Count == 0 ? $"Waits for tables: none in {database.Where} fits the settings." : null);
+            context.Tell(
+                "tables",
+                missing.Count > 0 ? $"Waits for tables that {database.Where} does not have: {string.Join(", ", missing)}."
+                    : tables.Count == 0 ? $"Waits for tables: none in {database.Where} fits the settings."
+                    : null);
             return tables;
         }
         catch (Exception e) when (database.Dialect.IsPassing(e) && !cancellation.IsCancellationRequested)
