@@ -85,7 +85,7 @@ internal sealed class ChangeStream(CaptureSettings settings, TableCatalog catalo
 
                     for (var i = 0; i < records.Count; i++)
                     {
-                        // The change has been read when its last record arrives.
+                        // Only the last record of a change carries the new offset, so a restart never skips the rest of a change.
                         IsWithinChange = i < records.Count - 1;
                         yield return IsWithinChange ? records[i] : records[i] with { SourceOffset = next.ToOffset() };
                     }
