@@ -87,7 +87,7 @@ public sealed class ByteBudget(long capacity)
         }
     }
 
-    /// <param name="overdrew">What <see cref="AcquireMoreAsync"/> answered.</param>
+    /// <param name="overdrew">The result of <see cref="AcquireMoreAsync"/>.</param>
     public void Release(long bytes, bool overdrew = false)
     {
         lock (_gate)

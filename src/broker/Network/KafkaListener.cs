@@ -69,7 +69,7 @@ public sealed class KafkaListener : IAsyncDisposable
     /// <summary>How many connections are open.</summary>
     public int Connections => _connections.Count;
 
-    /// <param name="onDiskThread">Runs what may wait for a disk on a thread that has nothing else to do.</param>
+    /// <param name="onDiskThread">Runs work that may block on the disk on a dedicated thread.</param>
     /// <exception cref="SocketException">The address cannot be bound; another program, or another node, may listen there already.</exception>
     public static Task<KafkaListener> BindAsync(
         string name,

@@ -40,9 +40,9 @@ public sealed record NetworkSettings
 }
 
 /// <summary>The limits on connections, which may change while the listeners run.</summary>
-/// <param name="MaxConnections">More are closed at once (<c>max.connections</c>, or what <see cref="Within"/> leaves of it).</param>
-/// <param name="MaxConnectionsPerAddress">Likewise (<c>max.connections.per.ip</c>).</param>
-/// <param name="MaxNewPerSecond">More wait for the next second (<c>max.connection.creation.rate</c>).</param>
+/// <param name="MaxConnections">Further connections are closed at once (<c>max.connections</c>, possibly lowered by <see cref="Within"/>).</param>
+/// <param name="MaxConnectionsPerAddress">The same limit for each client address (<c>max.connections.per.ip</c>).</param>
+/// <param name="MaxNewPerSecond">Further new connections wait for the next second (<c>max.connection.creation.rate</c>).</param>
 public sealed record ConnectionLimits(int MaxConnections, int MaxConnectionsPerAddress, int MaxNewPerSecond)
 {
     /// <summary>File descriptors reserved for files and sockets that are open only briefly.</summary>

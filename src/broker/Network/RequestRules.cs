@@ -30,8 +30,8 @@ internal static class RequestRules
             .Select(verb => BinaryPrimitives.ReadInt32BigEndian(Encoding.ASCII.GetBytes(verb)))];
 
     /// <param name="size">The size that the frame announces.</param>
-    /// <param name="maxBytes">The largest that the client may send now.</param>
-    /// <returns>Null for a size that is taken, else why the connection must be closed.</returns>
+    /// <param name="maxBytes">The largest size that the client may send now.</param>
+    /// <returns>Null if the size is accepted; otherwise why the connection must be closed.</returns>
     public static string? WhyRefused(int size, int maxBytes) => size >= MinFrameBytes && size <= maxBytes ? null
         : size >> 16 == TlsBeginning ? "it begins with TLS, and this listener has none (security.protocol=PLAINTEXT or SASL_PLAINTEXT in the client)"
         : HttpBeginnings.Contains(size) ? "it speaks HTTP, and this listener is for Kafka clients"
@@ -39,7 +39,7 @@ internal static class RequestRules
 
     public static bool WaitsForMemory(int size, short apiKey) => size > (apiKey == (short)ApiKey.Produce ? SmallProduceBytes : SmallRequestBytes);
 
-    /// <param name="request">Null where ApiVersions is asked for in a version that is not served, which has an answer of its own.</param>
+    /// <param name="request">Null for an ApiVersions request of an unsupported version, which gets a special answer.</param>
     /// <param name="reason">Why the connection must be closed.</param>
     public static bool TryOpen(
         RequestFrame frame, ClientConnection client, IRequestDispatcher dispatcher,

@@ -33,7 +33,7 @@ public sealed class InProcessListener(
         _closed.Cancel();
     }
 
-    /// <exception cref="IOException">The node does not take clients yet, or no more.</exception>
+    /// <exception cref="IOException">The node does not accept clients yet, or no longer does.</exception>
     internal InProcessConnection Connect(string? clientId, Requester client)
     {
         if (!_isOpen)

@@ -45,7 +45,7 @@ public sealed class ServerTls
     /// <summary>Changes only whether new connections are asked for a certificate.</summary>
     public void Change(ClientCertificates clientCertificates) => _state = _state with { ClientCertificates = clientCertificates };
 
-    /// <summary>The user that a client's certificate stands for; null where no rule makes a name of it.</summary>
+    /// <summary>The user for a client's certificate; null if no mapping rule matches its subject.</summary>
     public Principal? PrincipalOf(X509Certificate2 certificate) =>
         DistinguishedName.TextOf(certificate.SubjectName) is { } subject && _state.Mapping.Map(subject) is { } name ? Principal.User(name) : null;
 

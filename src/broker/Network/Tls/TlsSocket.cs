@@ -27,7 +27,7 @@ internal sealed class TlsSocket : IClientSocket
 
     public TimeSpan Blocked => _socket.Blocked;
 
-    /// <summary>Files have to be encrypted, and so pass through this process.</summary>
+    /// <summary>False, because file contents must pass through this process to be encrypted.</summary>
     public bool CanSendFiles => false;
 
     /// <summary>Performs the TLS handshake, and validates the client's certificate if the listener asks for one.</summary>
