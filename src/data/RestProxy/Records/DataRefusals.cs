@@ -18,11 +18,11 @@ internal static class DataRefusals
     public static RefusedException InvalidSchema(KeyOrValue part, string reason, Exception? cause = null) =>
         new(42205, $"Invalid schema: the one of the {Name(part)}: {reason}", cause);
 
-    /// <summary>The JSON is not what the format or the schema wants.</summary>
+    /// <summary>The JSON does not fit the format or the schema.</summary>
     public static RefusedException Malformed(KeyOrValue part, string reason, Exception? cause = null) =>
         new(StatusCodes.Status400BadRequest, $"Bad Request: the record's {Name(part)}: {reason}", cause);
 
-    /// <summary>The bytes of a record are not what its format or schema says.</summary>
+    /// <summary>The bytes of a record do not fit its format or schema.</summary>
     public static RefusedException Unreadable(KeyOrValue part, string reason, Exception? cause = null) =>
         new(40801, $"The record's {Name(part)} cannot be read: {reason}", cause);
 

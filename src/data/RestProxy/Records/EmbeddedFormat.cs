@@ -20,7 +20,7 @@ internal enum EmbeddedFormat
     Protobuf,
 }
 
-/// <summary>Which part of a record data is.</summary>
+/// <summary>Whether data is the key or the value of a record.</summary>
 internal enum KeyOrValue
 {
     Key,

@@ -172,7 +172,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
 
     private static byte[]? FrameIn(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name)
     {
-        // The last one counts, as in Kafka's clients.
+        // If the header occurs several times, the last one is used, as in Kafka's clients.
         for (var i = headers.Count - 1; i >= 0; i--)
         {
             if (headers[i].Key == name)

@@ -13,7 +13,7 @@ internal readonly record struct SchemaChoice
     /// <summary>Null to take the format from the schema. Required if the schema's text is given.</summary>
     public EmbeddedFormat? Format { get; init; }
 
-    /// <summary>Null for the one that <see cref="Strategy"/> names.</summary>
+    /// <summary>Null to derive the subject with <see cref="Strategy"/>.</summary>
     public string? Subject { get; init; }
 
     public SubjectNameStrategy Strategy { get; init; }

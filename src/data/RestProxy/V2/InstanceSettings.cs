@@ -7,7 +7,7 @@ using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>How a client wants its consumer instance.</summary>
+/// <summary>The settings with which a client creates a consumer instance.</summary>
 internal sealed record InstanceSettings
 {
     private const int MostMinBytes = 10_000_000;
@@ -29,7 +29,7 @@ internal sealed record InstanceSettings
 
     public TimeSpan? ReadTimeout { get; init; }
 
-    /// <exception cref="RefusedException">A setting is unknown, or its value cannot be.</exception>
+    /// <exception cref="RefusedException">A setting is unknown, or its value is invalid.</exception>
     public static InstanceSettings Read(JsonElement json)
     {
         if (json.ValueKind != JsonValueKind.Object)

@@ -5,12 +5,12 @@ using Milena.Model;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>What there is in the cluster: topics, partitions, brokers.</summary>
+/// <summary>Describes the cluster's topics, partitions and brokers.</summary>
 internal sealed class TopicEndpoints(Upstream upstream)
 {
     public void Map(V2Routes routes)
     {
-        // For checks whether the proxy answers.
+        // Clients use this route as a health check.
         routes.Get("/", context => context.WriteAsync("{}"u8.ToArray()));
         routes.Post("/", context => context.WriteAsync("{}"u8.ToArray()));
         routes.Get("/topics", async context =>

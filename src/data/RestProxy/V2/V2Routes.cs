@@ -38,14 +38,14 @@ internal static class V2Requests
 {
     public static string Topic(this HttpContext context) => context.PathValue("topic")!;
 
-    /// <exception cref="RefusedException">It is no number, so there is no such partition.</exception>
+    /// <exception cref="RefusedException">The partition in the path is not a number, so it cannot exist.</exception>
     public static int Partition(this HttpContext context) =>
         int.TryParse(context.PathValue("partition"), NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
             ? partition
             : throw V2Refusals.PartitionNotFound();
 
-    /// <returns>Null where the query does not have it.</returns>
-    /// <exception cref="RefusedException">It is no number.</exception>
+    /// <returns>Null if the query string does not have the parameter.</returns>
+    /// <exception cref="RefusedException">The parameter is not a number.</exception>
     public static long? Number(this HttpContext context, string name) =>
         (string?)context.Request.Query[name] is not { Length: > 0 } text ? null
         : long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number

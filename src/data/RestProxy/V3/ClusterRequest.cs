@@ -8,7 +8,7 @@ using Milena.RestProxy.V3.Resources;
 namespace Milena.RestProxy.V3;
 
 /// <summary>A request about the cluster or something in it.</summary>
-/// <param name="Cluster">Where the client finds the cluster.</param>
+/// <param name="Cluster">The cluster's URL and resource name, as the client sees them.</param>
 internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, string ClusterId, Place Cluster)
 {
     public AdminClient Admin => Client.Admin;

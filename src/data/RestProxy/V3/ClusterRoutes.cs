@@ -29,7 +29,7 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, Upstream upstr
 
     public void Delete(string path, Func<ClusterRequest, Task> answer, RouteDoc doc) => Map(HttpMethods.Delete, path, answer, doc);
 
-    /// <summary>The path of all clusters, of which a proxy has one.</summary>
+    /// <summary>Maps the route that lists all clusters. A proxy has exactly one.</summary>
     public void GetClusters(Func<ClusterRequest, Task> answer, RouteDoc doc) =>
         routes.MapMethods(Clusters, [HttpMethods.Get], context => AnswerAsync(context, answer)).WithMetadata(doc);
 

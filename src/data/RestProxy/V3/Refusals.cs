@@ -21,7 +21,7 @@ internal static class Refusals
     /// <summary>The body is missing or has invalid content.</summary>
     public static RefusedException Payload(string reason) => new(42206, $"Payload error. {reason}");
 
-    /// <summary>What the cluster refused, or could not do.</summary>
+    /// <summary>Converts an error from the cluster to an error of the API.</summary>
     public static RefusedException Of(ClientException e) => new(CodeOf(e.Code), e.Message, e);
 
     private static int CodeOf(ErrorCode code) => code switch

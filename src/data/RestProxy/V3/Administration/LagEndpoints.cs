@@ -68,7 +68,7 @@ internal static class LagEndpoints
     {
         var group = await GroupEndpoints.FindAsync(request);
         var committed = await request.Admin.ListGroupOffsetsAsync(group.Id, request.Cancellation);
-        // Partitions of topics that were deleted since have no end.
+        // Partitions of topics that were deleted after the commit have no end offset.
         var ends = committed.Count == 0
             ? null
             : await request.Admin.ListOffsetsAsync(

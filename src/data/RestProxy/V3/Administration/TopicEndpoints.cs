@@ -42,7 +42,7 @@ internal static class TopicEndpoints
 
     private static async Task List(ClusterRequest request)
     {
-        // Confluent's proxy does not list the brokers' own topics either.
+        // Omit internal topics, as Confluent's proxy does.
         var topics = await DescribeAllAsync(request, includeInternal: false, request.Flag(IncludeAuthorizedOperations.Name));
         await request.AnswerAsync(
             Collection<TopicData>.Of(
@@ -69,7 +69,7 @@ internal static class TopicEndpoints
         var topic = new NewTopic(name, body.PartitionsCount, body.ReplicationFactor)
         {
             Replicas = body.ReplicasAssignments is { Count: > 0 } assignments ? InOrder(assignments) : null,
-            // The last one counts where a name comes twice.
+            // If a setting is given twice, the last value is used.
             Configs = body.Configs?.GroupBy(config => config.Name!).ToDictionary(configs => configs.Key, configs => configs.Last().Value!),
         };
         var isTrial = body.ValidateOnly ?? false;

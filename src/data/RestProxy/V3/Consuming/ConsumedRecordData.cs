@@ -3,7 +3,7 @@ using Milena.RestProxy.V3.Producing;
 
 namespace Milena.RestProxy.V3.Consuming;
 
-// The shape of records that are read, for the document of the API.
+// These types describe consumed records in the OpenAPI document.
 
 internal sealed record ConsumedRecordData(
     int PartitionId, long Offset, DateTimeOffset Timestamp, IReadOnlyList<ProduceHeader> Headers, ConsumedData? Key, ConsumedData? Value);

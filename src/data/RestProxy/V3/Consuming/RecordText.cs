@@ -99,7 +99,7 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, R
         _ => [],
     };
 
-    /// <returns>What is wrong with the data; null where it is written.</returns>
+    /// <returns>What is wrong with the data; null if it was written.</returns>
     private async ValueTask<string?> TryWriteDataAsync(
         EmbeddedFormat format, KeyOrValue part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
     {
@@ -128,7 +128,7 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, R
         json.WritePropertyName("data"u8);
         if (data.ContainsAny((byte)'\n', (byte)'\r'))
         {
-            // A line break would end the line of an event.
+            // Compact the JSON, because a line break would end the data line of a server-sent event.
             var compact = new ArrayBufferWriter<byte>(data.Length);
             CompactJson.Write(data, compact);
             data = compact.WrittenSpan;

@@ -5,7 +5,7 @@ using Milena.Http;
 
 namespace Milena.RestProxy.V3.Documentation;
 
-/// <summary>Serves the document of all routes of the proxy, those of version 2 among them.</summary>
+/// <summary>Serves the OpenAPI document, which describes all routes of the proxy, including those of version 2.</summary>
 internal static class DocumentEndpoint
 {
     public static void Map(IEndpointRouteBuilder routes)

@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.RestProxy.V3.Resources;
 
-/// <param name="IsSimple">Whether it only keeps offsets, for consumers that choose their partitions themselves.</param>
+/// <param name="IsSimple">Whether the group only stores offsets, for consumers that assign their partitions manually.</param>
 internal sealed record ConsumerGroupData(
     string Kind,
     Metadata Metadata,

@@ -13,8 +13,8 @@ internal readonly record struct Place(string Url, string Name)
     public static Place Clusters(HttpRequest request) => new($"{request.Scheme}://{request.Host}/v3/clusters", "crn://");
 
     /// <summary>An item of a collection, such as a topic: <c>.../topics/orders</c>.</summary>
-    /// <param name="collection">As the path has it, such as <c>topics</c>; null where the collection is this place.</param>
-    /// <param name="kind">As the resource's name has it, such as <c>topic</c>.</param>
+    /// <param name="collection">The collection's segment of the URL path, such as <c>topics</c>; null if this place is the collection.</param>
+    /// <param name="kind">The item's kind in the resource name, such as <c>topic</c>.</param>
     public Place One(string? collection, string kind, object id) =>
         new($"{Url}{(collection is null ? "" : $"/{collection}")}/{Uri.EscapeDataString($"{id}")}", $"{Name}/{kind}={id}");
 
