@@ -1,6 +1,6 @@
 namespace Milena.Schemas.Rules;
 
-/// <summary>The expression of a rule, with the guard that may stand before it and a semicolon.</summary>
+/// <summary>The CEL expression of a rule, with an optional guard: <c>guard ; expression</c>.</summary>
 internal sealed class CelRule
 {
     private const string IgnoreGuard = "cel.ignore.guard.separator";
@@ -8,7 +8,7 @@ internal sealed class CelRule
     private readonly CelNode? _guard;
     private readonly CelNode _body;
 
-    /// <exception cref="CelException">It is no CEL.</exception>
+    /// <exception cref="CelException">The rule's expression is missing or is not valid CEL.</exception>
     public CelRule(SchemaRule rule, SchemaRules rules)
     {
         var text = rule.Expr ?? throw new CelException("The rule has no expression.");
@@ -17,8 +17,8 @@ internal sealed class CelRule
         _body = CelParser.Parse(text[(end + 1)..]);
     }
 
-    /// <returns>False where the guard says that the rule is not meant for this value.</returns>
-    /// <exception cref="CelException">The expression has no value.</exception>
+    /// <returns>False if the guard excludes this value from the rule.</returns>
+    /// <exception cref="CelException">The evaluation fails.</exception>
     public bool TryEvaluate(CelScope variables, out object? result)
     {
         var scope = new CelScope("now", DateTimeOffset.UtcNow, variables);
@@ -40,7 +40,7 @@ internal sealed class CelRule
         }
         catch (CelException)
         {
-            // As with Confluent's clients, a guard without a value keeps the rule from running.
+            // As in Confluent's clients, the rule is skipped if its guard fails with an error.
             return false;
         }
     }

@@ -3,14 +3,16 @@ using System.Text.Json;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Turns data of one version of a subject into data of another, by the rules that stand with the versions between them. Safe for several threads.</summary>
+/// <summary>Converts data from one version of a subject to another, with the migration rules of the versions in between. Thread-safe.</summary>
 public sealed class DataMigration
 {
     private readonly RegisteredSchema _writer;
     private readonly RegisteredSchema _reader;
     private readonly IReadOnlyList<RuleSequence> _steps;
 
-    /// <summary>Avro only, for data that no rule changes on its way. Making it costs as much as comparing the schemas.</summary>
+    /// <summary>
+    /// Avro only: reads the data with the target schema if no migration rule applies. Lazy, because creating it compares the two schemas.
+    /// </summary>
     private readonly Lazy<IJsonReader> _asNewer;
 
     private DataMigration(RegisteredSchema writer, RegisteredSchema reader, IReadOnlyList<RuleSequence> steps)
@@ -19,14 +21,14 @@ public sealed class DataMigration
         _asNewer = new Lazy<IJsonReader>(() => reader.Schema.CreateJsonReader(writer.Schema));
     }
 
-    /// <param name="versions">From the data's own version to the one that it is read as, each a neighbour of the next: upwards or downwards.</param>
-    /// <returns>Null where nothing is to be done: data can be read with the schema that it was written with.</returns>
+    /// <param name="versions">Consecutive versions from the data's own to the target version, in ascending or descending order.</param>
+    /// <returns>Null if no rule applies, so that the data can be read with the schema that it was written with.</returns>
     public static DataMigration? Of(IReadOnlyList<RegisteredSchema> versions)
     {
         var steps = new List<RuleSequence>();
         for (var i = 1; i < versions.Count; i++)
         {
-            // The newer version of two knows how it differs from the older one.
+            // The newer of two versions holds the migration rules for both directions.
             var isUpgrade = versions[i].Version > versions[i - 1].Version;
             var mode = isUpgrade ? RuleMode.Upgrade : RuleMode.Downgrade;
             if ((isUpgrade ? versions[i] : versions[i - 1]).Rules is not { } set)
@@ -42,19 +44,23 @@ public sealed class DataMigration
             }
         }
 
-        // Rules of the last version are about its own fields.
+        // The target version's read rules refer to its own fields, so they need converted data even without migration rules.
         var isRead = versions.Count > 1 && DataRules.Of(versions[^1], RuleMode.Read) is not null;
         return steps.Count == 0 && !isRead ? null : new DataMigration(versions[0], versions[^1], steps);
     }
 
-    /// <summary>Protobuf only: where the message stands in the file of the version that the data is read as.</summary>
+    /// <summary>Protobuf only: the indexes of the data's message type in the target version's file.</summary>
     internal IReadOnlyList<int>? IndexesAfter(IReadOnlyList<int>? messageIndexes) =>
-        (_writer.Schema, _reader.Schema) is (ProtobufSchema before, ProtobufSchema after) ? after.IndexesOf(before.ShapeOf(messageIndexes).Name) ?? messageIndexes : messageIndexes;
+        (_writer.Schema, _reader.Schema) is (ProtobufSchema before, ProtobufSchema after)
+            ? after.IndexesOf(before.ShapeOf(messageIndexes).Name) ?? messageIndexes
+            : messageIndexes;
 
-    /// <param name="messageIndexes">Protobuf only: which message of the file it is.</param>
-    /// <param name="passed">The name of a rule that the record has failed before, and is not run again: a header tells it in dead letter topics.</param>
-    /// <exception cref="RuleException">A rule refuses the data, or cannot be run.</exception>
-    /// <exception cref="FormatException">The data does not fit its schema, or what the rules make of it not the other one.</exception>
+    /// <param name="messageIndexes">Protobuf only: the indexes of the message type in the schema's file.</param>
+    /// <param name="passed">
+    /// The name of a rule to skip, because the record has already failed it. Records in dead letter topics have it in a header.
+    /// </param>
+    /// <exception cref="RuleException">A rule rejects the data, or cannot be run.</exception>
+    /// <exception cref="FormatException">The data does not fit its own schema, or the result of the rules does not fit the target schema.</exception>
     public ReadOnlyMemory<byte> Run(ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes = null, string? passed = null)
     {
         RuleBudget.Begin();
@@ -64,7 +70,8 @@ public sealed class DataMigration
         {
             if (_writer.Schema is not AvroSchema)
             {
-                // Such data names its fields itself. It is not held to a schema that its writer did not know, and gets no fields that it lacks.
+                // JSON and Protobuf data identifies its own fields. Leave it unchanged, so that it is not validated against a schema that its writer
+                // did not know, and gets no additional fields.
                 return data;
             }
 
@@ -83,7 +90,7 @@ public sealed class DataMigration
         return migrated.WrittenMemory;
     }
 
-    /// <summary>By the rules of the format, as consumers do that know one version alone.</summary>
+    /// <summary>Reads the data with Avro's schema resolution, as a consumer does that knows only the target version.</summary>
     private object? ReadAsNewer(ReadOnlySpan<byte> data)
     {
         var text = new ArrayBufferWriter<byte>();

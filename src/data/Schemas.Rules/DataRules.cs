@@ -7,7 +7,7 @@ using System.Text.Json;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Runs the rules that a schema has for its data, in the order and with the meaning that they have in Confluent's clients. Safe for several threads.</summary>
+/// <summary>Runs a schema's data rules, in the same order and with the same meaning as Confluent's clients. Thread-safe.</summary>
 public sealed class DataRules
 {
     private const string Hidden = "<REDACTED>";
@@ -21,26 +21,30 @@ public sealed class DataRules
 
     private DataRules(RegisteredSchema schema, RuleMode mode, RuleSequence rules) => (_schema, _mode, _rules) = (schema, mode, rules);
 
-    /// <summary>Made once for a schema, and then found again: this may stand wherever a record is written or read.</summary>
+    /// <summary>Gets the rules of a schema. They are cached, so this may be called for every record.</summary>
     /// <param name="mode"><see cref="RuleMode.Write"/> or <see cref="RuleMode.Read"/>.</param>
-    /// <returns>Null where nothing is to be run, as with almost all schemas: data is then used as it is.</returns>
+    /// <returns>Null if there are no rules to run, as for most schemas. The data is then used as it is.</returns>
     public static DataRules? Of(RegisteredSchema schema, RuleMode mode) =>
-        schema.Rules is null ? null : Made.GetOrCreateValue(schema.Rules).GetOrAdd(mode, static (mode, schema) => Make(schema, schema.Rules!, mode), schema);
+        schema.Rules is null
+            ? null
+            : Made.GetOrCreateValue(schema.Rules).GetOrAdd(mode, static (mode, schema) => Make(schema, schema.Rules!, mode), schema);
 
     private static DataRules? Make(RegisteredSchema schema, SchemaRules rules, RuleMode mode)
     {
-        // Bytes are encoded last, and decoded first.
+        // Encoding rules run last when writing, and first when reading.
         var meant = rules.DomainRules.Concat(rules.EncodingRules).Where(rule => rule.Mode == mode || rule.Mode == RuleMode.WriteRead);
         var sequence = new RuleSequence(rules, mode, [.. mode == RuleMode.Read ? meant.Reverse() : meant]);
         return sequence.IsEmpty ? null : new DataRules(schema, mode, sequence);
     }
 
     /// <summary>Runs the rules on the data of one record, without the frame that names its schema.</summary>
-    /// <param name="messageIndexes">Protobuf only: which message of the file it is.</param>
-    /// <param name="passed">The name of a rule that the record has failed before, and is not run again: a header tells it in dead letter topics.</param>
-    /// <returns>The data that takes its place; the same bytes where no rule changes it.</returns>
-    /// <exception cref="RuleException">A rule refuses the record, or cannot be run.</exception>
-    /// <exception cref="FormatException">The bytes are no data of the schema.</exception>
+    /// <param name="messageIndexes">Protobuf only: the indexes of the message type in the schema's file.</param>
+    /// <param name="passed">
+    /// The name of a rule to skip, because the record has already failed it. Records in dead letter topics have it in a header.
+    /// </param>
+    /// <returns>The transformed data; the same bytes if no rule transforms it.</returns>
+    /// <exception cref="RuleException">A rule rejects the record, or cannot be run.</exception>
+    /// <exception cref="FormatException">The bytes do not fit the schema.</exception>
     public ReadOnlyMemory<byte> Run(ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes = null, string? passed = null)
     {
         RuleBudget.Begin();
@@ -64,12 +68,13 @@ public sealed class DataRules
         return changed.WrittenMemory;
     }
 
-    /// <summary>A refused record as JSON for a dead letter topic. Fields that a rule would have encrypted are left out of sight.</summary>
-    /// <exception cref="FormatException">The bytes are no data of the schema.</exception>
+    /// <summary>Converts a rejected record to JSON for a dead letter topic. Fields that a rule would have encrypted are redacted.</summary>
+    /// <exception cref="FormatException">The bytes do not fit the schema.</exception>
     internal byte[] Describe(ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes)
     {
         RuleBudget.Begin();
-        var encrypting = _schema.Rules!.DomainRules.Concat(_schema.Rules.EncodingRules).Where(rule => rule.Type is "ENCRYPT" or "ENCRYPT_PAYLOAD").ToList();
+        var encrypting = _schema.Rules!.DomainRules.Concat(_schema.Rules.EncodingRules)
+            .Where(rule => rule.Type is "ENCRYPT" or "ENCRYPT_PAYLOAD").ToList();
         if (encrypting.Count > 0)
         {
             var values = ValuesOf(messageIndexes);
@@ -94,5 +99,8 @@ public sealed class DataRules
     }
 
     private DataValues ValuesOf(IReadOnlyList<int>? messageIndexes) =>
-        _values.GetOrAdd(messageIndexes is null ? "" : string.Join(',', messageIndexes), static (_, of) => DataValues.Of(of.Schema, of.Indexes), (_schema.Schema, Indexes: messageIndexes));
+        _values.GetOrAdd(
+            messageIndexes is null ? "" : string.Join(',', messageIndexes),
+            static (_, of) => DataValues.Of(of.Schema, of.Indexes),
+            (_schema.Schema, Indexes: messageIndexes));
 }

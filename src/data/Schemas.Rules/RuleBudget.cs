@@ -1,12 +1,17 @@
 namespace Milena.Schemas.Rules;
 
-/// <summary>What the rule that runs on this thread may still do. Users that may register a schema write expressions: short ones can ask for more than a node has.</summary>
+/// <summary>
+/// Limits the work and memory of the rule that runs on this thread. Any user with the right to register a schema can write an expression, and even a
+/// short one could exhaust a node.
+/// </summary>
 internal static class RuleBudget
 {
-    /// <summary>Steps, items, and 8 characters each: up to some seconds, and some hundred MB.</summary>
+    /// <summary>
+    /// The budget in units. An evaluation step, an item or 8 characters cost one unit, which allows a few seconds and a few hundred MB.
+    /// </summary>
     private const long Most = 20_000_000;
 
-    /// <summary>For patterns, whose work cannot be counted.</summary>
+    /// <summary>The time limit for regular expressions, whose work cannot be counted in units.</summary>
     private const long MostMilliseconds = 10_000;
 
     [ThreadStatic]
@@ -15,10 +20,10 @@ internal static class RuleBudget
     [ThreadStatic]
     private static long _since;
 
-    /// <summary>Call it before each rule, and before data is read or written.</summary>
+    /// <summary>Resets the budget. Call it before each rule, and before data is read or written.</summary>
     public static void Begin() => (_spent, _since) = (0, Environment.TickCount64);
 
-    /// <exception cref="FormatException">It is too much. Expressions do not catch this one.</exception>
+    /// <exception cref="FormatException">The budget is used up. Expressions cannot catch this exception.</exception>
     public static void Spend(long amount = 1)
     {
         _spent += amount;
@@ -28,7 +33,7 @@ internal static class RuleBudget
         }
     }
 
-    /// <summary>An object takes far more memory than a value in it.</summary>
+    /// <summary>Charges for a new map, which takes far more memory than a single value.</summary>
     public static void SpendOnMap() => Spend(20);
 
     public static void SpendOnText(long characters) => Spend((characters / 8) + 1);
@@ -52,7 +57,7 @@ internal static class RuleBudget
         }
     }
 
-    /// <summary>For what walks through a value, and the items in it.</summary>
+    /// <summary>Charges for an operation that traverses a value and, if it is a list, its items.</summary>
     public static void SpendOn(object? value)
     {
         SpendOnOne(value);

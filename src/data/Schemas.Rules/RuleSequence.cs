@@ -10,20 +10,22 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
 
     private static readonly string[] Scalars = ["STRING", "BYTES", "INT", "LONG", "FLOAT", "DOUBLE", "BOOLEAN", "NULL"];
 
-    private readonly Lazy<CelRule>[] _expressions = [.. rules.Select(rule => new Lazy<CelRule>(() => new CelRule(rule, set), LazyThreadSafetyMode.PublicationOnly))];
-    private readonly Lazy<JsonataNode>[] _queries = [.. rules.Select(rule => new Lazy<JsonataNode>(() => JsonataParser.Parse(rule.Expr ?? ""), LazyThreadSafetyMode.PublicationOnly))];
+    private readonly Lazy<CelRule>[] _expressions =
+        [.. rules.Select(rule => new Lazy<CelRule>(() => new CelRule(rule, set), LazyThreadSafetyMode.PublicationOnly))];
+    private readonly Lazy<JsonataNode>[] _queries =
+        [.. rules.Select(rule => new Lazy<JsonataNode>(() => JsonataParser.Parse(rule.Expr ?? ""), LazyThreadSafetyMode.PublicationOnly))];
 
     public bool IsEmpty => rules.Count == 0;
 
-    /// <param name="values">Of the schema; null where the value is JSON that has none yet.</param>
+    /// <param name="values">The converter for the value's schema; null during a migration, when the value is plain JSON without a schema.</param>
     /// <param name="last">The last rule that may have changed the value; null where none has.</param>
-    /// <exception cref="RuleException">A rule refuses the value, or cannot be run, and its action is not NONE.</exception>
+    /// <exception cref="RuleException">A rule rejects the value, or cannot be run, and its action is not NONE.</exception>
     public object? Run(object? value, DataValues? values, string? passed, out SchemaRule? last)
     {
         last = null;
         if (value is null)
         {
-            // As with Confluent's clients: rules are about values.
+            // As in Confluent's clients, rules do not run on a null value.
             return null;
         }
 
@@ -63,14 +65,16 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
             Act(rule, problem);
         }
 
-        // For what is done with the value.
+        // Reset the budget for the caller, which still has to write the value.
         RuleBudget.Begin();
         return value;
     }
 
     private object? Run(int index, object? value, DataValues? values) => rules[index].Type switch
     {
-        "CEL" => _expressions[index].Value.TryEvaluate(new CelScope("message", value, null), out var result) ? result : rules[index].Kind == RuleKind.Condition ? true : value,
+        "CEL" => _expressions[index].Value.TryEvaluate(new CelScope("message", value, null), out var result)
+            ? result
+            : rules[index].Kind == RuleKind.Condition ? true : value,
         "CEL_FIELD" when values is not null => HasTwin(index) ? value : ChangeFields(rules[index], _expressions[index].Value, value, values),
         "JSONATA" => Query(index, value, values),
         var type => throw new RuleException(rules[index], mode, $"Rules of the type {type} cannot be run here."),
@@ -80,13 +84,14 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
     {
         var result = JsonataEvaluator.Evaluate(_queries[index].Value, values is null ? value : values.ToJson(value));
         return rules[index].Kind == RuleKind.Condition ? result == JsonataValues.Nothing || JsonataValues.IsTrue(result)
-            // What finds nothing changes nothing.
+            // If the expression matches nothing, the value stays unchanged.
             : result == JsonataValues.Nothing ? value
             : values is null ? result
             : values.OfJson(result);
     }
 
-    private object? ChangeFields(SchemaRule rule, CelRule expression, object? value, DataValues values) => values.ChangeFields(value, (place, field) =>
+    private object? ChangeFields(
+        SchemaRule rule, CelRule expression, object? value, DataValues values) => values.ChangeFields(value, (place, field) =>
     {
         if (!Scalars.Contains(place.TypeName))
         {
@@ -114,29 +119,38 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
             return result is false ? throw Refused(rule, place.FullName) : field;
         }
 
-        // With the message as the value of one of its fields, data would have no end.
-        return result is not (ValueMap or IReadOnlyList<object?>) ? result : throw new CelException($"{place.FullName}: a value of the type {CelType.Of(result).Name} cannot take the place of a field.");
+        // Only a scalar may replace a field. Otherwise the message could become the value of its own field, which would create a cycle.
+        return result is not (ValueMap or IReadOnlyList<object?>)
+            ? result
+            : throw new CelException($"{place.FullName}: a value of the type {CelType.Of(result).Name} cannot take the place of a field.");
     });
 
-    /// <summary>Of several transforms for the same tags, only the first runs when data is written; Confluent's clients say so for keys that are changed.</summary>
+    /// <summary>
+    /// Whether to skip a transform because another has the same tags. Only the first registered one runs, as in Confluent's clients, where this
+    /// serves key rotation.
+    /// </summary>
     private bool HasTwin(int index)
     {
         var rule = rules[index];
         var others = mode == RuleMode.Read ? rules.Skip(index + 1) : rules.Take(index);
         return rule.Kind == RuleKind.Transform && rule.Tags.Count > 0
-            && others.Any(other => other.Kind == rule.Kind && other.Mode == rule.Mode && other.Type == rule.Type && other.Tags.Order().SequenceEqual(rule.Tags.Order()));
+            && others.Any(other =>
+                other.Kind == rule.Kind && other.Mode == rule.Mode && other.Type == rule.Type
+                && other.Tags.Order().SequenceEqual(rule.Tags.Order()));
     }
 
     private RuleException Refused(SchemaRule rule, string? field = null) =>
         new(rule, mode, $"{(field is null ? "" : $"{field}: ")}{(string.IsNullOrEmpty(rule.Doc) ? $"Expr failed: '{rule.Expr}'" : rule.Doc)}");
 
-    /// <summary>Does what the rule asks for after it has run.</summary>
+    /// <summary>Performs the rule's action for success or for failure.</summary>
     private void Act(SchemaRule rule, RuleException? problem)
     {
         var wanted = problem is null ? rule.OnSuccess ?? None : rule.OnFailure ?? Error;
-        // Two actions are for the two modes in which the rule runs.
+        // A rule that runs in two modes may have one action for each, separated by a comma.
         var actions = wanted.Split(',');
-        var action = rule.Mode is RuleMode.WriteRead or RuleMode.UpDown && actions.Length > 1 ? actions[mode is RuleMode.Write or RuleMode.Upgrade ? 0 : 1] : wanted;
+        var action = rule.Mode is RuleMode.WriteRead or RuleMode.UpDown && actions.Length > 1
+            ? actions[mode is RuleMode.Write or RuleMode.Upgrade ? 0 : 1]
+            : wanted;
         switch (action.Trim().ToUpperInvariant())
         {
             case None:
@@ -146,7 +160,10 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
             case DeadLetter when set.ParameterOf(rule, DeadLetterTopic) is { Length: > 0 } topic:
                 throw new RuleException(rule, mode, problem?.Problem ?? "Its action on success is DLQ.", problem) { DeadLetterTopic = topic };
             case DeadLetter:
-                throw new RuleException(rule, mode, $"{problem?.Problem} The record could not be sent to a dead letter topic: the rule has no parameter '{DeadLetterTopic}'.", problem);
+                throw new RuleException(
+                    rule, mode,
+                    $"{problem?.Problem} The record could not be sent to a dead letter topic: the rule has no parameter '{DeadLetterTopic}'.",
+                    problem);
             default:
                 throw new RuleException(rule, mode, $"{problem?.Problem} There is no action '{action}'.", problem);
         }

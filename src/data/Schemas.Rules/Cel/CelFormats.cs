@@ -5,8 +5,8 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>The functions that Confluent's clients add to CEL: whether a string is an address or a name of some kind.</summary>
-/// <remarks>.NET's own parsers take more: parts of addresses, paths, and numbers in other notations.</remarks>
+/// <summary>The validators that Confluent's clients add to CEL: for email addresses, host names, IP addresses, URIs and UUIDs.</summary>
+/// <remarks>.NET's parsers alone are too lenient: they accept partial addresses, paths, and numbers in other notations.</remarks>
 internal static partial class CelFormats
 {
     private const int LongestHost = 253;
@@ -18,14 +18,16 @@ internal static partial class CelFormats
     {
         ["isEmail"] = Of(IsEmail),
         ["isHostname"] = Of(IsHost),
-        ["isIpv4"] = Of(static text => IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetwork && address.ToString() == text),
+        ["isIpv4"] = Of(static text =>
+            IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetwork && address.ToString() == text),
         ["isIpv6"] = Of(IsIpv6),
         ["isUri"] = Of(static text => Scheme().IsMatch(text) && UriCharacters().IsMatch(text)),
         ["isUriRef"] = Of(UriCharacters().IsMatch),
         ["isUuid"] = Of(static text => Guid.TryParseExact(text, "D", out _)),
     };
 
-    private static Func<object?[], object?> Of(Predicate<string> test) => arguments => arguments is [string text] ? text.Length > 0 && test(text) : null;
+    private static Func<object?[], object?> Of(Predicate<string> test) =>
+        arguments => arguments is [string text] ? text.Length > 0 && test(text) : null;
 
     private static bool IsEmail(string text)
     {
@@ -35,7 +37,9 @@ internal static partial class CelFormats
             return false;
         }
 
-        return text[(at + 1)..] is ['[', .. var address, ']'] ? IPAddress.TryParse(address, out _) : text.IndexOf('.', at) > 0 && IsHost(text[(at + 1)..]);
+        return text[(at + 1)..] is ['[', .. var address, ']']
+            ? IPAddress.TryParse(address, out _)
+            : text.IndexOf('.', at) > 0 && IsHost(text[(at + 1)..]);
     }
 
     private static bool IsHost(string text)
@@ -51,13 +55,17 @@ internal static partial class CelFormats
         }
     }
 
-    private static bool IsIpv6(string text) => text.AsSpan().IndexOfAny('[', '%') < 0 && IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6;
+    private static bool IsIpv6(string text) =>
+        text.AsSpan().IndexOfAny('[', '%') < 0 && IPAddress.TryParse(text, out var address)
+        && address.AddressFamily == AddressFamily.InterNetworkV6;
 
-    /// <summary>Parts of letters, digits and hyphens. The last one is no number, as in an address.</summary>
-    [GeneratedRegex(@"^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)*(?![0-9]+\.?\z)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.?\z", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    /// <summary>Labels of letters, digits and hyphens. The last label must not be a number, which excludes IPv4 addresses.</summary>
+    [GeneratedRegex(
+        @"^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)*(?![0-9]+\.?\z)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.?\z",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Host();
 
-    /// <summary>Words with points between them, or anything in quotes.</summary>
+    /// <summary>The local part of an email address: words separated by dots, or a quoted string.</summary>
     [GeneratedRegex("""^([^\s\p{Cc}()<>@,;:\\".\[\]]+(\.[^\s\p{Cc}()<>@,;:\\".\[\]]+)*|"[^"\p{Cc}]*")\z""", RegexOptions.CultureInvariant)]
     private static partial Regex Mailbox();
 

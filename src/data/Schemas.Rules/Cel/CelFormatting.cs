@@ -29,7 +29,7 @@ internal static partial class CelFormatting
         ("s", _) or ("d", long or ulong or double) => TextOf(value),
         ("f" or "e", double number) when !double.IsFinite(number) => TextOf(number),
         ("f", long or ulong or double) => ((IFormattable)value).ToString($"F{precision}", CultureInfo.InvariantCulture),
-        // .NET writes three digits of an exponent, and CEL at least two.
+        // .NET writes at least three digits of an exponent, but CEL only two.
         ("e", long or ulong or double) when ((IFormattable)value).ToString($"e{precision}", CultureInfo.InvariantCulture) is var text =>
             text[^3] == '0' ? text.Remove(text.Length - 3, 1) : text,
         ("b", bool flag) => flag ? "1" : "0",

@@ -6,7 +6,7 @@ using Milena.Patterns;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>The functions of CEL. Each may stand before its first argument or behind it: <c>size(a)</c>, <c>a.size()</c>.</summary>
+/// <summary>The functions of CEL. Each can be called as a function or as a method: <c>size(a)</c>, <c>a.size()</c>.</summary>
 internal static class CelFunctions
 {
     private const int MostKeptPatterns = 1000;
@@ -80,9 +80,10 @@ internal static class CelFunctions
         },
     };
 
-    private static readonly Dictionary<string, Func<object?[], object?>> All = new[] { Basic, CelStrings.Functions, CelTimes.Functions, CelFormats.Functions }.SelectMany(functions => functions).ToDictionary();
+    private static readonly Dictionary<string, Func<object?[], object?>> All =
+        new[] { Basic, CelStrings.Functions, CelTimes.Functions, CelFormats.Functions }.SelectMany(functions => functions).ToDictionary();
 
-    /// <param name="arguments">With the value that the function is called on as the first.</param>
+    /// <param name="arguments">For a method call, the receiver is the first argument.</param>
     /// <exception cref="CelException">There is no such function.</exception>
     public static CelNode Call(string name, IReadOnlyList<CelNode> arguments)
     {
@@ -100,14 +101,14 @@ internal static class CelFunctions
                 values[i] = arguments[i].Evaluate(scope);
                 if (name != "size" || values[i] is string)
                 {
-                    // Lists and maps know their size: it may be asked for at each item.
+                    // The size of a list or map costs no budget, because it takes constant time and may be evaluated for each item.
                     RuleBudget.SpendOn(values[i]);
                 }
             }
 
             try
             {
-                // No function gives null for arguments that it takes.
+                // A function returns null only if it does not accept its arguments.
                 return function(values) ?? throw CelOperators.NoOverload(name, values);
             }
             catch (Exception e) when (e is ArithmeticException or ArgumentException or RegexMatchTimeoutException)
@@ -136,7 +137,7 @@ internal static class CelFunctions
 
         if (KeptPatterns.Count >= MostKeptPatterns)
         {
-            // Patterns may come from the data, which must not keep out those of other rules for good.
+            // Clear the full cache. Patterns may come from the data, and must not permanently displace those of other rules.
             KeptPatterns.Clear();
         }
 

@@ -16,10 +16,10 @@ internal enum CelTokenKind
     Sign,
 }
 
-/// <param name="At">Where it stands in the expression.</param>
+/// <param name="At">The token's position in the expression.</param>
 internal readonly record struct CelToken(CelTokenKind Kind, string Text, int At, object? Value = null);
 
-/// <summary>Splits an expression of CEL into its words, numbers, strings and signs.</summary>
+/// <summary>Splits a CEL expression into tokens: names, literals and operators.</summary>
 internal sealed class CelLexer(string text)
 {
     private static readonly string[] Signs = ["&&", "||", "==", "!=", "<=", ">="];
@@ -108,11 +108,15 @@ internal sealed class CelLexer(string text)
 
         var digits = text[start.._at];
         return isWhole ? Whole(start, digits, NumberStyles.None)
-            : double.TryParse(digits, NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture, out var number) ? new CelToken(CelTokenKind.Literal, digits, start, number)
+            : double.TryParse(digits, NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture, out var number)
+                ? new CelToken(CelTokenKind.Literal, digits, start, number)
             : throw Wrong(start, $"'{digits}' is no number");
     }
 
-    /// <summary>An int, or with a u behind it a uint. That of the smallest int is one too large without its sign, and stays a uint until the sign is read.</summary>
+    /// <summary>
+    /// Reads an int, or a uint if it has the suffix u. The digits of the smallest int overflow without their minus sign, so they yield a marker that
+    /// the parser resolves.
+    /// </summary>
     private CelToken Whole(int start, string digits, NumberStyles style)
     {
         if (!ulong.TryParse(digits, style, CultureInfo.InvariantCulture, out var number))
@@ -131,7 +135,7 @@ internal sealed class CelLexer(string text)
             : throw Wrong(start, $"'{digits}' is no int of 64 bits");
     }
 
-    /// <summary>The letters before a quote: b for bytes, r for one without escapes. Null where no string begins.</summary>
+    /// <summary>The letters before a string's opening quote: b for bytes, r for a raw string. Null if no string begins here.</summary>
     private string? StringPrefix()
     {
         var length = 0;

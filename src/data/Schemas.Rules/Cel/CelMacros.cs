@@ -1,27 +1,35 @@
 namespace Milena.Schemas.Rules;
 
-/// <summary>What looks like a function, and is given expressions instead of their values.</summary>
+/// <summary>The macros of CEL. They look like functions, but receive their arguments as unevaluated expressions.</summary>
 internal static class CelMacros
 {
-    /// <summary><c>has(message.field)</c>: whether the field is there; in Protobuf, whether it is set; in Avro, whether it is not null.</summary>
+    /// <summary><c>has(message.field)</c>: whether the field is present. In Protobuf it must be set, and in Avro it must not be null.</summary>
     public static CelNode Has(IReadOnlyList<CelNode> arguments) => arguments is [{ Selection: var (operand, field) }]
-        ? new CelNode(scope => operand.Evaluate(scope) is ValueMap map ? map.IsSet(field) : throw new CelException($"'has' looks for '{field}' in what has no fields."))
+        ? new CelNode(scope => operand.Evaluate(scope) is ValueMap map
+            ? map.IsSet(field)
+            : throw new CelException($"'has' looks for '{field}' in what has no fields."))
         : throw new CelException("The expression is no CEL: 'has' takes one field, as in has(message.name).");
 
-    /// <returns>Null where the name is none of a macro.</returns>
+    /// <returns>Null if no macro has this name and these arguments.</returns>
     public static CelNode? TryExpand(string name, CelNode target, IReadOnlyList<CelNode> arguments) => (name, arguments) switch
     {
         ("all", [{ Name: { } item }, var test]) => Decide(target, item, test, decisive: false),
         ("exists", [{ Name: { } item }, var test]) => Decide(target, item, test, decisive: true),
-        ("exists_one" or "existsOne", [{ Name: { } item }, var test]) => new CelNode(scope => ItemsOf(target, scope).Count(one => IsTrue(test, item, one, scope)) == 1),
-        ("filter", [{ Name: { } item }, var test]) => new CelNode(scope => ItemsOf(target, scope).Where(one => IsTrue(test, item, one, scope)).ToList()),
-        ("map", [{ Name: { } item }, var change]) => new CelNode(scope => ItemsOf(target, scope).Select(one => change.Evaluate(new CelScope(item, one, scope))).ToList()),
+        ("exists_one" or "existsOne", [{ Name: { } item }, var test]) => new CelNode(scope =>
+            ItemsOf(target, scope).Count(one => IsTrue(test, item, one, scope)) == 1),
+        ("filter", [{ Name: { } item }, var test]) => new CelNode(scope =>
+            ItemsOf(target, scope).Where(one => IsTrue(test, item, one, scope)).ToList()),
+        ("map", [{ Name: { } item }, var change]) => new CelNode(scope =>
+            ItemsOf(target, scope).Select(one => change.Evaluate(new CelScope(item, one, scope))).ToList()),
         ("map", [{ Name: { } item }, var test, var change]) => new CelNode(scope =>
-            ItemsOf(target, scope).Where(one => IsTrue(test, item, one, scope)).Select(one => change.Evaluate(new CelScope(item, one, scope))).ToList()),
+            ItemsOf(target, scope).Where(one => IsTrue(test, item, one, scope))
+                .Select(one => change.Evaluate(new CelScope(item, one, scope))).ToList()),
         _ => null,
     };
 
-    /// <summary>One item decides alone, even where others have no value.</summary>
+    /// <summary>
+    /// Implements <c>all</c> and <c>exists</c>. One decisive item gives the result, even if the test fails with an error for other items.
+    /// </summary>
     private static CelNode Decide(CelNode target, string item, CelNode test, bool decisive) => new(scope =>
     {
         CelException? problem = null;
@@ -46,7 +54,7 @@ internal static class CelMacros
     private static bool IsTrue(CelNode test, string name, object? item, CelScope? scope) =>
         test.Evaluate(new CelScope(name, item, scope)) is bool value ? value : throw new CelException($"The test of '{name}' gives no boolean.");
 
-    /// <summary>Of a map, its keys.</summary>
+    /// <summary>The items that a macro iterates over: those of a list, or the keys of a map.</summary>
     private static IEnumerable<object?> ItemsOf(CelNode target, CelScope? scope) => target.Evaluate(scope) switch
     {
         ValueMap map => map.Keys,

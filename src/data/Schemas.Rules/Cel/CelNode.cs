@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>A name with its value, and those around it.</summary>
+/// <summary>One variable with its value, linked to the enclosing scope.</summary>
 internal sealed class CelScope(string name, object? value, CelScope? outer)
 {
     public bool TryFind(string wanted, out object? found)
@@ -27,8 +27,8 @@ internal sealed class CelScope(string name, object? value, CelScope? outer)
     private CelScope? Outer { get; } = outer;
 }
 
-/// <summary>A part of an expression, as code that gives its value.</summary>
-/// <param name="Code">Throws <see cref="CelException"/> where it has none.</param>
+/// <summary>A subexpression, compiled to a delegate that evaluates it.</summary>
+/// <param name="Code">Throws <see cref="CelException"/> if the evaluation fails.</param>
 internal sealed record CelNode(Func<CelScope?, object?> Code)
 {
     public object? Evaluate(CelScope? scope)
@@ -38,9 +38,9 @@ internal sealed record CelNode(Func<CelScope?, object?> Code)
         return Code(scope);
     }
 
-    /// <summary>Of a name that stands alone.</summary>
+    /// <summary>The identifier, if the node is a plain identifier; otherwise null.</summary>
     public string? Name { get; init; }
 
-    /// <summary>Of <c>a.b</c>: what stands before the point, and the field.</summary>
+    /// <summary>The operand and the field, if the node is a selection such as <c>a.b</c>; otherwise null.</summary>
     public (CelNode Operand, string Field)? Selection { get; init; }
 }

@@ -1,6 +1,6 @@
 namespace Milena.Schemas.Rules;
 
-/// <summary>The operators of CEL. Numbers of different types can be compared, and nothing else.</summary>
+/// <summary>The operators of CEL. Numbers of different types can be compared, but not mixed in arithmetic.</summary>
 internal static class CelOperators
 {
     public static CelException NoOverload(string function, params object?[] arguments) =>
@@ -45,7 +45,7 @@ internal static class CelOperators
         }),
     };
 
-    /// <summary><c>&amp;&amp;</c> and <c>||</c>: one side decides alone, even where the other has no value.</summary>
+    /// <summary><c>&amp;&amp;</c> and <c>||</c>. One decisive operand gives the result, even if the other fails with an error.</summary>
     public static CelNode Decide(CelNode left, CelNode right, bool decisive) => new(scope =>
     {
         var name = decisive ? "||" : "&&";
@@ -82,7 +82,8 @@ internal static class CelOperators
         _ => throw NoOverload("-", value),
     };
 
-    public static object? Select(object? value, string field) => value is not ValueMap map ? throw new CelException($"There is no field '{field}' in a value of the type {CelType.Of(value).Name}.")
+    public static object? Select(object? value, string field) =>
+        value is not ValueMap map ? throw new CelException($"There is no field '{field}' in a value of the type {CelType.Of(value).Name}.")
         : map.TryGet(field, out var found) ? found
         : throw new CelException($"There is no field '{field}'{(map.Name is null ? "" : $" in '{map.Name}'")}.");
 
@@ -90,7 +91,8 @@ internal static class CelOperators
     {
         ValueMap map => index is not null && map.TryGet(index, out var found) ? found : throw new CelException($"The map has no key '{index}'."),
         IReadOnlyList<object?> list when ValueOrder.IsNumber(index) =>
-            Convert.ToDouble(index, System.Globalization.CultureInfo.InvariantCulture) is var at && at >= 0 && at < list.Count && at == Math.Truncate(at)
+            Convert.ToDouble(index, System.Globalization.CultureInfo.InvariantCulture) is var at
+                && at >= 0 && at < list.Count && at == Math.Truncate(at)
                 ? list[(int)at]
                 : throw new CelException($"The list has {list.Count} items, and none with the index {index}."),
         _ => throw NoOverload("[]", value, index),

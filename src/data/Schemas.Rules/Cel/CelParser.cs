@@ -1,15 +1,15 @@
 namespace Milena.Schemas.Rules;
 
-/// <summary>Reads an expression of CEL: <see href="https://github.com/google/cel-spec/blob/master/doc/langdef.md"/>.</summary>
+/// <summary>Parses a CEL expression: <see href="https://github.com/google/cel-spec/blob/master/doc/langdef.md"/>.</summary>
 internal sealed class CelParser
 {
     private const int MaxLength = 100_000;
     private const int MaxDepth = 100;
 
-    /// <summary>Each is a step deeper in the code that runs, also where they stand in a row.</summary>
+    /// <summary>Bounds the stack depth of the evaluation. Each operation adds a level, even in a flat chain such as <c>a + b + c</c>.</summary>
     private const int MaxOperations = 1000;
 
-    /// <summary>9223372036854775808, which is an int only with a minus before it.</summary>
+    /// <summary>The marker for the literal 9223372036854775808, which is a valid int only after a minus sign.</summary>
     public static readonly object SmallestWithoutSign = new();
 
     private readonly List<CelToken> _tokens;
@@ -19,7 +19,7 @@ internal sealed class CelParser
 
     private CelParser(string text) => _tokens = CelLexer.Read(text);
 
-    /// <exception cref="CelException">It is no CEL.</exception>
+    /// <exception cref="CelException">The text is not valid CEL.</exception>
     public static CelNode Parse(string text)
     {
         if (text.Length > MaxLength)
@@ -153,7 +153,9 @@ internal sealed class CelParser
     private CelNode ReadOperation(CelNode left, Func<CelNode> readRight)
     {
         var apply = CelOperators.Find(_tokens[_next++].Text);
-        _operations = _operations < MaxOperations ? _operations + 1 : throw new CelException($"The expression has more than {MaxOperations} operations.");
+        _operations = _operations < MaxOperations
+            ? _operations + 1
+            : throw new CelException($"The expression has more than {MaxOperations} operations.");
         var right = readRight();
         return new CelNode(scope => apply(left.Evaluate(scope), right.Evaluate(scope)));
     }
@@ -180,7 +182,9 @@ internal sealed class CelParser
 
         var operand = ReadUnary();
         _depth--;
-        return sign.Text == "!" ? new CelNode(scope => CelOperators.Not(operand.Evaluate(scope))) : new CelNode(scope => CelOperators.Negate(operand.Evaluate(scope)));
+        return sign.Text == "!"
+            ? new CelNode(scope => CelOperators.Not(operand.Evaluate(scope)))
+            : new CelNode(scope => CelOperators.Negate(operand.Evaluate(scope)));
     }
 
     private CelNode ReadMember() => ReadMembers(ReadPrimary());
@@ -233,7 +237,7 @@ internal sealed class CelParser
         {
             var inner = ReadExpression();
             Require(")");
-            // In parentheses, a name is no longer one.
+            // Use a new node, so that a name in parentheses does not count as a plain identifier.
             return new CelNode(inner.Evaluate);
         }
 
@@ -267,7 +271,10 @@ internal sealed class CelParser
             return name == "has" ? CelMacros.Has(arguments) : CelFunctions.Call(name, [.. arguments]);
         }
 
-        return name == "in" ? throw Unexpected() : new CelNode(scope => scope is not null && scope.TryFind(name, out var value) ? value : CelType.Find(name) ?? throw new CelException($"There is no '{name}'."))
+        return name == "in" ? throw Unexpected() : new CelNode(scope =>
+            scope is not null && scope.TryFind(name, out var value)
+                ? value
+                : CelType.Find(name) ?? throw new CelException($"There is no '{name}'."))
         {
             Name = name,
         };
@@ -310,7 +317,9 @@ internal sealed class CelParser
             var map = new ValueMap();
             foreach (var (key, value) in members)
             {
-                var name = key.Evaluate(scope) is { } one and (long or ulong or bool or string) ? one : throw new CelException("A key of a map is no whole number, boolean or string.");
+                var name = key.Evaluate(scope) is { } one and (long or ulong or bool or string)
+                    ? one
+                    : throw new CelException("A key of a map is no whole number, boolean or string.");
                 if (!map.TryAdd(name, value.Evaluate(scope)))
                 {
                     throw new CelException($"A map has the key '{name}' twice.");

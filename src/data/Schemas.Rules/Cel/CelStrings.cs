@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>CEL's extension for strings. Positions count characters of Unicode, not of UTF-16.</summary>
+/// <summary>CEL's string extension. Positions count Unicode code points, not UTF-16 code units.</summary>
 internal static class CelStrings
 {
     public static Dictionary<string, Func<object?[], object?>> Functions { get; } = new()
@@ -17,7 +17,8 @@ internal static class CelStrings
         ["lastIndexOf"] = static a => a switch
         {
             [string text, string part] => PositionOf(text, text.LastIndexOf(part, StringComparison.Ordinal)),
-            [string text, string part, long from] => PositionOf(text, text[..Math.Min(text.Length, At(text, from) + part.Length)].LastIndexOf(part, StringComparison.Ordinal)),
+            [string text, string part, long from] =>
+                PositionOf(text, text[..Math.Min(text.Length, At(text, from) + part.Length)].LastIndexOf(part, StringComparison.Ordinal)),
             _ => null,
         },
         ["join"] = static a => a switch
@@ -74,7 +75,7 @@ internal static class CelStrings
 
     private static long PositionOf(string text, int at) => at < 0 ? -1 : LengthOf(text[..at]);
 
-    /// <summary>Where a character stands in UTF-16.</summary>
+    /// <summary>Converts a position in code points to a UTF-16 index.</summary>
     private static int At(string text, long position)
     {
         var (at, left) = (0, position);
@@ -104,13 +105,13 @@ internal static class CelStrings
             }
         });
 
-    /// <param name="most">How many times; all where it is negative.</param>
+    /// <param name="most">The most occurrences to replace; negative for all.</param>
     private static string Replace(string text, string old, string with, long most)
     {
         RuleBudget.SpendOnText((long)text.Length / Math.Max(1, old.Length) * with.Length);
         if (old.Length == 0)
         {
-            // The empty string stands before each character, and at the end.
+            // The empty string matches before each character, and at the end.
             return string.Concat(Split(text, "", -1).Append("").Select((character, i) => most < 0 || i < most ? with + character : character));
         }
 
@@ -123,7 +124,7 @@ internal static class CelStrings
         return string.Join(between, parts);
     }
 
-    /// <param name="most">How many parts; all where it is negative.</param>
+    /// <param name="most">The most parts to return; negative for all.</param>
     private static List<object?> Split(string text, string between, long most)
     {
         if (most == 0)
@@ -138,6 +139,8 @@ internal static class CelStrings
         }
 
         var characters = text.EnumerateRunes().Select(rune => rune.ToString()).ToList();
-        return most < 0 || most >= characters.Count ? [.. characters] : [.. characters.Take((int)most - 1), string.Concat(characters.Skip((int)most - 1))];
+        return most < 0 || most >= characters.Count
+            ? [.. characters]
+            : [.. characters.Take((int)most - 1), string.Concat(characters.Skip((int)most - 1))];
     }
 }

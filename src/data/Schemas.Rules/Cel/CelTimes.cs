@@ -3,11 +3,12 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Points in time and durations of CEL, in steps of 100 ns.</summary>
+/// <summary>CEL's timestamps and durations, with a resolution of 100 ns.</summary>
 internal static partial class CelTimes
 {
-    /// <summary>In steps of 100 ns. As decimals: in binary numbers, 0.57 s are a step less.</summary>
-    private static readonly Dictionary<string, decimal> Units = new() { ["h"] = 36_000_000_000, ["m"] = 600_000_000, ["s"] = 10_000_000, ["ms"] = 10_000, ["us"] = 10, ["µs"] = 10, ["ns"] = 0.01m };
+    /// <summary>The ticks of 100 ns per unit. They are decimals, because with doubles 0.57 s would come out one tick short.</summary>
+    private static readonly Dictionary<string, decimal> Units =
+        new() { ["h"] = 36_000_000_000, ["m"] = 600_000_000, ["s"] = 10_000_000, ["ms"] = 10_000, ["us"] = 10, ["µs"] = 10, ["ns"] = 0.01m };
 
     public static Dictionary<string, Func<object?[], object?>> Functions { get; } = new()
     {
@@ -45,22 +46,30 @@ internal static partial class CelTimes
 
     public static string TextOf(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);
 
-    public static string TextOf(TimeSpan duration) => $"{((decimal)duration.Ticks / TimeSpan.TicksPerSecond).ToString("0.#######", CultureInfo.InvariantCulture)}s";
+    public static string TextOf(TimeSpan duration) =>
+        $"{((decimal)duration.Ticks / TimeSpan.TicksPerSecond).ToString("0.#######", CultureInfo.InvariantCulture)}s";
 
     public static bool TryParseTime(string text, out DateTimeOffset time) =>
-        DateTimeOffset.TryParse(Fraction().Replace(text, "$1"), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out time) && text.Contains('T', StringComparison.OrdinalIgnoreCase);
+        DateTimeOffset.TryParse(Fraction().Replace(text, "$1"), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out time)
+        && text.Contains('T', StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>As Go writes them: <c>1h15m30.5s</c>.</summary>
+    /// <summary>Parses a duration in Go's format: <c>1h15m30.5s</c>.</summary>
     public static bool TryParseDuration(string text, out TimeSpan duration)
     {
         var match = Duration().Match(text);
-        var ticks = match.Groups["number"].Captures.Zip(match.Groups["unit"].Captures, (number, unit) => decimal.Parse(number.Value, CultureInfo.InvariantCulture) * Units[unit.Value]).Sum();
+        var ticks = match.Groups["number"].Captures
+            .Zip(match.Groups["unit"].Captures, (number, unit) => decimal.Parse(number.Value, CultureInfo.InvariantCulture) * Units[unit.Value])
+            .Sum();
         duration = match.Success ? TimeSpan.FromTicks((long)(text[0] == '-' ? -ticks : ticks)) : default;
         return match.Success;
     }
 
-    /// <summary>A part of a time in UTC, or in the zone that the second argument names, as <c>Europe/Rome</c> or <c>+02:00</c>.</summary>
-    private static Func<object?[], object?> Of(Func<DateTimeOffset, int> ofTime, Func<TimeSpan, double>? ofDuration = null) => arguments => arguments switch
+    /// <summary>
+    /// Builds a getter for a field of a timestamp or duration. A timestamp is read in UTC, or in the zone of the second argument, such as
+    /// <c>Europe/Rome</c> or <c>+02:00</c>.
+    /// </summary>
+    private static Func<object?[], object?> Of(
+        Func<DateTimeOffset, int> ofTime, Func<TimeSpan, double>? ofDuration = null) => arguments => arguments switch
     {
         [DateTimeOffset time] => (long)ofTime(time.ToUniversalTime()),
         [DateTimeOffset time, string zone] => (long)ofTime(InZone(time, zone)),
@@ -75,10 +84,12 @@ internal static partial class CelTimes
             return time.ToOffset(zone[0] == '-' ? -offset : offset);
         }
 
-        return TimeZoneInfo.TryFindSystemTimeZoneById(zone, out var known) ? TimeZoneInfo.ConvertTime(time, known) : throw new CelException($"There is no time zone '{zone}'.");
+        return TimeZoneInfo.TryFindSystemTimeZoneById(zone, out var known)
+            ? TimeZoneInfo.ConvertTime(time, known)
+            : throw new CelException($"There is no time zone '{zone}'.");
     }
 
-    /// <summary>Digits behind those that .NET keeps.</summary>
+    /// <summary>Matches a fraction of a second with more than the seven digits that .NET keeps.</summary>
     [GeneratedRegex(@"(\.[0-9]{7})[0-9]+")]
     private static partial Regex Fraction();
 

@@ -2,7 +2,7 @@ using System.Collections;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>A type as a value, which <c>type(x)</c> gives.</summary>
+/// <summary>A type as a value, as <c>type(x)</c> returns it.</summary>
 internal sealed record CelType(string Name)
 {
     private const string Timestamp = "google.protobuf.Timestamp";

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Variables, and those around them.</summary>
+/// <summary>The variables of one block or function call, linked to the enclosing scope.</summary>
 internal sealed class JsonataScope(JsonataScope? outer)
 {
     private readonly Dictionary<string, object?> _values = [];
@@ -26,13 +26,13 @@ internal sealed class JsonataScope(JsonataScope? outer)
     private JsonataScope? Outer { get; } = outer;
 }
 
-/// <summary>Gives the value of an expression of JSONata for one input.</summary>
+/// <summary>Evaluates a JSONata expression for one input.</summary>
 internal sealed class JsonataEvaluator
 {
-    /// <summary>Functions may call themselves.</summary>
+    /// <summary>Bounds the depth of the evaluation, because functions may be recursive.</summary>
     private const int MaxDepth = 500;
 
-    /// <summary>An expression may run for ever; this is some seconds.</summary>
+    /// <summary>Bounds the evaluation to a few seconds, because an expression could run forever.</summary>
     private const int MaxSteps = 10_000_000;
 
     private static readonly object Nothing = JsonataValues.Nothing;
@@ -40,14 +40,17 @@ internal sealed class JsonataEvaluator
 
     private readonly object? _root;
 
-    /// <summary>What the first steps look at. An array is one value at first: its items are for the step behind.</summary>
+    /// <summary>
+    /// The input of the first step of a path. A root array is wrapped, so that this step sees one value and only the next sees its items.
+    /// </summary>
     private readonly object? _input;
     private int _depth;
     private int _steps;
 
-    private JsonataEvaluator(object? root) => (_root, _input) = (root, root is IReadOnlyList<object?> ? new JsonataList(isFound: false) { root } : root);
+    private JsonataEvaluator(object? root) =>
+        (_root, _input) = (root, root is IReadOnlyList<object?> ? new JsonataList(isFound: false) { root } : root);
 
-    /// <returns><see cref="JsonataValues.Nothing"/> where the expression finds nothing.</returns>
+    /// <returns><see cref="JsonataValues.Nothing"/> if the expression matches nothing.</returns>
     /// <exception cref="JsonataException">The expression fails with this input.</exception>
     public static object? Evaluate(JsonataNode expression, object? input)
     {
@@ -66,15 +69,16 @@ internal sealed class JsonataEvaluator
         }
     }
 
-    /// <param name="isLast">Whether a function ends with this node. A call is then returned, and made by the function's caller.</param>
+    /// <param name="isLast">Whether the node is in tail position. A call is then returned, and the function's caller runs it.</param>
     private object? Evaluate(JsonataNode node, object? input, JsonataScope scope, bool isLast = false)
     {
         if (_depth >= MaxDepth || ++_steps > MaxSteps)
         {
-            throw new JsonataException(_depth >= MaxDepth ? $"The expression calls itself more than {MaxDepth} levels deep." : "The expression takes too long.");
+            throw new JsonataException(
+                _depth >= MaxDepth ? $"The expression calls itself more than {MaxDepth} levels deep." : "The expression takes too long.");
         }
 
-        // Functions that call functions take more of the stack than others.
+        // The depth limit alone does not protect the stack: functions that call other functions use more of it per level.
         RuntimeHelpers.EnsureSufficientExecutionStack();
         _depth++;
         var value = node.Kind is JsonataKind.Name or JsonataKind.Path
@@ -141,7 +145,10 @@ internal sealed class JsonataEvaluator
                     FunctionAt(node, input, scope), [.. node.Parts.Skip(1).Select(argument => Evaluate(argument, input, scope))], ContextOf(input));
                 return isLast ? call : call.Run();
             case JsonataKind.PartialCall:
-                return Bind(FunctionAt(node, input, scope), [.. node.Parts.Skip(1).Select(argument => argument.Kind == JsonataKind.Placeholder ? argument : Evaluate(argument, input, scope))]);
+                return Bind(
+                    FunctionAt(node, input, scope),
+                    [.. node.Parts.Skip(1).Select(argument =>
+                        argument.Kind == JsonataKind.Placeholder ? argument : Evaluate(argument, input, scope))]);
             case JsonataKind.Lambda:
                 return new JsonataFunction(node.Parameters.Count, Signature: node.Value as JsonataSignature, Code: arguments =>
                 {
@@ -162,7 +169,7 @@ internal sealed class JsonataEvaluator
 
     private object? ContextOf(object? input) => ReferenceEquals(input, _input) ? _root : input;
 
-    /// <summary>Applies each step to all that the one before has found.</summary>
+    /// <summary>Evaluates a path: applies each step to every result of the previous step.</summary>
     private object? WalkPath(JsonataNode path, object? input, JsonataScope scope)
     {
         var steps = path.Kind == JsonataKind.Path ? path.Parts : [path];
@@ -187,8 +194,10 @@ internal sealed class JsonataEvaluator
             var found = new List<object?>();
             foreach (var item in current)
             {
-                // A name that stands alone is a path itself, and would come back here.
-                var value = step.Kind == JsonataKind.Name ? JsonataValues.Collapse(ApplyFilters(step, Find(step.Text, item), scope)) : Evaluate(step, item, scope);
+                // Look up a name directly. Evaluate would treat it as a path of its own, and recurse endlessly.
+                var value = step.Kind == JsonataKind.Name
+                    ? JsonataValues.Collapse(ApplyFilters(step, Find(step.Text, item), scope))
+                    : Evaluate(step, item, scope);
                 if (value != Nothing)
                 {
                     found.Add(value);
@@ -197,7 +206,7 @@ internal sealed class JsonataEvaluator
 
             if (i == steps.Count - 1 && found is [IReadOnlyList<object?> only and not JsonataList { IsFound: true }])
             {
-                // An array of the data stays one, even with a single item.
+                // An array from the data stays an array, even with a single item.
                 current = only;
                 break;
             }
@@ -282,7 +291,7 @@ internal sealed class JsonataEvaluator
                 var at = PositionOf(filter.Value, items.Count);
                 if (at >= 0 && at < items.Count)
                 {
-                    // An item that is an array stays one, even with a single item.
+                    // An item that is an array stays an array, even with a single item.
                     kept = new JsonataList(isFound: items[at] is not IReadOnlyList<object?>);
                     kept.AddAll(items[at]);
                 }
@@ -294,7 +303,9 @@ internal sealed class JsonataEvaluator
                     var test = Evaluate(filter, items[i], scope);
                     var positions = JsonataValues.ListOf(test);
                     RuleBudget.Spend(positions.Count);
-                    if (positions.Count > 0 && positions.All(ValueOrder.IsNumber) ? positions.Any(position => PositionOf(position, items.Count) == i) : JsonataValues.IsTrue(test))
+                    if (positions.Count > 0 && positions.All(ValueOrder.IsNumber)
+                        ? positions.Any(position => PositionOf(position, items.Count) == i)
+                        : JsonataValues.IsTrue(test))
                     {
                         kept.Add(items[i]);
                     }
@@ -312,7 +323,7 @@ internal sealed class JsonataEvaluator
         return value;
     }
 
-    /// <summary>Negative ones count from the end.</summary>
+    /// <summary>Converts a number in a filter to an index. Negative numbers count from the end.</summary>
     private static int PositionOf(object? position, int count)
     {
         var at = Math.Floor(JsonataValues.NumberOf(position)!.Value);
@@ -338,7 +349,7 @@ internal sealed class JsonataEvaluator
         return array;
     }
 
-    /// <summary>Items whose keys are the same share a member.</summary>
+    /// <summary>Evaluates an object constructor. Input items with the same key are grouped into one member.</summary>
     private ValueMap MakeObject(JsonataNode node, object? input, JsonataScope scope)
     {
         var groups = new OrderedDictionary<string, (JsonataList Items, int Member)>();
@@ -396,7 +407,7 @@ internal sealed class JsonataEvaluator
         }).Select(item => item.Item));
         return sorted;
 
-        // What is missing comes last, whichever the direction.
+        // A missing key compares as greater than any value.
         static int Compare(object? a, object? b) => a == Nothing || b == Nothing ? (a == Nothing ? 1 : 0) - (b == Nothing ? 1 : 0)
             : (a, b) is (string, string) || (ValueOrder.IsNumber(a) && ValueOrder.IsNumber(b)) ? ValueOrder.Compare(a, b) ?? 0
             : throw new JsonataException("Only numbers can be sorted among numbers, and strings among strings.");
@@ -408,9 +419,11 @@ internal sealed class JsonataEvaluator
         foreach (var place in JsonataValues.ListOf(Evaluate(node.Parts[0], copy, scope)).OfType<ValueMap>())
         {
             var change = Evaluate(node.Parts[1], place, scope);
-            foreach (var (name, member) in change == Nothing ? [] : change as ValueMap ?? throw new JsonataException("What a transform changes is no object."))
+            foreach (var (name, member) in change == Nothing
+                ? []
+                : change as ValueMap ?? throw new JsonataException("What a transform changes is no object."))
             {
-                // What changes may hold the place itself, which would then have no end.
+                // Copy the new value. It may contain the object that is being changed, which would create a cycle.
                 place[name] = JsonataValues.Copy(member);
             }
 
@@ -424,9 +437,11 @@ internal sealed class JsonataEvaluator
     }
 
     private JsonataFunction FunctionAt(JsonataNode call, object? input, JsonataScope scope) =>
-        Evaluate(call.Parts[0], input, scope) as JsonataFunction ?? throw new JsonataException($"There is no function '{(call.Parts[0].Kind == JsonataKind.Variable ? "$" : "")}{call.Parts[0].Text}'.");
+        Evaluate(call.Parts[0], input, scope) as JsonataFunction
+        ?? throw new JsonataException($"There is no function '{(call.Parts[0].Kind == JsonataKind.Variable ? "$" : "")}{call.Parts[0].Text}'.");
 
-    private static JsonataFunction Bind(JsonataFunction function, IReadOnlyList<object?> known) => new(known.Count(one => one is JsonataNode), given =>
+    private static JsonataFunction Bind(
+        JsonataFunction function, IReadOnlyList<object?> known) => new(known.Count(one => one is JsonataNode), given =>
     {
         var next = 0;
         return function.Apply([.. known.Select(one => one is not JsonataNode ? one : next < given.Count ? given[next++] : Nothing)]);
@@ -446,12 +461,14 @@ internal sealed class JsonataEvaluator
             case "??":
                 return left != Nothing ? left : Evaluate(node.Parts[1], input, scope);
             case "~>" when node.Parts[1].Kind == JsonataKind.Call:
-                // The value becomes the first argument.
+                // The left operand becomes the call's first argument.
                 return Evaluate(node.Parts[1] with { Parts = [node.Parts[1].Parts[0], node.Parts[0], .. node.Parts[1].Parts.Skip(1)] }, input, scope);
             case "~>":
                 var function = Evaluate(node.Parts[1], input, scope) as JsonataFunction
                     ?? throw new JsonataException("Behind '~>' stands no function.");
-                return left is JsonataFunction first ? new JsonataFunction(first.Takes, arguments => function.Apply([first.Apply(arguments)])) : function.Apply([left]);
+                return left is JsonataFunction first
+                    ? new JsonataFunction(first.Takes, arguments => function.Apply([first.Apply(arguments)]))
+                    : function.Apply([left]);
             default:
                 return JsonataOperators.Apply(node.Text, left, Evaluate(node.Parts[1], input, scope));
         }

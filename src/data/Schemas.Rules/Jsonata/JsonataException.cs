@@ -1,4 +1,4 @@
 namespace Milena.Schemas.Rules;
 
-/// <summary>An expression cannot be read, or fails with this data.</summary>
+/// <summary>A JSONata expression cannot be parsed, or its evaluation fails for this data.</summary>
 internal sealed class JsonataException(string message, Exception? inner = null) : Exception(message, inner);

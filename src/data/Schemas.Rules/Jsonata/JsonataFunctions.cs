@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>The functions that every expression has: those on lists and objects are here, the others in their own classes.</summary>
+/// <summary>Finds JSONata's built-in functions. Those on lists and objects are defined here, the others in their own classes.</summary>
 internal static class JsonataFunctions
 {
     private static readonly object Nothing = JsonataValues.Nothing;
@@ -110,7 +110,7 @@ internal static class JsonataFunctions
     /// <summary>The items of the first argument.</summary>
     private static IReadOnlyList<object?> ItemsOf(IReadOnlyList<object?> arguments) => JsonataValues.ListOf(arguments[0]);
 
-    /// <summary>Calls the second argument for a part of the first.</summary>
+    /// <summary>Calls the callback (the second argument) for one item or member of the first argument.</summary>
     private static object? Call(IReadOnlyList<object?> arguments, object? value, object key) =>
         ((JsonataFunction)arguments[1]!).Call(value, key, arguments[0]);
 
@@ -146,7 +146,7 @@ internal static class JsonataFunctions
 
     private static object Or(object? value) => value ?? JsonataBuiltIn.Null;
 
-    /// <param name="isBehind">Says of two items whether the first belongs behind the second; null for the order of numbers or strings.</param>
+    /// <param name="isBehind">Returns true if its first argument belongs after its second. Null for the natural order of numbers or strings.</param>
     private static JsonataList Sort(IReadOnlyList<object?> items, JsonataFunction? isBehind)
     {
         if (isBehind is null && items.Count > 1 && !items.All(ValueOrder.IsNumber) && !items.All(item => item is string))

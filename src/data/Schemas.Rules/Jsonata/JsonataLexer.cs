@@ -7,10 +7,10 @@ internal enum JsonataTokenKind
 {
     End,
 
-    /// <summary>A field's name, also in backticks.</summary>
+    /// <summary>A field name, with or without backticks.</summary>
     Name,
 
-    /// <summary>Without its dollar sign.</summary>
+    /// <summary>A variable. The token's text omits the dollar sign.</summary>
     Variable,
     Text,
     Number,
@@ -18,17 +18,20 @@ internal enum JsonataTokenKind
     Sign,
 }
 
-/// <param name="Value">A literal's.</param>
+/// <param name="Value">The value of a literal; null for other tokens.</param>
 internal readonly record struct JsonataToken(JsonataTokenKind Kind, string Text, int At, object? Value = null);
 
-/// <summary>Splits an expression of JSONata into its parts, one at a time: a slash divides behind a value, and begins a pattern elsewhere.</summary>
+/// <summary>
+/// Splits a JSONata expression into tokens. It reads one at a time, because only the parser knows what a slash means: division after a value, and
+/// otherwise the start of a regular expression.
+/// </summary>
 internal sealed class JsonataLexer(string text)
 {
     private static readonly string[] Signs = ["..", ":=", "!=", ">=", "<=", "**", "~>", "?:", "??"];
 
     private int _at;
 
-    /// <param name="afterValue">Whether a value stands before it.</param>
+    /// <param name="afterValue">Whether the previous token ended a value.</param>
     public JsonataToken Next(bool afterValue)
     {
         SkipSpace();
@@ -53,7 +56,9 @@ internal sealed class JsonataLexer(string text)
         {
             var end = text.IndexOf('`', start + 1);
             _at = end + 1;
-            return end < 0 ? throw Wrong(start, "a name in backticks has no end") : new JsonataToken(JsonataTokenKind.Name, text[(start + 1)..end], start);
+            return end < 0
+                ? throw Wrong(start, "a name in backticks has no end")
+                : new JsonataToken(JsonataTokenKind.Name, text[(start + 1)..end], start);
         }
 
         if (char.IsAsciiDigit(first))
@@ -110,14 +115,18 @@ internal sealed class JsonataLexer(string text)
     private JsonataToken ReadNumber(int start)
     {
         var isWhole = true;
-        while (_at < text.Length && (char.IsAsciiDigit(text[_at]) || text[_at] is 'e' or 'E' || (text[_at] == '.' && isWhole && _at + 1 < text.Length && char.IsAsciiDigit(text[_at + 1]))))
+        while (_at < text.Length && (char.IsAsciiDigit(text[_at]) || text[_at] is 'e' or 'E'
+            || (text[_at] == '.' && isWhole && _at + 1 < text.Length && char.IsAsciiDigit(text[_at + 1]))))
         {
             isWhole &= char.IsAsciiDigit(text[_at]);
             _at += text[_at] is 'e' or 'E' && _at + 1 < text.Length && text[_at + 1] is '+' or '-' ? 2 : 1;
         }
 
-        return double.TryParse(text.AsSpan(start, _at - start), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number)
-            ? new JsonataToken(JsonataTokenKind.Number, text[start.._at], start, long.TryParse(text.AsSpan(start, _at - start), out var whole) ? whole : JsonataValues.Simplify(number))
+        return double.TryParse(text.AsSpan(start, _at - start), NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+            && double.IsFinite(number)
+            ? new JsonataToken(
+                JsonataTokenKind.Number, text[start.._at], start,
+                long.TryParse(text.AsSpan(start, _at - start), out var whole) ? whole : JsonataValues.Simplify(number))
             : throw Wrong(start, $"'{text[start.._at]}' is no number");
     }
 
@@ -170,7 +179,9 @@ internal sealed class JsonataLexer(string text)
                 'n' => '\n',
                 'r' => '\r',
                 't' => '\t',
-                'u' when _at + 4 < text.Length && ushort.TryParse(text.AsSpan(_at + 1, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code) => (char)code,
+                'u' when _at + 4 < text.Length
+                    && ushort.TryParse(text.AsSpan(_at + 1, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code) =>
+                        (char)code,
                 _ => throw Wrong(_at, $"'\\{escape}' is no escape"),
             });
             _at += escape == 'u' ? 4 : 0;

@@ -40,7 +40,7 @@ internal static partial class JsonataNumbers
             : null),
     };
 
-    /// <summary>A whole number in a base from 2 to 36.</summary>
+    /// <summary>Formats an integer in a base from 2 to 36.</summary>
     public static string Format(BigInteger number, int radix) => number.Sign < 0 ? $"-{Format(-number, radix)}"
         : $"{(number >= radix ? Format(number / radix, radix) : "")}{Digits[(int)(number % radix)]}";
 
@@ -74,7 +74,7 @@ internal static partial class JsonataNumbers
     [GeneratedRegex(@"\A(?:-?[0-9]+(?:\.[0-9]+)?(?:[eE][-+]?[0-9]+)?|0[xX][0-9a-fA-F]+|0[oO][0-7]+|0[bB][01]+)\z")]
     private static partial Regex Number();
 
-    /// <summary>ISO 8601, cut off behind the year, the month, the day or the seconds.</summary>
+    /// <summary>An ISO 8601 time, which may end after the year, the month, the day or the seconds.</summary>
     [GeneratedRegex(@"\A[0-9]{4}(?:-[0-9]{2}(?:-[0-9]{2}(?:T[0-9]{2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?)?(?:Z|[-+][0-9]{2}:?[0-9]{2})?)?)?\z")]
     private static partial Regex Time();
 }

@@ -1,6 +1,6 @@
 namespace Milena.Schemas.Rules;
 
-/// <summary>The operators of JSONata on two values. Calculations and comparisons with what was not found give nothing.</summary>
+/// <summary>The binary operators of JSONata. If an operand is missing, so is the result of arithmetic and of ordering comparisons.</summary>
 internal static class JsonataOperators
 {
     private const int MaxRange = 1_000_000;
@@ -22,7 +22,9 @@ internal static class JsonataOperators
                 return !isMissing && JsonataValues.ListOf(right).Any(item => JsonataValues.AreEqual(left, item));
             case "<" or "<=" or ">" or ">=":
                 Require(sign, left, right, static value => value is string || ValueOrder.IsNumber(value), "numbers or strings");
-                var order = isMissing ? 0 : ValueOrder.Compare(left, right) ?? throw new JsonataException($"'{sign}' cannot compare a number with a string.");
+                var order = isMissing
+                    ? 0
+                    : ValueOrder.Compare(left, right) ?? throw new JsonataException($"'{sign}' cannot compare a number with a string.");
                 return isMissing ? JsonataValues.Nothing : sign switch { "<" => order < 0, "<=" => order <= 0, ">" => order > 0, _ => order >= 0 };
             default:
                 Require(sign, left, right, ValueOrder.IsNumber, "numbers");
@@ -40,8 +42,10 @@ internal static class JsonataOperators
 
     private static object Calculate(string sign, object? left, object? right)
     {
-        // Whole numbers stay exact as long as they can.
-        if ((left, right) is (long a, long b) && (sign switch { "+" => (Int128)a + b, "-" => (Int128)a - b, "*" => (Int128)a * b, _ => Int128.MaxValue }) is var exact && exact >= long.MinValue && exact <= long.MaxValue)
+        // Use exact integer arithmetic while the result fits in a long.
+        if ((left, right) is (long a, long b)
+            && (sign switch { "+" => (Int128)a + b, "-" => (Int128)a - b, "*" => (Int128)a * b, _ => Int128.MaxValue }) is var exact
+            && exact >= long.MinValue && exact <= long.MaxValue)
         {
             return (long)exact;
         }

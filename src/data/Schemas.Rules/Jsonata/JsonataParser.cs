@@ -1,13 +1,13 @@
 namespace Milena.Schemas.Rules;
 
-/// <summary>Reads an expression of JSONata: <see href="https://docs.jsonata.org/"/>.</summary>
+/// <summary>Parses a JSONata expression: <see href="https://docs.jsonata.org/"/>.</summary>
 internal sealed class JsonataParser
 {
     private const int MaxLength = 100_000;
     private const int MaxDepth = 100;
     private const int MaxOperations = 1000;
 
-    /// <summary>How strongly operators bind what stands before them.</summary>
+    /// <summary>The precedence (left binding power) of each operator. A higher number binds more tightly.</summary>
     private static readonly Dictionary<string, int> Powers = new()
     {
         ["."] = 75,
@@ -49,7 +49,7 @@ internal sealed class JsonataParser
         _token = _lexer.Next(afterValue: false);
     }
 
-    /// <exception cref="JsonataException">It is no JSONata.</exception>
+    /// <exception cref="JsonataException">The text is not valid JSONata.</exception>
     public static JsonataNode Parse(string text)
     {
         if (text.Length > MaxLength)
@@ -95,7 +95,9 @@ internal sealed class JsonataParser
         var left = ReadValue();
         while (_token.Kind == JsonataTokenKind.Sign && Powers.TryGetValue(_token.Text, out var next) && power < next)
         {
-            left = ++_operations <= MaxOperations ? ReadOperator(left, next) : throw new JsonataException($"The expression has more than {MaxOperations} operations.");
+            left = ++_operations <= MaxOperations
+                ? ReadOperator(left, next)
+                : throw new JsonataException($"The expression has more than {MaxOperations} operations.");
         }
 
         _depth--;
@@ -129,7 +131,9 @@ internal sealed class JsonataParser
                 return new JsonataNode(JsonataKind.Descendants);
             case "-":
                 var operand = Read(70);
-                return operand is { Kind: JsonataKind.Literal, Value: long or double } ? operand with { Value = JsonataValues.Negate(operand.Value) } : new JsonataNode(JsonataKind.Negation, "-", operand);
+                return operand is { Kind: JsonataKind.Literal, Value: long or double }
+                    ? operand with { Value = JsonataValues.Negate(operand.Value) }
+                    : new JsonataNode(JsonataKind.Negation, "-", operand);
             case "(":
                 return new JsonataNode(JsonataKind.Block, "", ReadList(")", ";"));
             case "[":
@@ -225,14 +229,20 @@ internal sealed class JsonataParser
                 return ReadFilter(left);
             case "(":
                 var arguments = ReadList(")", ",");
-                return new JsonataNode(arguments.Exists(argument => argument.Kind == JsonataKind.Placeholder) ? JsonataKind.PartialCall : JsonataKind.Call, "", [left, .. arguments]);
+                return new JsonataNode(
+                    arguments.Exists(argument => argument.Kind == JsonataKind.Placeholder) ? JsonataKind.PartialCall : JsonataKind.Call,
+                    "", [left, .. arguments]);
             case "{":
-                return left.Group is null ? left with { Group = ReadObject() } : throw new JsonataException("The expression is no JSONata: only one group may stand behind a path.");
+                return left.Group is null
+                    ? left with { Group = ReadObject() }
+                    : throw new JsonataException("The expression is no JSONata: only one group may stand behind a path.");
             case "^":
                 return ReadSort(left);
             case "?":
                 var then = Read(0);
-                return TryTake(":") ? new JsonataNode(JsonataKind.Condition, "", left, then, Read(0)) : new JsonataNode(JsonataKind.Condition, "", left, then);
+                return TryTake(":")
+                    ? new JsonataNode(JsonataKind.Condition, "", left, then, Read(0))
+                    : new JsonataNode(JsonataKind.Condition, "", left, then);
             case ":=":
                 return left is { Kind: JsonataKind.Variable, Filters: [], Group: null }
                     ? new JsonataNode(JsonataKind.Binding, left.Text, Read(power - 1))
@@ -242,7 +252,7 @@ internal sealed class JsonataParser
         }
     }
 
-    /// <summary>Steps of a path stand in one row, however they are nested in parentheses-free text.</summary>
+    /// <summary>Appends a step to a path, so that <c>a.b.c</c> becomes one flat list of steps.</summary>
     private static JsonataNode Join(JsonataNode left, JsonataNode right)
     {
         if (Array.Exists([left, right], step => step is { Kind: JsonataKind.Literal, Value: not (string or JsonataFunction) }))
@@ -250,7 +260,7 @@ internal sealed class JsonataParser
             throw new JsonataException("The expression is no JSONata: a number, a boolean or null cannot be a step of a path.");
         }
 
-        // A string behind a point names a field.
+        // A string literal after a dot is a field name.
         right = right is { Kind: JsonataKind.Literal, Value: string name } ? right with { Kind = JsonataKind.Name, Text = name } : right;
         var first = left is { Kind: JsonataKind.Path, Group: null } ? left.Parts
             : left is { Kind: JsonataKind.Literal, Value: string text } ? [left with { Kind = JsonataKind.Name, Text = text }]
@@ -272,7 +282,7 @@ internal sealed class JsonataParser
             throw new JsonataException("The expression is no JSONata: a filter may not stand behind a group.");
         }
 
-        // Within a path, the filter belongs to the last step: it looks at the values that each item gives.
+        // In a path, the filter belongs to the last step: it is applied separately to that step's results for each input item.
         return left.Kind == JsonataKind.Path
             ? left with { Parts = [.. left.Parts.SkipLast(1), left.Parts[^1] with { Filters = [.. left.Parts[^1].Filters, filter] }] }
             : left with { Filters = [.. left.Filters, filter] };
@@ -291,6 +301,9 @@ internal sealed class JsonataParser
         while (TryTake(","));
         Require(")", afterValue: true);
         var sort = new JsonataNode(JsonataKind.Sort, "", terms) { Descending = descending };
-        return new JsonataNode(JsonataKind.Path, "", left is { Kind: JsonataKind.Path, Group: null } ? [.. left.Parts, sort] : [left, sort]) { KeepsArray = left.KeepsArray };
+        return new JsonataNode(JsonataKind.Path, "", left is { Kind: JsonataKind.Path, Group: null } ? [.. left.Parts, sort] : [left, sort])
+        {
+            KeepsArray = left.KeepsArray
+        };
     }
 }

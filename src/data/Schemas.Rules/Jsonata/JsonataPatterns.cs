@@ -3,12 +3,12 @@ using Milena.Patterns;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Regular expressions of JSONata, and the functions that an expression writes to stand in for them.</summary>
+/// <summary>JSONata's regular expressions, and the custom matcher functions that an expression may use instead.</summary>
 internal static class JsonataPatterns
 {
     private static readonly object Nothing = JsonataValues.Nothing;
 
-    /// <summary>A regular expression is a function that gives its first match in a text.</summary>
+    /// <summary>Compiles a regular expression to a function that returns its first match in a string.</summary>
     /// <exception cref="JsonataException">The pattern is invalid.</exception>
     public static JsonataFunction Read(string pattern, string flags)
     {
@@ -26,7 +26,7 @@ internal static class JsonataPatterns
         }
     }
 
-    /// <param name="matcher">A string that stands for itself, or a function.</param>
+    /// <param name="matcher">A string to find literally, a regular expression, or a matcher function.</param>
     /// <param name="most">The most matches to find, or <see cref="JsonataValues.Nothing"/>.</param>
     public static IEnumerable<JsonataMatch> Find(string text, object? matcher, object? most) => (matcher switch
     {
@@ -42,7 +42,7 @@ internal static class JsonataPatterns
         var number => (int)Math.Min(number ?? int.MaxValue, int.MaxValue),
     };
 
-    /// <summary>The texts before, between and behind the matches.</summary>
+    /// <summary>The substrings before, between and after the matches.</summary>
     public static IEnumerable<string> Split(string text, object? matcher)
     {
         var start = 0;
@@ -90,7 +90,7 @@ internal static class JsonataPatterns
         RuleBudget.CheckTime();
         foreach (var match in regex.Matches(text))
         {
-            // A pattern may match in many places, and look through the whole text for each.
+            // Check the budget at each match: a pattern may match many times, and scan the whole string each time.
             RuleBudget.Spend(match.Groups.Count);
             RuleBudget.CheckTime();
             var end = match.Index + match.Length;
@@ -130,7 +130,7 @@ internal static class JsonataPatterns
         static JsonataException NoMatch() => new("A function that stands for a pattern must give an object with match, start, end, groups and next.");
     }
 
-    /// <summary><c>$1</c> stands for a group, <c>$0</c> for the whole match, and two dollar signs for one.</summary>
+    /// <summary>Expands a replacement template: <c>$1</c> is a group, <c>$0</c> the whole match, and <c>$$</c> a dollar sign.</summary>
     private static string Expand(string with, JsonataMatch match)
     {
         var result = new StringBuilder();
@@ -142,7 +142,7 @@ internal static class JsonataPatterns
                 continue;
             }
 
-            // More digits belong to the number as long as there is such a group.
+            // Further digits belong to the group number as long as such a group exists.
             var group = with[++i] == '$' ? -1 : with[i] - '0';
             while (group > 0 && i + 1 < with.Length && char.IsAsciiDigit(with[i + 1]) && (group * 10) + with[i + 1] - '0' <= match.Groups.Count)
             {
@@ -158,10 +158,13 @@ internal static class JsonataPatterns
     }
 }
 
-/// <param name="Start">Counts characters of UTF-16, as <paramref name="End"/> does.</param>
+/// <param name="Start">An index in UTF-16 code units, as is <paramref name="End"/>.</param>
 internal sealed record JsonataMatch(string Text, int Start, int End, IReadOnlyList<object?> Groups)
 {
-    /// <summary><c>$match</c> gives the position as <c>index</c>, and a pattern that is called as <c>start</c> and <c>end</c>.</summary>
+    /// <summary>
+    /// The match as an object. <c>$match</c> reports the position as <c>index</c>; a regular expression that is called as a function reports
+    /// <c>start</c> and <c>end</c>.
+    /// </summary>
     public ValueMap Describe(bool withIndex, bool withRange)
     {
         RuleBudget.SpendOnMap();

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>The types of a function's parameters, as in <c>s-nn?:s</c>. Built-in functions and those of expressions share the notation.</summary>
+/// <summary>The types of a function's parameters, as in <c>s-nn?:s</c>. Built-in functions and lambdas use the same notation.</summary>
 internal sealed class JsonataSignature
 {
     private static readonly object Nothing = JsonataValues.Nothing;
@@ -53,7 +53,10 @@ internal sealed class JsonataSignature
         throw new JsonataException("The expression is no JSONata: a signature has no end.");
     }
 
-    /// <summary>Gives each parameter its argument: the context or nothing for one that is left out, and an array for a single item.</summary>
+    /// <summary>
+    /// Assigns the arguments to the parameters. An omitted argument becomes the context value or Nothing, and a single value for an array parameter
+    /// is wrapped in an array.
+    /// </summary>
     /// <returns>Null if the arguments do not fit.</returns>
     public List<object?>? Fit(IReadOnlyList<object?> given, object? context)
     {
@@ -66,7 +69,7 @@ internal sealed class JsonataSignature
         var (arguments, next) = (new List<object?>(Count), 0);
         foreach (var (parameter, count) in _parameters.Zip(counts))
         {
-            // As in JSONata's own engine, arguments move up into the place of an optional one that is left out.
+            // As in JSONata's own engine, later arguments shift left into the place of an omitted optional argument.
             for (var i = 0; i < Math.Max(count, parameter.Has('-') || next == given.Count ? 1 : 0); i++)
             {
                 var value = count > 0 ? given[next++] : parameter.Has('-') ? context : Nothing;
@@ -103,7 +106,7 @@ internal sealed class JsonataSignature
         _ => value == Nothing ? 'm' : 'n',
     };
 
-    /// <summary>Finds how many arguments each parameter gets. Earlier parameters get as many as the later ones can spare.</summary>
+    /// <summary>Finds how many arguments each parameter gets. Earlier parameters take as many as possible, with backtracking.</summary>
     private bool Distribute(IReadOnlyList<object?> given, int[] counts, int index, int next)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
@@ -132,14 +135,14 @@ internal sealed class JsonataSignature
         return false;
     }
 
-    /// <param name="Types">The letters of the types that it takes.</param>
-    /// <param name="Options">- if the context may stand in for it, ? if it is optional, + if it may be repeated.</param>
+    /// <param name="Types">The letters of the types that the parameter accepts.</param>
+    /// <param name="Options">'-' if the context value may replace the argument, '?' if it is optional, '+' if it may be repeated.</param>
     /// <param name="Items">The types of an array's items; null for any.</param>
     private sealed record Parameter(string Types, string Options = "", string? Items = null)
     {
         public bool Has(char option) => Options.Contains(option, StringComparison.Ordinal);
 
-        /// <summary>A missing value passes for any type but a function, and any single value passes for an array.</summary>
+        /// <summary>A missing value is accepted for any type except a function, and any single value is accepted for an array.</summary>
         public bool Takes(object? value) =>
             Types == "a" || (value == Nothing ? Types != "f" : Types.Contains(TypeOf(value), StringComparison.Ordinal));
 

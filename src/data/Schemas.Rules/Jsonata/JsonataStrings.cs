@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>The functions of JSONata on strings. Positions count characters of Unicode.</summary>
+/// <summary>The string functions of JSONata. Positions count Unicode code points.</summary>
 internal static partial class JsonataStrings
 {
     private const int MaxPadding = 1_000_000;
@@ -50,7 +50,7 @@ internal static partial class JsonataStrings
 
     private static JsonataBuiltIn Text(Func<string, object> apply) => new("s-", a => apply((string)a[0]!));
 
-    /// <param name="others">The signature of the parameters behind the string.</param>
+    /// <param name="others">The signature of the parameters after the string.</param>
     private static JsonataBuiltIn Text(string others, Func<string, IReadOnlyList<object?>, object?> apply) =>
         new($"s-{others}", a => apply((string)a[0]!, a));
 
@@ -69,7 +69,7 @@ internal static partial class JsonataStrings
         return kept.Contains((char)bytes[0], StringComparison.Ordinal) ? escapes.Value : Utf8.GetString(bytes);
     });
 
-    /// <param name="from">Negative ones count from the end.</param>
+    /// <param name="from">The start position. A negative one counts from the end.</param>
     private static string Part(string text, double from, double? length)
     {
         var characters = text.EnumerateRunes().ToList();

@@ -3,14 +3,14 @@ using System.Text;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Values as <c>$string</c> and <c>&amp;</c> write them: in the JSON of JavaScript, whose numbers and escapes differ from .NET's.</summary>
+/// <summary>Formats values for <c>$string</c> and <c>&amp;</c>, as JavaScript writes JSON. Its numbers and escapes differ from .NET's.</summary>
 internal static class JsonataText
 {
     public static string Of(object? value, bool pretty = false) =>
         value as string
             ?? (value == JsonataValues.Nothing || value is JsonataFunction ? "" : Write(new StringBuilder(), value, pretty, 0).ToString());
 
-    /// <summary>The fewest digits that give the number back, with an exponent only below 1e-6 and from 1e21 on.</summary>
+    /// <summary>Formats a number with the fewest digits that round-trip, and with an exponent only below 1e-6 and from 1e21 on.</summary>
     public static string OfNumber(double number)
     {
         if (number == 0 || !double.IsFinite(number))
@@ -42,7 +42,7 @@ internal static class JsonataText
             null => json.Append("null"),
             bool flag => json.Append(flag ? "true" : "false"),
             string text => Quote(json, text),
-            // Fractions have 15 digits, so that 0.1 + 0.2 is 0.3.
+            // Round non-integers to 15 significant digits, so that 0.1 + 0.2 gives 0.3.
             double number => json.Append(OfNumber(
                 double.IsInteger(number) ? number
                     : double.Parse(number.ToString("G15", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture))),

@@ -3,20 +3,20 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>A list that JSONata makes. One that stands for "all values found" is the value itself where it has only one.</summary>
-/// <param name="isFound">Whether it stands for what was found, and is no array of the data or of a constructor.</param>
+/// <summary>An array, or a sequence: JSONata's list of the values that an expression matched. A sequence of one value equals that value.</summary>
+/// <param name="isFound">True for a sequence; false for an array from the data or from an array constructor.</param>
 internal sealed class JsonataList(bool isFound = true) : List<object?>
 {
     public bool IsFound { get; } = isFound;
 
-    /// <summary>Whether it stays a list with one item.</summary>
+    /// <summary>Whether a sequence stays a list even if it has only one item.</summary>
     public bool KeepsArray { get; set; }
 
     public static JsonataList Array(IEnumerable<object?> items) => new JsonataList(isFound: false).Fill(items);
 
     public static JsonataList Found(IEnumerable<object?> items) => new JsonataList().Fill(items);
 
-    /// <summary>Appends a value; the items of a list one by one.</summary>
+    /// <summary>Appends a value. A list is flattened by one level, and a missing value is skipped.</summary>
     public void AddAll(object? value)
     {
         if (value is IReadOnlyList<object?> list)
@@ -42,27 +42,36 @@ internal sealed class JsonataList(bool isFound = true) : List<object?>
     }
 }
 
-/// <summary>How JSONata compares values and turns them into each other.</summary>
+/// <summary>JSONata's rules for comparing and converting values.</summary>
 internal static class JsonataValues
 {
-    /// <summary>What a path gives that leads nowhere. Null is a value.</summary>
+    /// <summary>JSONata's "undefined": the result of a path that matches nothing. It differs from null, which is a value.</summary>
     public static object Nothing { get; } = new();
 
-    /// <summary>JSONata has one kind of numbers: a whole one is the same however it came to be.</summary>
+    /// <summary>
+    /// Converts an integral double to a long. JSONata has only one number type, so equal numbers must have the same representation.
+    /// </summary>
     public static object Simplify(double number) => number == Math.Truncate(number) && Math.Abs(number) < 9007199254740992 ? (object)(long)number
         : double.IsFinite(number) ? number
         : throw new JsonataException("A number is out of range.");
 
     public static double? NumberOf(object? value) => value is long or ulong or double ? Convert.ToDouble(value, CultureInfo.InvariantCulture) : null;
 
-    public static object Negate(object? value) => value is long number && number != long.MinValue ? (object)-number : Simplify(-NumberOf(value) ?? throw new JsonataException("'-' needs a number."));
+    public static object Negate(object? value) => value is long number && number != long.MinValue
+        ? (object)-number
+        : Simplify(-NumberOf(value) ?? throw new JsonataException("'-' needs a number."));
 
     public static IReadOnlyList<object?> ListOf(object? value) => value == Nothing ? [] : value as IReadOnlyList<object?> ?? [value];
 
-    /// <summary>What was found, as one value where it is only one.</summary>
-    public static object? Collapse(object? value) => value is JsonataList { IsFound: true, KeepsArray: false } found ? found.Count switch { 0 => Nothing, 1 => found[0], _ => found } : value;
+    /// <summary>Reduces an empty sequence to Nothing, and a sequence of one value to that value.</summary>
+    public static object? Collapse(object? value) => value is JsonataList { IsFound: true, KeepsArray: false } found
+        ? found.Count switch { 0 => Nothing, 1 => found[0], _ => found }
+        : value;
 
-    /// <summary>Items that are equal keep their order. The comparison may throw: .NET's own sorting would catch that, which takes up the stack where expressions sort within sorting.</summary>
+    /// <summary>
+    /// A stable merge sort. The comparison may throw, and .NET's sort would catch and rethrow that exception, which uses up the stack if an
+    /// expression sorts inside a comparison.
+    /// </summary>
     public static List<T> Sort<T>(IReadOnlyList<T> items, Func<T, T, int> compare)
     {
         if (items.Count < 2)
@@ -97,7 +106,7 @@ internal static class JsonataValues
 
     public static bool AreEqual(object? left, object? right) => left != Nothing && right != Nothing && ValueOrder.AreEqual(left, right);
 
-    /// <summary>A copy that can be changed without the original.</summary>
+    /// <summary>A deep copy, which can be changed without affecting the original.</summary>
     public static object? Copy(object? value)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();

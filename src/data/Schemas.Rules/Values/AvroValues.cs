@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Avro data. Logical types are the types beneath them, an enum is its symbol, and a union is the value alone.</summary>
+/// <summary>Converts Avro data. A logical type becomes its underlying type, an enum its symbol, and a union its value without a wrapper.</summary>
 internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJsonCodec())
 {
     private const int MaxDepth = SchemaText.MaxDepth;
@@ -102,7 +102,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
         }
     }
 
-    /// <param name="branch">Of a union, where the value does not tell it; else -1.</param>
+    /// <param name="branch">The branch of a union, if it cannot be inferred from the value; otherwise -1.</param>
     private static object? ReadPart(AvroType type, ref AvroDecoder from, int depth, out int branch)
     {
         branch = -1;
@@ -117,7 +117,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
         return value;
     }
 
-    /// <param name="branch">-1 where the value tells it.</param>
+    /// <param name="branch">The branch of a union; -1 to infer it from the value.</param>
     private static void WritePart(AvroType type, object? value, int branch, ref AvroEncoder to, int depth)
     {
         if (branch < 0)
@@ -235,7 +235,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
         return (value is long || number >= 0) && (kind == AvroKind.Long || number is >= int.MinValue and <= int.MaxValue);
     }
 
-    /// <summary>The branch of a union that a value belongs to: a record's by its name, and others by their type. -1 for none.</summary>
+    /// <summary>Infers the union branch of a value: for a record from its name, for other values from their type. -1 if no branch fits.</summary>
     private static int BranchOf(AvroType union, object? value)
     {
         var best = -1;
@@ -244,7 +244,8 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
             var part = union.Parts[i];
             switch (part.Kind, value)
             {
-                case (AvroKind.Null, null) or (AvroKind.Boolean, bool) or (AvroKind.Double, double) or (AvroKind.String, string) or (AvroKind.Bytes, byte[]):
+                case (AvroKind.Null, null) or (AvroKind.Boolean, bool) or (AvroKind.Double, double)
+                    or (AvroKind.String, string) or (AvroKind.Bytes, byte[]):
                 case (AvroKind.Int or AvroKind.Long, long or ulong) when TryGetWhole(part.Kind, value, out _):
                 case (AvroKind.Record, ValueMap { Name: { } name }) when name == part.BranchName:
                 case (AvroKind.Array, IReadOnlyList<object?>):
@@ -264,7 +265,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
 
     private static object? ChangeFields(AvroType type, object? value, FieldChange change, FieldPlace? place)
     {
-        // The value may come from another rule, and is then nested as deep as that one likes.
+        // The value may be the result of another rule, and can then be nested to any depth.
         RuntimeHelpers.EnsureSufficientExecutionStack();
         RuleBudget.Spend();
         switch (type.Kind, value)
@@ -311,7 +312,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
         }
     }
 
-    /// <param name="known">The branch that the value does not tell; else -1.</param>
+    /// <param name="known">The union branch of the value, if it cannot be inferred; otherwise -1.</param>
     /// <param name="branch">The same for the new value.</param>
     private static object? ChangePart(AvroType type, object? value, int known, FieldChange change, FieldPlace? place, out int branch)
     {

@@ -3,23 +3,25 @@ using System.Text.Json;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>A field that a rule looks at, in the names that expressions use.</summary>
-/// <param name="Message">The record that holds it.</param>
-/// <param name="FullName">With the name of the record: <c>shop.Order.price</c>; in JSON with its path: <c>$.price</c>.</param>
+/// <summary>Describes the field that a rule is applied to, as the variables of its expression show it.</summary>
+/// <param name="Message">The record that contains the field.</param>
+/// <param name="FullName">The field's name with the record's name, <c>shop.Order.price</c>, or its JSON path, <c>$.price</c>.</param>
 /// <param name="TypeName">STRING, INT and so on.</param>
-/// <param name="Tags">Those that the schema itself gives the field.</param>
+/// <param name="Tags">The tags that the schema's own text declares for the field.</param>
 internal sealed record FieldPlace(ValueMap Message, string FullName, string Name, string TypeName, IReadOnlyList<string> Tags);
 
-/// <summary>Gives the value that a field is to have.</summary>
+/// <summary>Returns the new value of a field.</summary>
 internal delegate object? FieldChange(FieldPlace place, object? value);
 
-/// <summary>Turns data of a schema into values that expressions understand, and back. Safe for several threads.</summary>
+/// <summary>Converts a schema's serialized data to the values that expressions work on, and back. Thread-safe.</summary>
 internal abstract class DataValues(IJsonCodec? codec)
 {
-    /// <summary>As deep as codecs write.</summary>
+    /// <summary>Allows JSON that is nested as deeply as the codecs can write it.</summary>
     public static JsonDocumentOptions Deep { get; } = new() { MaxDepth = 1000 };
 
-    /// <param name="writer">Protobuf only: the file that the indexes are about, where it is another version. The message is then the one with the same name.</param>
+    /// <param name="writer">
+    /// Protobuf only: the schema that the indexes refer to, if it is another version. The message type is then looked up by its name.
+    /// </param>
     /// <exception cref="FormatException">The schema has no such message.</exception>
     public static DataValues Of(ParsedSchema schema, IReadOnlyList<int>? messageIndexes, ParsedSchema? writer = null) => schema switch
     {
@@ -29,13 +31,13 @@ internal abstract class DataValues(IJsonCodec? codec)
         _ => throw new ArgumentException($"There are no rules for {schema.Format}.", nameof(schema)),
     };
 
-    /// <exception cref="FormatException">The bytes are no data of the schema.</exception>
+    /// <exception cref="FormatException">The bytes do not fit the schema.</exception>
     public abstract object? Read(ReadOnlySpan<byte> data);
 
     /// <exception cref="FormatException">The value does not fit the schema.</exception>
     public abstract void Write(object? value, IBufferWriter<byte> destination);
 
-    /// <summary>The value as the JSON that the schema's format has for it, as JSONata sees it.</summary>
+    /// <summary>Converts a value to the JSON encoding of the schema's format, which JSONata works on.</summary>
     /// <exception cref="FormatException">The value does not fit the schema.</exception>
     public object? ToJson(object? value)
     {
@@ -86,6 +88,6 @@ internal abstract class DataValues(IJsonCodec? codec)
         codec.Write(document.RootElement, destination);
     }
 
-    /// <summary>Visits the scalars that fields hold, also within lists, and in the fields of records within records. The value is changed in place.</summary>
+    /// <summary>Applies the change to every scalar field, including those in lists and nested records. The value is changed in place.</summary>
     public abstract object? ChangeFields(object? value, FieldChange change);
 }

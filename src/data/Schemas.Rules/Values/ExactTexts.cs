@@ -2,10 +2,12 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Remembers how data has values with more digits than .NET's types hold, so that they are written as they were where no rule changes them.</summary>
+/// <summary>
+/// Remembers the original text of values with more digits than .NET's types hold, so that they are written back exactly unless a rule changes them.
+/// </summary>
 internal static class ExactTexts
 {
-    /// <summary>By the object: a value that an expression calculates is another one.</summary>
+    /// <summary>Keyed by the identity of the boxed value, so a value that an expression computes has no entry.</summary>
     private static readonly ConditionalWeakTable<object, string> Known = [];
 
     public static object Keep(object value, string text)
@@ -14,6 +16,6 @@ internal static class ExactTexts
         return value;
     }
 
-    /// <returns>Null where the value says all.</returns>
+    /// <returns>The original text; null if none was kept.</returns>
     public static string? Find(object value) => Known.TryGetValue(value, out var text) ? text : null;
 }

@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>JSON documents. The schema tells the names, types and tags of fields.</summary>
+/// <summary>Converts JSON documents. The schema supplies the names, types and tags of fields.</summary>
 internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: null)
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -35,7 +35,7 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
     {
         if (depth > SchemaText.MaxDepth)
         {
-            // Schemas may hold themselves without a step into the data.
+            // A schema may refer to itself without descending into the data, so stop the recursion here.
             return value;
         }
 
@@ -55,7 +55,8 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
                     if (map.TryGetValue(name, out var member))
                     {
                         var fullName = $"{path}.{name}";
-                        map[name] = ChangeFields(node.At(property), member, change, new FieldPlace(map, fullName, name, "", TagsOf(property)), fullName, depth + 1);
+                        map[name] = ChangeFields(
+                            node.At(property), member, change, new FieldPlace(map, fullName, name, "", TagsOf(property)), fullName, depth + 1);
                     }
                 }
 
@@ -74,7 +75,7 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
             return fitting.FirstOrDefault();
         }
 
-        // Something within tells, such as a constant that names the type.
+        // Several alternatives have the right type. Validate the content, because a member such as a type discriminator decides.
         var text = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(text, Options))
         {
@@ -95,7 +96,7 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         _ => null,
     };
 
-    /// <summary>By the type of the value, and of an object by the members that it must have.</summary>
+    /// <summary>A shallow check of a value against a schema: only its type and, for an object, its required members.</summary>
     private static bool Fits(JsonSchemaNode node, object? value, int depth) => depth <= SchemaText.MaxDepth && node.Kind switch
     {
         JsonSchemaKind.Nothing => false,
@@ -110,5 +111,6 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         _ => true,
     };
 
-    private static IReadOnlyList<string> TagsOf(JsonData schema) => schema["confluent:tags"] is { } tags ? [.. tags.Items.Select(tag => tag.Text)] : [];
+    private static IReadOnlyList<string> TagsOf(JsonData schema) =>
+        schema["confluent:tags"] is { } tags ? [.. tags.Items.Select(tag => tag.Text)] : [];
 }

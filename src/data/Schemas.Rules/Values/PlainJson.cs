@@ -3,10 +3,10 @@ using System.Text.Json;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>JSON as values, without a schema that would say more.</summary>
+/// <summary>Converts between JSON and expression values, without a schema.</summary>
 internal static class PlainJson
 {
-    /// <summary>A double holds every number that has no more characters.</summary>
+    /// <summary>A double preserves every digit of a number with up to this many characters.</summary>
     private const int ExactLength = 15;
 
     public static object? Read(JsonElement json)
@@ -32,8 +32,8 @@ internal static class PlainJson
         }
     }
 
-    /// <summary>Values that JSON does not have are written as in Protobuf's mapping: bytes in base64, times as texts.</summary>
-    /// <exception cref="FormatException">The value is nested deeper than data may be.</exception>
+    /// <summary>Writes a value as JSON. Types that JSON lacks follow Protobuf's JSON mapping: bytes in base64, times as strings.</summary>
+    /// <exception cref="FormatException">The value is nested too deeply.</exception>
     public static void Write(Utf8JsonWriter json, object? value)
     {
         if (json.CurrentDepth >= SchemaText.MaxDepth)
@@ -101,6 +101,8 @@ internal static class PlainJson
     private static object ReadReal(JsonElement json)
     {
         var (number, text) = (json.GetDouble(), json.GetRawText());
-        return double.IsFinite(number) && (text.Length <= ExactLength || text == number.ToString(CultureInfo.InvariantCulture)) ? number : ExactTexts.Keep(number, text);
+        return double.IsFinite(number) && (text.Length <= ExactLength || text == number.ToString(CultureInfo.InvariantCulture))
+            ? number
+            : ExactTexts.Keep(number, text);
     }
 }

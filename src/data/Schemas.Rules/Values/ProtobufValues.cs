@@ -6,11 +6,11 @@ using System.Text.Json;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Protobuf messages. An enum is its number, and a field that is not set has its default.</summary>
-/// <remarks>They are read and written by way of their JSON, which the codec checks against the schema.</remarks>
+/// <summary>Converts Protobuf messages. An enum becomes its number, and an unset field has its default value.</summary>
+/// <remarks>Messages are read and written through their JSON form, which the codec validates against the schema.</remarks>
 internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJsonCodec codec) : DataValues(codec)
 {
-    /// <summary>A time has three digits behind the point, or six, or nine; .NET keeps seven.</summary>
+    /// <summary>The length of a timestamp with six fractional digits. Protobuf writes three, six or nine, and .NET keeps only seven.</summary>
     private const int ExactTimeLength = 27;
 
     private readonly IJsonCodec _codec = codec;
@@ -31,7 +31,8 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
 
     public override void Write(object? value, IBufferWriter<byte> destination) => WriteJson(_codec, value, destination);
 
-    public override object? ChangeFields(object? value, FieldChange change) => value is ValueMap message ? ChangeFields(shape, message, change) : value;
+    public override object? ChangeFields(object? value, FieldChange change) =>
+        value is ValueMap message ? ChangeFields(shape, message, change) : value;
 
     private static object? ChangeFields(ProtoShape shape, ValueMap message, FieldChange change)
     {
@@ -52,7 +53,7 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
                 continue;
             }
 
-            // A field that is not set has no value to change, unless it cannot tell that from its default.
+            // Skip an unset field if it tracks presence. A field without presence is treated as holding its default.
             if (!message.TryGet(field.Name, out var value) || (field.HasPresence && !message.ContainsKey(field.Name)))
             {
                 continue;
@@ -65,7 +66,9 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
                 message[field.Name] = changed;
             }
 
-            object? Change(object? one) => !field.IsMessage ? change(place, one) : one is ValueMap inner && field.Message is { } type ? ChangeFields(type, inner, change) : one;
+            object? Change(object? one) => !field.IsMessage ? change(place, one)
+                : one is ValueMap inner && field.Message is { } type ? ChangeFields(type, inner, change)
+                : one;
         }
 
         return message;
@@ -96,7 +99,7 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
                 {
                     var field = shape.Fields[shape.Find(JsonValues.NameOf(member))];
                     var value = OfField(field, member.Value);
-                    // Without presence, a default is as good as no value.
+                    // For a field without presence, the default value means that it is not set.
                     if (field.HasPresence || !ValueOrder.AreEqual(value, DefaultOf(field)))
                     {
                         message[field.Name] = value;
@@ -133,7 +136,8 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
         _ => OfBits(field, ProtoScalars.Parse(field, json)),
     };
 
-    private static object KeyOf(ProtoFieldShape field, string text) => field.Kind == ProtoKind.String ? text : OfBits(field, ProtoScalars.ParseKey(field, text));
+    private static object KeyOf(ProtoFieldShape field, string text) =>
+        field.Kind == ProtoKind.String ? text : OfBits(field, ProtoScalars.ParseKey(field, text));
 
     private static object OfBits(ProtoFieldShape field, ulong bits) => field.Kind switch
     {
@@ -145,10 +149,15 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
         _ => long.Parse(ProtoScalars.TextOf(field, bits), CultureInfo.InvariantCulture),
     };
 
-    /// <summary>As an int, so that expressions compare it to plain numbers and calculate with them; Confluent's clients do the same.</summary>
+    /// <summary>
+    /// Converts an unsigned value to CEL's int if it fits, so that expressions can mix it with plain numbers. Confluent's clients do the same.
+    /// </summary>
     private static object OfUnsigned(ulong bits) => bits <= long.MaxValue ? (long)bits : bits;
 
-    private static Absent? AbsentOf(ProtoShape shape, string name) => shape.Find(name) is >= 0 and var position && shape.Fields[position] is var field && field.Name == name ? new Absent(DefaultOf(field)) : null;
+    private static Absent? AbsentOf(ProtoShape shape, string name) =>
+        shape.Find(name) is >= 0 and var position && shape.Fields[position] is var field && field.Name == name
+            ? new Absent(DefaultOf(field))
+            : null;
 
     private static object? DefaultOf(ProtoFieldShape field) => field switch
     {
@@ -159,7 +168,7 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
         {
             ProtoForm.Timestamp => DateTimeOffset.UnixEpoch,
             ProtoForm.Duration => TimeSpan.Zero,
-            // The wrappers of scalars are there to have no value.
+            // An unset wrapper of a scalar is null: wrappers exist to express a missing value.
             _ => null,
         },
         { Kind: ProtoKind.String } => field.DefaultText,

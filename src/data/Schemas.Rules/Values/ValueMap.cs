@@ -2,24 +2,26 @@ namespace Milena.Schemas.Rules;
 
 /// <summary>A record, a message, a JSON object or a map, with its members in the order of the data.</summary>
 /// <remarks>
-/// Values are null, <c>bool</c>, <c>long</c>, <c>ulong</c>, <c>double</c>, <c>string</c>, <c>byte[]</c>, <see cref="DateTimeOffset"/>, <see cref="TimeSpan"/>, lists of values, and maps. Keys are
-/// whole numbers, booleans and strings.
+/// Values are null, <c>bool</c>, <c>long</c>, <c>ulong</c>, <c>double</c>, <c>string</c>, <c>byte[]</c>, <see cref="DateTimeOffset"/>, <see
+/// cref="TimeSpan"/>, lists of values, and maps. Keys are integers, booleans and strings.
 /// </remarks>
-/// <param name="name">Of the record's or message's type; null for what has none.</param>
-/// <param name="absent">Gives a message's field that is not set; null where there is no such field.</param>
+/// <param name="name">The name of the record's or message's type; null for a map or a JSON object.</param>
+/// <param name="absent">Protobuf only: returns the default of an unset field, or null if the message has no such field.</param>
 internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absent = null) : OrderedDictionary<object, object?>(ByValue)
 {
-    /// <summary>Whole numbers are the same, whatever their type, and so are lists and maps with the same content.</summary>
+    /// <summary>Compares by value: equal numbers of different types are equal, and so are lists and maps with the same content.</summary>
     public static IEqualityComparer<object?> ByValue { get; } = new ValueComparer();
 
     private Dictionary<object, (object Union, object? Value, int Branch)>? _branches;
 
     public string? Name { get; } = name;
 
-    /// <summary>Avro's records always have all their fields: what is left out is null, and not set for Confluent's client for Java either.</summary>
+    /// <summary>
+    /// Whether a field is present. An Avro record always has all its fields, so there null counts as unset, as in Confluent's Java client.
+    /// </summary>
     public bool IsSet(string field) => TryGetValue(field, out var value) && (value is not null || Name is null || absent is not null);
 
-    /// <summary>The value of a field; also where a message does not have it set.</summary>
+    /// <summary>Gets a field's value, or its default if the field of a Protobuf message is not set.</summary>
     public bool TryGet(object key, out object? value)
     {
         if (TryGetValue(key, out value))
@@ -32,12 +34,18 @@ internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absen
         return unset is not null;
     }
 
-    /// <summary>Remembers the branch of a union in Avro that a field's value does not tell: a long that an int could hold, or an enum's symbol that could be a string.</summary>
+    /// <summary>
+    /// Remembers a field's Avro union branch if it cannot be inferred from the value, as for a long that fits an int, or an enum symbol that could be
+    /// a string.
+    /// </summary>
     public void KeepBranch(object field, object union, int branch) => (_branches ??= [])[field] = (union, this[field], branch);
 
-    /// <returns>-1 where the value tells its branch, or is another one since.</returns>
+    /// <returns>The remembered union branch; -1 if there is none, or if the value has been replaced since.</returns>
     public int FindBranch(object field, object union, object? value) =>
-        _branches is not null && _branches.TryGetValue(field, out var kept) && ReferenceEquals(kept.Union, union) && ReferenceEquals(kept.Value, value) ? kept.Branch : -1;
+        _branches is not null && _branches.TryGetValue(field, out var kept)
+            && ReferenceEquals(kept.Union, union) && ReferenceEquals(kept.Value, value)
+            ? kept.Branch
+            : -1;
 
     private sealed class ValueComparer : IEqualityComparer<object?>
     {
@@ -46,7 +54,7 @@ internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absen
         public int GetHashCode(object? key) => key switch
         {
             null => 0,
-            // Another one in each process, so that no record can bring many numbers that all have the same.
+            // HashCode is seeded randomly in each process, so a record cannot be crafted to contain many colliding keys.
             long or ulong or double => HashCode.Combine(Convert.ToDouble(key, System.Globalization.CultureInfo.InvariantCulture)),
             byte[] bytes => bytes.Length,
             ValueMap map => map.Count,
@@ -56,12 +64,12 @@ internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absen
     }
 }
 
-/// <summary>The items of an array in Avro, with the branches of a union that they do not tell.</summary>
+/// <summary>The items of an Avro array. It remembers the union branch of each item whose branch cannot be inferred from its value.</summary>
 internal sealed class UnionList : List<object?>
 {
     private Dictionary<int, (object Union, int Branch)>? _branches;
 
-    /// <param name="branch">-1 where the item tells it.</param>
+    /// <param name="branch">The item's union branch; -1 if it can be inferred from the item.</param>
     public void Add(object? item, object union, int branch)
     {
         if (branch >= 0)
@@ -72,9 +80,10 @@ internal sealed class UnionList : List<object?>
         Add(item);
     }
 
-    /// <returns>-1 where the item tells its branch.</returns>
-    public int FindBranch(int index, object union) => _branches is not null && _branches.TryGetValue(index, out var kept) && ReferenceEquals(kept.Union, union) ? kept.Branch : -1;
+    /// <returns>The remembered union branch; -1 if it must be inferred from the item.</returns>
+    public int FindBranch(int index, object union) =>
+        _branches is not null && _branches.TryGetValue(index, out var kept) && ReferenceEquals(kept.Union, union) ? kept.Branch : -1;
 }
 
-/// <summary>What a field has that is not set.</summary>
+/// <summary>The default value of an unset field.</summary>
 internal sealed record Absent(object? Value);

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Compares values as CEL does: numbers by their size, whatever their types.</summary>
+/// <summary>Compares values as CEL does: numbers by their numeric value, whatever their types.</summary>
 internal static class ValueOrder
 {
     public static bool AreEqual(object? left, object? right)
@@ -14,13 +14,14 @@ internal static class ValueOrder
         {
             (null, null) => true,
             (byte[] a, byte[] b) => a.AsSpan().SequenceEqual(b),
-            (ValueMap a, ValueMap b) => a.Count == b.Count && a.All(member => b.TryGetValue(member.Key, out var other) && AreEqual(member.Value, other)),
+            (ValueMap a, ValueMap b) =>
+                a.Count == b.Count && a.All(member => b.TryGetValue(member.Key, out var other) && AreEqual(member.Value, other)),
             (IReadOnlyList<object?> a, IReadOnlyList<object?> b) => a.Count == b.Count && a.Zip(b).All(pair => AreEqual(pair.First, pair.Second)),
             _ => IsNumber(left) && IsNumber(right) ? CompareNumbers(left!, right!) == 0 : Equals(left, right),
         };
     }
 
-    /// <returns>Null where the values have no order: they are of different types, or one is no number.</returns>
+    /// <returns>Null if the values have no order: they are of different types, or one is NaN.</returns>
     public static int? Compare(object? left, object? right) => (left, right) switch
     {
         (bool a, bool b) => a.CompareTo(b),
