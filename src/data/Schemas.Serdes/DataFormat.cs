@@ -2,15 +2,15 @@ using System.Buffers;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Writes values of a type as data of one schema, without the frame that names it.</summary>
+/// <summary>Writes a value as data of one schema, without the frame that identifies the schema.</summary>
 internal delegate void DataWriter<in T>(T value, IBufferWriter<byte> destination);
 
-/// <summary>Reads data of one schema as values of a type.</summary>
+/// <summary>Reads data of one schema as a value of a .NET type.</summary>
 internal delegate T DataReader<out T>(ReadOnlySpan<byte> data);
 
-/// <summary>The schema that a value has by itself. The same object for all values with it.</summary>
-/// <param name="name">Of the record or message; null where it has none.</param>
-/// <param name="messageIndexes">Protobuf only: which message of the file it is.</param>
+/// <summary>The schema that is derived from a value or its type. All values with this schema share one instance.</summary>
+/// <param name="name">The name of the record or message; null if it has none.</param>
+/// <param name="messageIndexes">Protobuf only: the position of the message in its file.</param>
 internal sealed class ValueSchema(SchemaDefinition definition, string? name, params IReadOnlyList<int> messageIndexes)
 {
     public SchemaDefinition Definition { get; } = definition;
@@ -19,29 +19,29 @@ internal sealed class ValueSchema(SchemaDefinition definition, string? name, par
 
     public IReadOnlyList<int> MessageIndexes { get; } = messageIndexes;
 
-    /// <summary>Those that have to be registered before, each under its name, and after those that it refers to.</summary>
+    /// <summary>The schemas that must be registered before this one. Each is registered under its name as subject, after its own imports.</summary>
     public IReadOnlyList<ValueSchema> Imports { get; init; } = [];
 
-    /// <summary>One that the application gives in place of that of the type.</summary>
+    /// <summary>Returns the schema that the application gave in place of the type's own, or this schema if it gave none.</summary>
     public ValueSchema Replaced(SchemaDefinition? given) => given is null ? this
         : new ValueSchema(given, given.References.Count == 0 ? ParsedSchema.Parse(given.Format, given.Text).Name : Name, MessageIndexes);
 }
 
-/// <summary>What one format makes of a type. Safe for several threads.</summary>
+/// <summary>Serializes a .NET type in one format. Thread-safe.</summary>
 internal abstract class DataFormat<T>
 {
     public abstract SchemaFormat Format { get; }
 
-    /// <summary>Whether data can only be read by one that knows the schema it was written with.</summary>
+    /// <summary>Whether reading data requires the schema that it was written with.</summary>
     public abstract bool NeedsWritersSchema { get; }
 
     public abstract ValueSchema SchemaOf(T value);
 
-    /// <param name="schema">The type's own or another one, which the data is to have.</param>
+    /// <param name="schema">The schema to write with: the type's own or another one.</param>
     /// <exception cref="InvalidSchemaException">The type does not fit the schema.</exception>
     public abstract DataWriter<T> CreateWriter(ParsedSchema schema);
 
-    /// <param name="writer">Null where it is not needed.</param>
+    /// <param name="writer">The schema that the data was written with; null if the format does not need it.</param>
     /// <exception cref="InvalidSchemaException">The type does not fit the schema.</exception>
     public abstract DataReader<T> CreateReader(ParsedSchema? writer);
 }

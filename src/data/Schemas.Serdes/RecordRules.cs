@@ -4,27 +4,29 @@ using Milena.Schemas.Rules;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>What is done to data of one schema before it is read.</summary>
-/// <param name="Migration">Null where the data is read with the schema that it was written with.</param>
-/// <param name="Rules">Null where there are none.</param>
+/// <summary>The migration and the rules that run on data of one schema before it is read.</summary>
+/// <param name="Migration">Null if the data is read with the schema that it was written with.</param>
+/// <param name="Rules">Null if there are no rules.</param>
 internal sealed record ReadingRules(DataMigration? Migration, DataRules? Rules, string? RecordName)
 {
-    /// <param name="versions">From the data's own to the one that it is read as.</param>
-    /// <returns>Null where nothing is to be done.</returns>
+    /// <param name="versions">The schema versions from the writer's to the reader's.</param>
+    /// <returns>Null if there is neither a migration nor a rule to run.</returns>
     public static ReadingRules? Of(IReadOnlyList<RegisteredSchema> versions) =>
-        (DataMigration.Of(versions), DataRules.Of(versions[^1], RuleMode.Read)) is var (migration, rules) && (migration is not null || rules is not null)
+        (DataMigration.Of(versions), DataRules.Of(versions[^1], RuleMode.Read)) is var (migration, rules)
+            && (migration is not null || rules is not null)
             ? new ReadingRules(migration, rules, versions[^1].Schema.Name)
             : null;
 }
 
-/// <summary>Runs rules for single records, and sends those that are refused to where the rule wants them.</summary>
+/// <summary>Runs the rules of a schema on a record, and sends a refused record to the rule's dead letter topic.</summary>
 internal sealed class RecordRules(SchemaSerdeOptions options)
 {
     private const string NameHeader = "__rule.name";
 
-    /// <returns>What is to be written.</returns>
+    /// <returns>The data to write.</returns>
     /// <exception cref="RuleException">A rule refuses the record.</exception>
-    public ReadOnlyMemory<byte> RunOnWritten(DataRules rules, ReadOnlyMemory<byte> data, IReadOnlyList<int> messageIndexes, in RecordPart part, string subject)
+    public ReadOnlyMemory<byte> RunOnWritten(
+        DataRules rules, ReadOnlyMemory<byte> data, IReadOnlyList<int> messageIndexes, in RecordPart part, string subject)
     {
         try
         {
@@ -37,9 +39,9 @@ internal sealed class RecordRules(SchemaSerdeOptions options)
         }
     }
 
-    /// <param name="bytes">With the frame, as they stand in the record.</param>
-    /// <param name="start">Where the data begins.</param>
-    /// <returns>What is to be read.</returns>
+    /// <param name="bytes">The record's key or value, including the frame.</param>
+    /// <param name="start">The position at which the data begins.</param>
+    /// <returns>The data to read.</returns>
     /// <exception cref="RuleException">A rule refuses the record.</exception>
     public ReadOnlyMemory<byte> RunOnRead(ReadingRules rules, byte[] bytes, int start, IReadOnlyList<int>? messageIndexes, in RecordPart part)
     {
@@ -61,15 +63,19 @@ internal sealed class RecordRules(SchemaSerdeOptions options)
         }
     }
 
-    /// <summary>A record in a dead letter topic names the rule that it has failed, and is read without it.</summary>
-    private static string? PassedOf(in RecordPart part) => part.Headers.Count > 0 && part.FindHeader(NameHeader) is { } name ? Encoding.UTF8.GetString(name) : null;
+    /// <summary>The rule to skip. A record in a dead letter topic has a header with the rule that it failed, and is read without that rule.</summary>
+    private static string? PassedOf(in RecordPart part) =>
+        part.Headers.Count > 0 && part.FindHeader(NameHeader) is { } name ? Encoding.UTF8.GetString(name) : null;
 
     private void Send(RuleException refusal, byte[] content, in RecordPart part, string subject)
     {
         if (options.DeadLetters is not { } client)
         {
             throw new RuleException(
-                refusal.Rule, refusal.Mode, $"{refusal.Problem} The record is not sent to '{refusal.DeadLetterTopic}': {nameof(SchemaSerdeOptions)}.{nameof(SchemaSerdeOptions.DeadLetters)} is not set.", refusal);
+                refusal.Rule, refusal.Mode,
+                $"{refusal.Problem} The record is not sent to '{refusal.DeadLetterTopic}': "
+                    + $"{nameof(SchemaSerdeOptions)}.{nameof(SchemaSerdeOptions.DeadLetters)} is not set.",
+                refusal);
         }
 
         IReadOnlyList<KeyValuePair<string, byte[]?>> headers =
@@ -81,7 +87,8 @@ internal sealed class RecordRules(SchemaSerdeOptions options)
             Header("__rule.topic", part.Topic),
             Header("__rule.exception", refusal.Problem),
         ];
-        refusal.DeadLetter = client.Producer.SendAsync(refusal.DeadLetterTopic!, part.IsKey ? content : null, part.IsKey ? null : content, headers).AsTask();
+        refusal.DeadLetter = client.Producer
+            .SendAsync(refusal.DeadLetterTopic!, part.IsKey ? content : null, part.IsKey ? null : content, headers).AsTask();
     }
 
     private static KeyValuePair<string, byte[]?> Header(string name, string value) => new(name, Encoding.UTF8.GetBytes(value));

@@ -6,7 +6,7 @@ using Milena.Schemas.Rules;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Puts the id of a schema before data or into a header, and finds the schema of what it reads.</summary>
+/// <summary>Writes the id of a schema before the data or into a header. When reading, looks up the schema by that id.</summary>
 internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> format, SchemaSerdeOptions options) : IRecordSerde<T>
 {
     private const int IdBytes = 5;
@@ -14,18 +14,18 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     private readonly ConcurrentDictionary<(string Topic, bool IsKey, ValueSchema Schema), Target> _targets = new();
     private readonly ConcurrentDictionary<SourceKey, Source> _sources = new();
 
-    /// <summary>The first question for each target, which all records wait for that come before its answer.</summary>
+    /// <summary>The first registry lookup for each target. All records that arrive before the answer wait for the same lookup.</summary>
     private readonly SharedAnswers<(string Topic, bool IsKey, ValueSchema Schema), Target> _resolving = new(TimeProvider.System);
     private readonly Lazy<DataReader<T>> _anyReader = new(() => format.CreateReader(null));
     private readonly RecordRules _rules = new(options);
 
-    /// <summary>Whether records are read by what their schema says, or all alike.</summary>
+    /// <summary>Whether reading a record needs its schema. Otherwise one reader serves all records.</summary>
     private readonly bool _needsSchema = format.NeedsWritersSchema || options.RunRules;
 
-    /// <summary>Whether data of other versions is brought to the one that the options name.</summary>
+    /// <summary>Whether data of other schema versions is migrated to the version that the options name.</summary>
     private readonly bool _migrates = options.RunRules && (options.UseLatestVersion || options.SchemaId is not null);
 
-    // Most records go where the last one went, and come from where the last one came from.
+    // Most records have the same topic and schema as the previous record, so the last target and the last source are cached.
     private volatile Target? _lastTarget;
     private volatile Source? _lastSource;
 
@@ -40,7 +40,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
         if (options.UseLatestVersion && options.SchemaId is null && target.Renewal.IsCompleted)
         {
-            // The registry's client remembers the newest version for a while, and this is then complete at once. Records do not wait for it otherwise.
+            // The registry client caches the newest version for a while, so this usually completes at once. If not, records do not wait for it.
             target.Renewal = RenewAsync(target);
         }
 
@@ -49,7 +49,8 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
     public void Write(T value, IBufferWriter<byte> destination, ref RecordPart part)
     {
-        var target = Find(part, format.SchemaOf(value)) ?? throw new InvalidOperationException($"{nameof(PrepareToWriteAsync)} has to complete before the value is written.");
+        var target = Find(part, format.SchemaOf(value))
+            ?? throw new InvalidOperationException($"{nameof(PrepareToWriteAsync)} has to complete before the value is written.");
         var header = part.IsKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
         if (options.IdInHeader)
         {
@@ -57,7 +58,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
         else
         {
-            // One that came with a record which is sent on would tell readers the wrong schema.
+            // A forwarded record may still have a schema header, which would give readers the wrong schema.
             part.RemoveHeader(header);
             destination.Write(target.Frame);
         }
@@ -113,7 +114,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
         if (!TryReadFrame(bytes, part, out var frame, out var length))
         {
-            throw new FormatException($"The {(part.IsKey ? "key" : "value")} does not begin with the id of a schema, and no header has one: it was not written with a schema registry.");
+            throw new FormatException(
+                $"The {(part.IsKey ? "key" : "value")} does not begin with the id of a schema, and no header has one: "
+                + "it was not written with a schema registry.");
         }
 
         if (!_needsSchema)
@@ -121,10 +124,11 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
             return _anyReader.Value(bytes[length..]);
         }
 
-        var source = _sources.GetValueOrDefault(KeyOf(frame, part)) ?? throw new InvalidOperationException($"{nameof(PrepareToReadAsync)} has to complete before the bytes are read.");
+        var source = _sources.GetValueOrDefault(KeyOf(frame, part))
+            ?? throw new InvalidOperationException($"{nameof(PrepareToReadAsync)} has to complete before the bytes are read.");
         if (frame.Id is not null && source.IsKnown && format.Format != SchemaFormat.Protobuf)
         {
-            // Behind the id of a Protobuf schema stands which of its messages it is.
+            // Protobuf does not use this shortcut, because message indexes follow the id and must be read.
             _lastSource = source;
         }
 
@@ -135,19 +139,23 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         ? source.Read(bytes[start..])
         : source.Read(_rules.RunOnRead(source.Rules, bytes.ToArray(), start, messageIndexes, part).Span);
 
-    /// <summary>Which version data is read as depends on the topic's subject.</summary>
-    private SourceKey KeyOf(SchemaFrame frame, in RecordPart part) => new(frame.Id, frame.Guid, _migrates ? part.Topic : null, _migrates && part.IsKey);
+    /// <summary>With migration, the key includes the topic, because the reader's version depends on the topic's subject.</summary>
+    private SourceKey KeyOf(SchemaFrame frame, in RecordPart part) =>
+        new(frame.Id, frame.Guid, _migrates ? part.Topic : null, _migrates && part.IsKey);
 
-    /// <summary>Where the last data came from, if these bytes begin with the same id, so that nothing has to be looked up.</summary>
-    /// <remarks>The field is read once: consumers in other threads read data with other schemas meanwhile.</remarks>
+    /// <summary>Returns the source of the previous record if these bytes begin with the same schema id, which saves a lookup.</summary>
+    /// <remarks>The field is read only once, because consumers on other threads may replace it at any time.</remarks>
     private Source? FindLast(ReadOnlySpan<byte> bytes, in RecordPart part) =>
-        _lastSource is { Key.Id: { } id } last && bytes.Length >= IdBytes && bytes[0] == 0 && BinaryPrimitives.ReadInt32BigEndian(bytes[1..]) == id && HeaderOf(part) is null
+        _lastSource is { Key.Id: { } id } last && bytes.Length >= IdBytes && bytes[0] == 0
+        && BinaryPrimitives.ReadInt32BigEndian(bytes[1..]) == id && HeaderOf(part) is null
         && (!_migrates || (last.Key.Topic == part.Topic && last.Key.IsKey == part.IsKey)) ? last : null;
 
-    private static byte[]? HeaderOf(in RecordPart part) => part.Headers.Count == 0 ? null : part.FindHeader(part.IsKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader);
+    private static byte[]? HeaderOf(in RecordPart part) =>
+        part.Headers.Count == 0 ? null : part.FindHeader(part.IsKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader);
 
-    /// <param name="length">How many bytes stand before the data.</param>
-    private bool TryReadFrame(ReadOnlySpan<byte> bytes, in RecordPart part, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out SchemaFrame? frame, out int length)
+    /// <param name="length">The number of bytes before the data.</param>
+    private bool TryReadFrame(
+        ReadOnlySpan<byte> bytes, in RecordPart part, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out SchemaFrame? frame, out int length)
     {
         if (HeaderOf(part) is { } header && SchemaFrame.TryRead(header, format.Format, out frame, out _))
         {
@@ -177,22 +185,28 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
             : await RegisterAsync(subject, schema).ConfigureAwait(false);
         if (registered.Schema.Format != format.Format)
         {
-            throw new InvalidSchemaException($"The schema {registered.Id} of '{subject}' is one of {registered.Schema.Format}, and the serializer writes {format.Format}.");
+            throw new InvalidSchemaException(
+                $"The schema {registered.Id} of '{subject}' is one of {registered.Schema.Format}, and the serializer writes {format.Format}.");
         }
 
-        // The registered file may have its messages in another order than that of the type.
-        var messageIndexes = registered.Schema is ProtobufSchema file && options.Schema is null && schema.Name is { } name ? file.IndexesOf(name) ?? schema.MessageIndexes : schema.MessageIndexes;
-        // In a header stands the GUID, where the registry has told it.
+        // The registered file may list its messages in another order than the file that the type was generated from.
+        var messageIndexes = registered.Schema is ProtobufSchema file && options.Schema is null && schema.Name is { } name
+            ? file.IndexesOf(name) ?? schema.MessageIndexes
+            : schema.MessageIndexes;
+        // A header carries the schema's GUID if the registry returned one, otherwise the id.
         var frame = new ArrayBufferWriter<byte>();
-        (options.IdInHeader && registered.Guid is { } guid ? SchemaFrame.OfGuid(guid, messageIndexes) : SchemaFrame.OfId(registered.Id, messageIndexes)).Write(frame);
-        return _targets[key] = _lastTarget = new Target(topic, isKey, schema, subject, registered, frame.WrittenSpan.ToArray(), format.CreateWriter(registered.Schema))
+        (options.IdInHeader && registered.Guid is { } guid
+            ? SchemaFrame.OfGuid(guid, messageIndexes)
+            : SchemaFrame.OfId(registered.Id, messageIndexes)).Write(frame);
+        return _targets[key] = _lastTarget = new Target(
+            topic, isKey, schema, subject, registered, frame.WrittenSpan.ToArray(), format.CreateWriter(registered.Schema))
         {
             MessageIndexes = messageIndexes,
             Rules = options.RunRules ? DataRules.Of(registered, RuleMode.Write) : null,
         };
     }
 
-    /// <summary>Goes over to a newer version, if there is one.</summary>
+    /// <summary>Switches the target to a newer schema version, if there is one.</summary>
     private async Task RenewAsync(Target target)
     {
         try
@@ -204,7 +218,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
         catch (Exception e) when (e is RegistryException or InvalidSchemaException)
         {
-            // A registry that is down, or a version that the type does not fit, is no reason to stop: the version before is still good. The next record asks again.
+            // If the registry is down or the type does not fit the new version, continue with the current version. The next record asks again.
         }
     }
 
@@ -215,9 +229,10 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         {
             var name = import.Name!;
             var registered = await RegisterAsync(name, import).ConfigureAwait(false);
-            // Only newer registries tell the version at once.
+            // Only newer registries return the version in the answer to a registration.
             var version = registered.Version ?? (await registry.FindAsync(name, import.Definition, options.Normalize).ConfigureAwait(false)).Version;
-            references.Add(new SchemaReference(name, name, version ?? throw new RegistryException(0, $"The registry does not tell the version of '{name}'.")));
+            references.Add(new SchemaReference(
+                name, name, version ?? throw new RegistryException(0, $"The registry does not tell the version of '{name}'.")));
         }
 
         var definition = schema.Definition with { References = references };
@@ -238,9 +253,11 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
                 ? await MakeSourceAsync(key, registered).ConfigureAwait(false)
                 : Source.Unreadable(key, $"It was written as {registered.Schema.Format}, and is read as {format.Format}.");
         }
-        catch (RegistryException e) when (e.ErrorCode is >= 40400 and < 42300 || (!format.NeedsWritersSchema && _sources.TryGetValue(key, out var before) && before is { IsKnown: false, IsReadable: true }))
+        catch (RegistryException e) when (e.ErrorCode is >= 40400 and < 42300
+            || (!format.NeedsWritersSchema && _sources.TryGetValue(key, out var before) && before is { IsKnown: false, IsReadable: true }))
         {
-            // The registry has an answer, and it will hardly be another one for the next record. Data that was read without its schema goes on while the registry is down.
+            // Cache the result: the registry will hardly give another answer for the next record. Also, data that was already read without its schema
+            // is still read that way while the registry is down.
             source = format.NeedsWritersSchema ? Source.Unreadable(key, e.Message, e) : new Source(key, _anyReader.Value, isKnown: false);
         }
         catch (InvalidSchemaException e)
@@ -267,7 +284,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
             return new Source(key, ReaderOf(writer)) { Rules = ReadingRules.Of([writer]) };
         }
 
-        var versions = SubjectOf(key, writer) is { } subject ? await VersionsBetween.FindAsync(registry, subject, writer, options.SchemaId).ConfigureAwait(false) : [writer];
+        var versions = SubjectOf(key, writer) is { } subject
+            ? await VersionsBetween.FindAsync(registry, subject, writer, options.SchemaId).ConfigureAwait(false)
+            : [writer];
         var rules = ReadingRules.Of(versions);
         return new Source(key, ReaderOf(rules?.Migration is null ? writer : versions[^1]))
         {
@@ -276,7 +295,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         };
     }
 
-    /// <returns>Null where the subject would have the name of the schema, and that has none: there are no other versions then.</returns>
+    /// <returns>Null if subjects are named after the schema and the schema has no name. There are no other versions in that case.</returns>
     private string? SubjectOf(SourceKey key, RegisteredSchema writer)
     {
         try
@@ -291,7 +310,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
     private DataReader<T> ReaderOf(RegisteredSchema schema) => format.NeedsWritersSchema ? format.CreateReader(schema.Schema) : _anyReader.Value;
 
-    /// <summary>Goes over to a newer version, if there is one.</summary>
+    /// <summary>Switches the source to a newer schema version, if there is one.</summary>
     private async Task RenewAsync(Source source)
     {
         try
@@ -303,28 +322,29 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
         catch (RegistryException)
         {
-            // A registry that is down is no reason to stop: the version before is still good. The next record asks again.
+            // If the registry is down, continue with the current version. The next record asks again.
         }
     }
 
-    /// <summary>Where values with one schema go in a topic.</summary>
-    private sealed record Target(string Topic, bool IsKey, ValueSchema Schema, string Subject, RegisteredSchema Registered, byte[] Frame, DataWriter<T> Write)
+    /// <summary>How values of one schema are written to one topic, as keys or as values.</summary>
+    private sealed record Target(
+        string Topic, bool IsKey, ValueSchema Schema, string Subject, RegisteredSchema Registered, byte[] Frame, DataWriter<T> Write)
     {
-        /// <summary>Protobuf only: which message of the registered file it is.</summary>
+        /// <summary>Protobuf only: the position of the message in the registered file.</summary>
         public IReadOnlyList<int> MessageIndexes { get; init; } = [];
 
-        /// <summary>Null where there are none.</summary>
+        /// <summary>Null if there are no rules to run.</summary>
         public DataRules? Rules { get; init; }
 
-        /// <summary>The last question for a newer version.</summary>
+        /// <summary>The latest check for a newer schema version.</summary>
         public Task Renewal { get; set; } = Task.CompletedTask;
     }
 
-    /// <summary>What data has to share to be read in the same way.</summary>
-    /// <param name="Topic">Null where it does not matter.</param>
+    /// <summary>Records with the same source key are read in the same way.</summary>
+    /// <param name="Topic">Null if data is not migrated.</param>
     private sealed record SourceKey(int? Id, Guid? Guid, string? Topic, bool IsKey);
 
-    /// <summary>How data with one id is read.</summary>
+    /// <summary>How data with one schema id is read.</summary>
     private sealed class Source(SourceKey key, DataReader<T> read, bool isKnown = true)
     {
         private const int SecondsBeforeNextTry = 10;
@@ -339,18 +359,19 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
         public DataReader<T> Read { get; } = read;
 
-        /// <summary>Null where there are none.</summary>
+        /// <summary>Null if there is neither a migration nor a rule to run.</summary>
         public ReadingRules? Rules { get; init; }
 
-        /// <summary>The version that the data is read as, where that is always the newest.</summary>
+        /// <summary>The reader's schema version, if the reader follows the newest version; otherwise null.</summary>
         public RegisteredSchema? Newest { get; init; }
 
-        /// <summary>The last question for a newer version.</summary>
+        /// <summary>The latest check for a newer schema version.</summary>
         public Task Renewal { get; set; } = Task.CompletedTask;
 
-        /// <summary>Whether the registry is to be asked again: it may have got the schema since.</summary>
+        /// <summary>Whether to ask the registry again: the schema may have been registered in the meantime.</summary>
         public bool IsOutdated => !IsKnown && Environment.TickCount64 - _since > SecondsBeforeNextTry * 1000;
 
-        public static Source Unreadable(SourceKey key, string problem, Exception? inner = null) => new(key, _ => throw new FormatException(problem, inner), isKnown: false) { IsReadable = false };
+        public static Source Unreadable(SourceKey key, string problem, Exception? inner = null) =>
+            new(key, _ => throw new FormatException(problem, inner), isKnown: false) { IsReadable = false };
     }
 }

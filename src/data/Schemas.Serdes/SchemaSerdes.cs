@@ -6,13 +6,15 @@ using Milena.Client;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Makes serializers whose schemas stand in a registry, for the calls of <c>Milena.Client</c> that take an <see cref="ISerde{T}"/>.</summary>
-/// <remarks>A serializer is made once for each type and its options, and then found again: these calls may stand wherever a record is sent.</remarks>
+/// <summary>
+/// Creates serializers that keep their schemas in a registry, for the methods of <c>Milena.Client</c> that take an <see cref="ISerde{T}"/>.
+/// </summary>
+/// <remarks>Serializers are cached by type and options, so these methods may be called for every record.</remarks>
 public static class SchemaSerdes
 {
     private const string NeedsReflection = "The schema follows from the type's members, which trimming may remove.";
 
-    // So that options that are made anew for each record, with functions that are never equal, do not fill the memory.
+    // Bounds the cache: options that are created for each record may hold delegates that are never equal, and would fill the memory.
     private const int MostKept = 1000;
 
     private static readonly ConditionalWeakTable<ISchemaRegistry, ConcurrentDictionary<(Type, SchemaFormat, SchemaSerdeOptions?), object>> Made = [];
@@ -21,7 +23,9 @@ public static class SchemaSerdes
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode("Code for each pair of a type and a schema is made at run time.")]
     public static ISerde<T> Avro<T>(this ISchemaRegistry registry, SchemaSerdeOptions? options = null) =>
-        Find<T>(registry, SchemaFormat.Avro, options, static options => ApacheAvro.IsFor(typeof(T)) ? new ApacheAvro<T>(options.Schema) : new PlainAvro<T>(options.Schema));
+        Find<T>(
+            registry, SchemaFormat.Avro, options,
+            static options => ApacheAvro.IsFor(typeof(T)) ? new ApacheAvro<T>(options.Schema) : new PlainAvro<T>(options.Schema));
 
     /// <summary>JSON with a JSON Schema, by <c>System.Text.Json</c>.</summary>
     [RequiresUnreferencedCode(NeedsReflection)]
@@ -34,7 +38,8 @@ public static class SchemaSerdes
         where T : class, IMessage<T>, new() =>
         Find<T>(registry, SchemaFormat.Protobuf, options, static options => new ProtobufMessages<T>(options.Schema));
 
-    private static ISerde<T> Find<T>(ISchemaRegistry registry, SchemaFormat format, SchemaSerdeOptions? options, Func<SchemaSerdeOptions, DataFormat<T>> make)
+    private static ISerde<T> Find<T>(
+        ISchemaRegistry registry, SchemaFormat format, SchemaSerdeOptions? options, Func<SchemaSerdeOptions, DataFormat<T>> make)
     {
         var made = Made.GetOrCreateValue(registry);
         if (made.TryGetValue((typeof(T), format, options), out var known))

@@ -1,6 +1,6 @@
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Finds the versions of a subject between the one that data was written with and the one that it is read as.</summary>
+/// <summary>Finds the versions of a subject between the writer's schema and the reader's schema.</summary>
 internal static class VersionsBetween
 {
     private const int MostLookedAt = 1000;
@@ -10,12 +10,15 @@ internal static class VersionsBetween
     /// <summary>A version that this client cannot parse must not keep it from reading the others.</summary>
     private const int NotUnderstood = 42201;
 
-    /// <param name="reader">The id of a version; null for the newest.</param>
-    /// <returns>From the writer's to the reader's, both included; the writer's alone where the subject has it or the other one not.</returns>
+    /// <param name="reader">The schema id of the reader's version; null for the newest version.</param>
+    /// <returns>
+    /// The versions from the writer's to the reader's, both included. Only the writer's schema if the subject lacks one of the two.
+    /// </returns>
     /// <exception cref="RegistryException">The registry does not answer.</exception>
-    public static async Task<IReadOnlyList<RegisteredSchema>> FindAsync(ISchemaRegistry registry, string subject, RegisteredSchema writer, int? reader)
+    public static async Task<IReadOnlyList<RegisteredSchema>> FindAsync(
+        ISchemaRegistry registry, string subject, RegisteredSchema writer, int? reader)
     {
-        // Registries tell the schema of a GUID without its id.
+        // A schema that was looked up by GUID has no id, so compare the GUID too.
         bool IsWriter(RegisteredSchema version) => version.Id == writer.Id || (writer.Guid is { } guid && version.Guid == guid);
 
         if (writer.Id == reader || await GetAsync(registry, subject, null).ConfigureAwait(false) is not { Version: { } newest } latest)
@@ -29,8 +32,9 @@ internal static class VersionsBetween
             return [latest];
         }
 
-        // The newest of all may have been taken back, and still has data.
-        while (newest - latest.Version < MostLookedAt && registry is SchemaRegistryClient && await GetAsync(registry, subject, newest + 1).ConfigureAwait(false) is not null)
+        // Versions above the latest one may have been soft-deleted, and data written with them may still exist.
+        while (newest - latest.Version < MostLookedAt && registry is SchemaRegistryClient
+            && await GetAsync(registry, subject, newest + 1).ConfigureAwait(false) is not null)
         {
             newest++;
         }
@@ -38,7 +42,7 @@ internal static class VersionsBetween
         var between = new List<RegisteredSchema>();
         for (var version = newest; version > 0 && version > newest - MostLookedAt; version--)
         {
-            // Versions that were deleted for good are passed over. Others still have data, and the rules that lead on from them.
+            // Skip permanently deleted versions. Soft-deleted versions count: data written with them may exist, and needs their migration rules.
             if (await GetAsync(registry, subject, version).ConfigureAwait(false) is not { } found)
             {
                 continue;

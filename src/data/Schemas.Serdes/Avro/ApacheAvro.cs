@@ -12,12 +12,15 @@ internal static class ApacheAvro
     public static bool IsFor(Type type) => type == typeof(GenericRecord) || typeof(ISpecificRecord).IsAssignableFrom(type);
 }
 
-/// <summary>Avro for the types of Avro's own library: <see cref="GenericRecord"/>, and classes that its avrogen has generated. They bring their schemas, and the library reads and writes them.</summary>
+/// <summary>
+/// Avro for the types of the Apache Avro library: <see cref="GenericRecord"/>, and classes that avrogen generated. These types carry their schemas,
+/// and the library reads and writes them.
+/// </summary>
 internal sealed class ApacheAvro<T>(SchemaDefinition? schema) : DataFormat<T>
 {
     private static readonly bool IsGeneric = typeof(T) == typeof(GenericRecord);
 
-    // By the object first, since comparing schemas takes longer than writing a record.
+    // Schemas are looked up by reference first, because comparing schemas takes longer than writing a record.
     private readonly ConditionalWeakTable<global::Avro.Schema, ValueSchema> _schemas = [];
     private readonly ConcurrentDictionary<string, ValueSchema> _byText = new();
 
@@ -29,7 +32,9 @@ internal sealed class ApacheAvro<T>(SchemaDefinition? schema) : DataFormat<T>
     {
         var own = value is GenericRecord record ? record.Schema : ((ISpecificRecord)value!).Schema;
         return _schemas.TryGetValue(own, out var known) ? known : _schemas.GetValue(own, own => _byText.GetOrAdd(
-            own.ToString(), static (text, made) => new ValueSchema(new SchemaDefinition(SchemaFormat.Avro, text), made.Own.Fullname).Replaced(made.Given), (Own: (global::Avro.RecordSchema)own, Given: schema)));
+            own.ToString(),
+            static (text, made) => new ValueSchema(new SchemaDefinition(SchemaFormat.Avro, text), made.Own.Fullname).Replaced(made.Given),
+            (Own: (global::Avro.RecordSchema)own, Given: schema)));
     }
 
     public override DataWriter<T> CreateWriter(ParsedSchema schema)
@@ -47,12 +52,15 @@ internal sealed class ApacheAvro<T>(SchemaDefinition? schema) : DataFormat<T>
     public override DataReader<T> CreateReader(ParsedSchema? writer)
     {
         var written = Parse(writer!);
-        DatumReader<T> reader = IsGeneric ? new GenericDatumReader<T>(written, written) : new SpecificDatumReader<T>(written, SchemaOfType() ?? written);
+        DatumReader<T> reader = IsGeneric
+            ? new GenericDatumReader<T>(written, written)
+            : new SpecificDatumReader<T>(written, SchemaOfType() ?? written);
         return data => reader.Read(default!, new BinaryDecoder(new MemoryStream(data.ToArray(), writable: false)));
     }
 
-    /// <returns>Null for an interface, where each record is of the class that its schema names.</returns>
-    private static global::Avro.Schema? SchemaOfType() => typeof(T).IsInterface || typeof(T).IsAbstract ? null : ((ISpecificRecord)Activator.CreateInstance<T>()!).Schema;
+    /// <returns>Null for an interface or abstract class: each record is then read as the class that its schema names.</returns>
+    private static global::Avro.Schema? SchemaOfType() =>
+        typeof(T).IsInterface || typeof(T).IsAbstract ? null : ((ISpecificRecord)Activator.CreateInstance<T>()!).Schema;
 
     private static global::Avro.Schema Parse(ParsedSchema schema)
     {

@@ -1,7 +1,9 @@
 namespace Milena.Schemas.Serdes;
 
-/// <summary>The name that a type, member or enum value has in Avro, where it is not that in .NET. Of a type: with its namespace.</summary>
-[AttributeUsage(AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Enum | AttributeTargets.Property | AttributeTargets.Parameter | AttributeTargets.Field)]
+/// <summary>The Avro name of a type, member or enum value, if it differs from the .NET name. A type's name includes its namespace.</summary>
+[AttributeUsage(
+    AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Enum
+    | AttributeTargets.Property | AttributeTargets.Parameter | AttributeTargets.Field)]
 public sealed class AvroNameAttribute(string name) : Attribute
 {
     public string Name { get; } = name;
@@ -14,7 +16,7 @@ public sealed class AvroAliasAttribute(params string[] names) : Attribute
     public IReadOnlyList<string> Names { get; } = names;
 }
 
-/// <summary>How many digits a <see cref="decimal"/> has in Avro, in total and behind the point; 29 and 14 without this.</summary>
+/// <summary>The Avro precision (total digits) and scale (digits after the point) of a <see cref="decimal"/>. The defaults are 29 and 14.</summary>
 [AttributeUsage(AttributeTargets.Property | AttributeTargets.Parameter)]
 public sealed class AvroDecimalAttribute(int precision, int scale) : Attribute
 {

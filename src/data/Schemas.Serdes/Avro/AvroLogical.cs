@@ -1,12 +1,12 @@
 namespace Milena.Schemas.Serdes;
 
-/// <summary>What the logical type of a schema's type says, as far as .NET types depend on it.</summary>
+/// <summary>Reads the Avro logical types that .NET types map to.</summary>
 internal static class AvroLogical
 {
     private const int GuidSize = 16;
     private const int MaxDigits = 1000;
 
-    /// <summary>The unit of a point in time or a time of day, in ticks of 100 ns; null where the type is none.</summary>
+    /// <summary>The unit of a timestamp or a time of day, in ticks of 100 ns; null for other types.</summary>
     public static double? UnitOf(AvroType type, bool isTimeOfDay) =>
         AvroLogicalText.UnitOf(type) is > 0 and var unit && type.LogicalType != AvroNames.DateType && AvroLogicalText.IsTimeOfDay(type) == isTimeOfDay
             ? (double)unit / TimeSpan.NanosecondsPerTick
@@ -16,9 +16,10 @@ internal static class AvroLogical
 
     public static bool IsGuid(AvroType type) => type.Kind == AvroKind.String || (type.Kind == AvroKind.Fixed && type.Size == GuidSize);
 
-    /// <summary>The digits of a decimal; null where the type is none.</summary>
+    /// <summary>The precision and scale of a decimal; null for other types.</summary>
     public static (int Precision, int Scale)? DigitsOf(AvroType type) =>
-        type.Kind is AvroKind.Bytes or AvroKind.Fixed && type.LogicalType == AvroNames.DecimalType && NumberOf(type, AvroNames.Precision) is { } precision
+        type.Kind is AvroKind.Bytes or AvroKind.Fixed && type.LogicalType == AvroNames.DecimalType
+        && NumberOf(type, AvroNames.Precision) is { } precision
             ? (precision, NumberOf(type, AvroNames.Scale) ?? 0)
             : null;
 

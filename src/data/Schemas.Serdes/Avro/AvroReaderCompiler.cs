@@ -3,10 +3,10 @@ using System.Reflection;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Compiles code that reads data of one schema as a .NET type, so that a record costs no reflection.</summary>
+/// <summary>Compiles code that reads data of one schema as a .NET type, so that reading a record needs no reflection.</summary>
 /// <remarks>
-/// The rules are those of Avro's schema resolution, with the type in place of the reader's schema. It is more lenient where that loses nothing: names of records are not compared,
-/// those of fields without regard to case, and a long may be read as an int that can hold it.
+/// Follows Avro's schema resolution, with the .NET type in place of the reader's schema. It is more lenient if no data is lost: record names are not
+/// compared, field names are compared ignoring case, and a long may be read as an int if it fits.
 /// </remarks>
 internal sealed class AvroReaderCompiler
 {
@@ -21,7 +21,7 @@ internal sealed class AvroReaderCompiler
     private Delegate Compile(AvroType writer, ClrType type) =>
         Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type.Declared), Read(writer, type), _data).Compile();
 
-    /// <returns>Of the type as it is declared.</returns>
+    /// <returns>An expression of the declared type, which may be a nullable value type.</returns>
     private Expression Read(AvroType writer, ClrType type)
     {
         switch (writer.Kind)
@@ -29,24 +29,33 @@ internal sealed class AvroReaderCompiler
             case AvroKind.Union:
                 return ReadUnion(writer, type);
             case AvroKind.Null:
-                return type.IsNullable ? Expression.Block(Call(nameof(AvroDecoder.ReadNull)), Expression.Default(type.Declared)) : throw Misfit(writer, type);
+                return type.IsNullable
+                    ? Expression.Block(Call(nameof(AvroDecoder.ReadNull)), Expression.Default(type.Declared))
+                    : throw Misfit(writer, type);
             case AvroKind.Record when type.Kind == ClrKind.Record:
                 return Declare(ReadRecord(writer, type.Type), type);
             case AvroKind.Array when type.Kind == ClrKind.List:
-                return ReadItems(type.Type.IsArray ? nameof(CompiledAvroHelpers.ReadArray) : type.Type.IsAssignableFrom(typeof(List<>).MakeGenericType(type.Item!.Declared)) ? nameof(CompiledAvroHelpers.ReadList) : nameof(CompiledAvroHelpers.ReadSet), writer, type);
+                return ReadItems(
+                    type.Type.IsArray ? nameof(CompiledAvroHelpers.ReadArray)
+                        : type.Type.IsAssignableFrom(typeof(List<>).MakeGenericType(type.Item!.Declared)) ? nameof(CompiledAvroHelpers.ReadList)
+                        : nameof(CompiledAvroHelpers.ReadSet),
+                    writer, type);
             case AvroKind.Map when type.Kind == ClrKind.Map:
                 return ReadItems(nameof(CompiledAvroHelpers.ReadMap), writer, type);
             case AvroKind.Enum when type.Kind == ClrKind.Enum || type.Type == typeof(string):
                 return Declare(ReadSymbol(writer, type.Type), type);
             default:
-                return Declare(type.Kind is ClrKind.Value or ClrKind.Enum ? Convert(writer, type) ?? throw Misfit(writer, type) : throw Misfit(writer, type), type);
+                return Declare(
+                    type.Kind is ClrKind.Value or ClrKind.Enum ? Convert(writer, type) ?? throw Misfit(writer, type) : throw Misfit(writer, type),
+                    type);
         }
     }
 
     private Expression ReadUnion(AvroType writer, ClrType type)
     {
-        // A branch that does not fit is no error before data has it.
-        var branches = writer.Parts.Select(branch => TryRead(branch, type, out var read) is { } problem ? Fail(type.Declared, problem) : read!).ToList();
+        // A branch that does not fit the .NET type is an error only when the data uses that branch.
+        var branches = writer.Parts
+            .Select(branch => TryRead(branch, type, out var read) is { } problem ? Fail(type.Declared, problem) : read!).ToList();
         return Expression.Switch(
             type.Declared,
             Call(nameof(AvroDecoder.ReadBranch), Expression.Constant(branches.Count)),
@@ -55,7 +64,7 @@ internal sealed class AvroReaderCompiler
             branches.Select((read, i) => Expression.SwitchCase(read, Expression.Constant(i))));
     }
 
-    /// <returns>What stands against it; null where nothing does.</returns>
+    /// <returns>The reason why the data cannot be read as the type; null if it can.</returns>
     private string? TryRead(AvroType writer, ClrType type, out Expression? read)
     {
         try
@@ -80,7 +89,7 @@ internal sealed class AvroReaderCompiler
         if (!_records.TryGetValue((writer, type), out var reader))
         {
             CompiledAvroHelpers.CheckDepth();
-            // Before its members are looked at: they may be of the same type.
+            // Register the reader before its members are compiled, because the type may be recursive.
             _records[(writer, type)] = reader = Activator.CreateInstance(typeof(AvroRecordReader<>).MakeGenericType(type))!;
             try
             {
@@ -88,7 +97,7 @@ internal sealed class AvroReaderCompiler
             }
             catch (InvalidSchemaException e)
             {
-                // A part that fits may lead back here.
+                // A member that compiled successfully may already refer to this reader, so the reader needs a body that fails.
                 _misfits[(writer, type)] = e.Message;
                 SetBody(Fail(type, e.Message));
                 throw;
@@ -116,12 +125,15 @@ internal sealed class AvroReaderCompiler
             {
                 var variable = variables[member] = Expression.Variable(member.Type.Declared, member.Name);
                 steps.Add(Expression.Assign(variable, TryRead(field.Type, member.Type, out var read) is { } problem
-                    ? throw new InvalidSchemaException($"The field '{field.Name}' of '{writer.BranchName}' does not fit {record.Type.Name}.{member.Property.Name}: {problem}")
+                    ? throw new InvalidSchemaException(
+                        $"The field '{field.Name}' of '{writer.BranchName}' does not fit {record.Type.Name}.{member.Property.Name}: {problem}")
                     : read!));
             }
             else
             {
-                steps.Add(Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Skip), null, _data, Expression.Constant(AvroSkipper.Of(field.Type, _skippers))));
+                steps.Add(Expression.Call(
+                    typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Skip), null, _data,
+                    Expression.Constant(AvroSkipper.Of(field.Type, _skippers))));
             }
         }
 
@@ -129,23 +141,31 @@ internal sealed class AvroReaderCompiler
         {
             if (!member.HasDefault)
             {
-                throw new InvalidSchemaException($"The data has no field '{member.Name}' for {record.Type.Name}.{member.Property.Name}, which has no default: let it be nullable, or give it a [DefaultValue].");
+                throw new InvalidSchemaException(
+                    $"The data has no field '{member.Name}' for {record.Type.Name}.{member.Property.Name}, which has no default: "
+                    + "let it be nullable, or give it a [DefaultValue].");
             }
 
             var variable = variables[member] = Expression.Variable(member.Type.Declared, member.Name);
-            steps.Add(Expression.Assign(variable, member.Default is null ? Expression.Default(variable.Type) : Expression.Convert(Expression.Constant(member.Default), variable.Type)));
+            steps.Add(Expression.Assign(
+                variable,
+                member.Default is null ? Expression.Default(variable.Type) : Expression.Convert(Expression.Constant(member.Default), variable.Type)));
         }
 
-        var arguments = record.Constructor?.GetParameters().Select(parameter => variables[record.Members.First(member => member.Parameter == parameter)]).ToList() ?? [];
+        var arguments = record.Constructor?.GetParameters()
+            .Select(parameter => variables[record.Members.First(member => member.Parameter == parameter)]).ToList() ?? [];
         var made = record.Constructor is null ? Expression.New(record.Type) : Expression.New(record.Constructor, arguments);
-        steps.Add(Expression.MemberInit(made, record.Members.Where(member => member.Parameter is null).Select(member => Expression.Bind(member.Property, variables[member]))));
+        steps.Add(Expression.MemberInit(
+            made, record.Members.Where(member => member.Parameter is null).Select(member => Expression.Bind(member.Property, variables[member]))));
         return Expression.Block(variables.Values, steps);
     }
 
     private UnaryExpression ReadItems(string method, AvroType writer, ClrType type)
     {
         var item = type.Item!;
-        return Expression.Convert(Expression.Call(typeof(CompiledAvroHelpers), method, [item.Declared], _data, Expression.Constant(Compile(writer.Parts[0], item))), type.Type);
+        return Expression.Convert(
+            Expression.Call(typeof(CompiledAvroHelpers), method, [item.Declared], _data, Expression.Constant(Compile(writer.Parts[0], item))),
+            type.Type);
     }
 
     private MethodCallExpression ReadSymbol(AvroType writer, Type type)
@@ -162,10 +182,12 @@ internal sealed class AvroReaderCompiler
             }
         }
 
-        return Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadSymbol), [type], _data, Expression.Constant(values), Expression.Constant(isKnown), Expression.Constant(writer));
+        return Expression.Call(
+            typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadSymbol), [type],
+            _data, Expression.Constant(values), Expression.Constant(isKnown), Expression.Constant(writer));
     }
 
-    /// <returns>Null where the primitive value cannot become the type.</returns>
+    /// <returns>Null if the primitive value cannot be converted to the type.</returns>
     private Expression? Convert(AvroType writer, ClrType type)
     {
         var value = ReadPrimitive(writer);
@@ -177,7 +199,9 @@ internal sealed class AvroReaderCompiler
 
         if (to == typeof(decimal))
         {
-            return AvroLogical.DigitsOf(writer) is { } digits ? Values(nameof(CompiledAvroHelpers.DecimalOf), value, Expression.Constant(digits.Scale)) : null;
+            return AvroLogical.DigitsOf(writer) is { } digits
+                ? Values(nameof(CompiledAvroHelpers.DecimalOf), value, Expression.Constant(digits.Scale))
+                : null;
         }
 
         if (to == typeof(Guid))
@@ -190,7 +214,8 @@ internal sealed class AvroReaderCompiler
             return AvroLogical.IsDate(writer) ? Values(nameof(CompiledAvroHelpers.DateOf), value) : null;
         }
 
-        var timeOf = to == typeof(DateTime) ? nameof(CompiledAvroHelpers.TimeOf) : to == typeof(DateTimeOffset) ? nameof(CompiledAvroHelpers.OffsetTimeOf)
+        var timeOf = to == typeof(DateTime) ? nameof(CompiledAvroHelpers.TimeOf)
+            : to == typeof(DateTimeOffset) ? nameof(CompiledAvroHelpers.OffsetTimeOf)
             : to == typeof(TimeOnly) ? nameof(CompiledAvroHelpers.TimeOfDayOf) : to == typeof(TimeSpan) ? nameof(CompiledAvroHelpers.SpanOf) : null;
         if (timeOf is not null)
         {
@@ -200,10 +225,12 @@ internal sealed class AvroReaderCompiler
 
         return writer.Kind switch
         {
-            AvroKind.Int or AvroKind.Long when to.IsEnum || (to.IsPrimitive && to != typeof(bool) && to != typeof(char)) => Expression.ConvertChecked(value, to),
+            AvroKind.Int or AvroKind.Long when to.IsEnum || (to.IsPrimitive && to != typeof(bool) && to != typeof(char)) =>
+                Expression.ConvertChecked(value, to),
             AvroKind.Float when to == typeof(double) => Expression.Convert(value, to),
             AvroKind.Bytes when to == typeof(string) => Values(nameof(CompiledAvroHelpers.TextOf), value),
-            AvroKind.String when to == typeof(byte[]) => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _data),
+            AvroKind.String when to == typeof(byte[]) =>
+                Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _data),
             _ => null,
         };
     }
@@ -217,20 +244,25 @@ internal sealed class AvroReaderCompiler
         AvroKind.Double => Call(nameof(AvroDecoder.ReadDouble)),
         AvroKind.String => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadString), null, _data),
         AvroKind.Bytes => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _data),
-        AvroKind.Fixed => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadFixed), null, _data, Expression.Constant(writer.Size)),
+        AvroKind.Fixed =>
+            Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadFixed), null, _data, Expression.Constant(writer.Size)),
         _ => null,
     };
 
     private MethodCallExpression Call(string method, params Expression[] arguments) =>
         Expression.Call(_data, typeof(AvroDecoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
 
-    private static MethodCallExpression Values(string method, params Expression[] arguments) => Expression.Call(typeof(CompiledAvroHelpers), method, null, arguments);
+    private static MethodCallExpression Values(string method, params Expression[] arguments) =>
+        Expression.Call(typeof(CompiledAvroHelpers), method, null, arguments);
 
-    private static MethodCallExpression Fail(Type type, string problem) => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Fail), [type], Expression.Constant(problem));
+    private static MethodCallExpression Fail(Type type, string problem) =>
+        Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Fail), [type], Expression.Constant(problem));
 
-    private static Expression Declare(Expression value, ClrType type) => value.Type == type.Declared ? value : Expression.Convert(value, type.Declared);
+    private static Expression Declare(Expression value, ClrType type) =>
+        value.Type == type.Declared ? value : Expression.Convert(value, type.Declared);
 
     private static InvalidSchemaException Misfit(AvroType writer, ClrType type) => new(writer.Kind == AvroKind.Null
         ? $"The data has null, and {type} is not nullable."
-        : $"Data of the type '{writer.BranchName}'{(writer.Properties.GetValueOrDefault("logicalType") is { } logical ? $" ({logical.Text})" : "")} cannot be read as {type}.");
+        : $"Data of the type '{writer.BranchName}'{(writer.Properties.GetValueOrDefault("logicalType") is { } logical ? $" ({logical.Text})" : "")} "
+            + $"cannot be read as {type}.");
 }

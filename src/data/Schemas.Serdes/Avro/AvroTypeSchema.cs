@@ -6,20 +6,21 @@ using System.Text.Json.Nodes;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Writes the schema that follows from a .NET type.</summary>
+/// <summary>Derives an Avro schema from a .NET type.</summary>
 internal sealed class AvroTypeSchema
 {
     private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly Dictionary<string, Type> _named = [];
 
-    /// <exception cref="NotSupportedException">Avro has nothing for a part of the type.</exception>
+    /// <exception cref="NotSupportedException">A part of the type has no Avro equivalent.</exception>
     public static string Of(ClrType type) => new AvroTypeSchema().Write(type)!.ToJsonString(Readable);
 
     /// <summary>The names of an enum's values in Avro, in their order in .NET.</summary>
     public static IReadOnlyList<(string Name, object Value)> SymbolsOf(Type type) =>
     [
-        .. type.GetFields(BindingFlags.Public | BindingFlags.Static).Select(field => (field.GetCustomAttribute<AvroNameAttribute>()?.Name ?? field.Name, field.GetValue(null)!)),
+        .. type.GetFields(BindingFlags.Public | BindingFlags.Static)
+            .Select(field => (field.GetCustomAttribute<AvroNameAttribute>()?.Name ?? field.Name, field.GetValue(null)!)),
     ];
 
     private JsonNode Write(ClrType type) => type.IsNullable ? new JsonArray("null", WriteValue(type)) : WriteValue(type);
@@ -50,7 +51,8 @@ internal sealed class AvroTypeSchema
         var one when one == typeof(DateTime) || one == typeof(DateTimeOffset) => Logical("long", "timestamp-micros"),
         var one when one == typeof(DateOnly) => Logical("int", "date"),
         var one when one == typeof(TimeOnly) || one == typeof(TimeSpan) => Logical("long", "time-micros"),
-        var one when one == typeof(decimal) => new JsonObject { ["type"] = "bytes", ["logicalType"] = "decimal", ["precision"] = type.Precision, ["scale"] = type.Scale },
+        var one when one == typeof(decimal) =>
+            new JsonObject { ["type"] = "bytes", ["logicalType"] = "decimal", ["precision"] = type.Precision, ["scale"] = type.Scale },
         _ => "int",
     };
 
@@ -63,8 +65,12 @@ internal sealed class AvroTypeSchema
         foreach (var member in record.Members)
         {
             var isUnionWithoutNull = member is { HasDefault: true, Default: not null, Type.IsNullable: true };
-            // A default is of a union's first branch.
-            var field = new JsonObject { ["name"] = member.Name, ["type"] = isUnionWithoutNull ? new JsonArray(WriteValue(member.Type), "null") : Write(member.Type) };
+            // The default of a union must match its first branch.
+            var field = new JsonObject
+            {
+                ["name"] = member.Name,
+                ["type"] = isUnionWithoutNull ? new JsonArray(WriteValue(member.Type), "null") : Write(member.Type)
+            };
             if (member.HasDefault)
             {
                 field["default"] = DefaultOf(member);
@@ -85,7 +91,10 @@ internal sealed class AvroTypeSchema
     {
         if (_named.TryGetValue(name, out var known))
         {
-            return known == type ? name : throw new NotSupportedException($"{known} and {type} have the same name in Avro, {name}: give one of them another with [AvroName].");
+            return known == type
+                ? name
+                : throw new NotSupportedException(
+                    $"{known} and {type} have the same name in Avro, {name}: give one of them another with [AvroName].");
         }
 
         _named[name] = type;
@@ -105,7 +114,8 @@ internal sealed class AvroTypeSchema
         string value => JsonValue.Create(value),
         double value => JsonValue.Create(value),
         float value => JsonValue.Create(value),
-        var value when member.Type.Kind == ClrKind.Enum => JsonValue.Create(SymbolsOf(member.Type.Type).First(symbol => symbol.Value.Equals(value)).Name),
+        var value when member.Type.Kind == ClrKind.Enum =>
+            JsonValue.Create(SymbolsOf(member.Type.Type).First(symbol => symbol.Value.Equals(value)).Name),
         var value => JsonValue.Create(Convert.ToInt64(value, CultureInfo.InvariantCulture)),
     };
 }

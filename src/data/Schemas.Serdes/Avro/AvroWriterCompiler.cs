@@ -3,15 +3,19 @@ using System.Reflection;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Compiles code that writes a .NET type as data of one schema, which may be the type's own or another one, so that a record costs no reflection.</summary>
+/// <summary>
+/// Compiles code that writes a .NET type as data of one schema, so that writing a record needs no reflection. The schema may be the
+/// type's own or another one.
+/// </summary>
 internal sealed class AvroWriterCompiler
 {
     private readonly Dictionary<(AvroType, Type), object> _records = [];
     private readonly Dictionary<(AvroType, Type), string> _misfits = [];
     private readonly ParameterExpression _data = Expression.Parameter(typeof(AvroEncoder).MakeByRefType(), "data");
 
-    /// <exception cref="InvalidSchemaException">Values of the type are no data of the schema.</exception>
-    public static AvroWrite<T> Compile<T>(AvroType schema, ClrType type) => (AvroWrite<T>)new AvroWriterCompiler().Compile(schema, type, type.ToString());
+    /// <exception cref="InvalidSchemaException">The type does not fit the schema.</exception>
+    public static AvroWrite<T> Compile<T>(AvroType schema, ClrType type) =>
+        (AvroWrite<T>)new AvroWriterCompiler().Compile(schema, type, type.ToString());
 
     private Delegate Compile(AvroType schema, ClrType type, string place)
     {
@@ -19,8 +23,8 @@ internal sealed class AvroWriterCompiler
         return Expression.Lambda(typeof(AvroWrite<>).MakeGenericType(type.Declared), Write(schema, type, value, place), value, _data).Compile();
     }
 
-    /// <param name="value">Of the type as it is declared; it is evaluated more than once.</param>
-    /// <param name="place">What an error calls the value.</param>
+    /// <param name="value">An expression of the declared type. It is evaluated more than once.</param>
+    /// <param name="place">The name of the value in error messages.</param>
     private Expression Write(AvroType schema, ClrType type, Expression value, string place)
     {
         var branches = schema.Kind == AvroKind.Union ? schema.Parts : [schema];
@@ -35,8 +39,12 @@ internal sealed class AvroWriterCompiler
 
             try
             {
-                write = i == nullBranch ? null : WriteValue(branches[i], type, value.Type == type.Type ? value : Expression.Property(value, nameof(Nullable<>.Value)), place);
-                write = write is null || schema.Kind != AvroKind.Union ? write : Expression.Block(Call(nameof(AvroEncoder.WriteBranch), Expression.Constant(i)), write);
+                write = i == nullBranch
+                    ? null
+                    : WriteValue(branches[i], type, value.Type == type.Type ? value : Expression.Property(value, nameof(Nullable<>.Value)), place);
+                write = write is null || schema.Kind != AvroKind.Union
+                    ? write
+                    : Expression.Block(Call(nameof(AvroEncoder.WriteBranch), Expression.Constant(i)), write);
             }
             catch (InvalidSchemaException e)
             {
@@ -54,18 +62,20 @@ internal sealed class AvroWriterCompiler
             return write;
         }
 
-        // References that must not be null can be null all the same.
+        // A reference may be null at run time even if its type is not nullable.
         var whenNull = nullBranch < 0 || schema.Kind != AvroKind.Union
             ? (Expression)Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ThrowNull), null, Expression.Constant(place))
             : Call(nameof(AvroEncoder.WriteBranch), Expression.Constant(nullBranch));
         return Expression.IfThenElse(Expression.Equal(value, Expression.Constant(null, value.Type)), whenNull, write);
     }
 
-    /// <summary>Orders the branches that could hold a value: first those that keep it as it is.</summary>
+    /// <summary>Ranks the union branches for a .NET type. Branches that keep the value unchanged come first.</summary>
     private static int RankOf(AvroType branch, Type type) => branch.Kind switch
     {
-        // Records of several types often have the same fields, and the names of .NET have other namespaces.
-        AvroKind.Record or AvroKind.Enum => branch.Name!.Full == ClrTypes.NameOf(type) ? 0 : branch.Name.Name == ShortNameOf(ClrTypes.NameOf(type)) ? 1 : 2,
+        // Match by name, because different records often have the same fields. The short name also counts, because .NET namespaces usually
+        // differ from the schema's.
+        AvroKind.Record or AvroKind.Enum =>
+            branch.Name!.Full == ClrTypes.NameOf(type) ? 0 : branch.Name.Name == ShortNameOf(ClrTypes.NameOf(type)) ? 1 : 2,
         AvroKind.Fixed => 1,
         AvroKind.Int => type == typeof(long) || type == typeof(uint) || type.IsEnum ? 1 : 0,
         AvroKind.Double => type == typeof(float) ? 1 : 2,
@@ -82,7 +92,8 @@ internal sealed class AvroWriterCompiler
         (AvroKind.Array, ClrKind.List) => WriteItems(nameof(CompiledAvroHelpers.WriteList), schema, type.Item!, value, place),
         (AvroKind.Map, ClrKind.Map) => WriteItems(nameof(CompiledAvroHelpers.WriteMap), schema, type.Item!, value, place),
         (AvroKind.Enum, ClrKind.Enum) => WriteSymbol(schema, type.Type, value, place),
-        (AvroKind.Enum, ClrKind.Value) when type.Type == typeof(string) => Values(nameof(CompiledAvroHelpers.WriteSymbol), value, Expression.Constant(schema), _data),
+        (AvroKind.Enum, ClrKind.Value) when type.Type == typeof(string) =>
+            Values(nameof(CompiledAvroHelpers.WriteSymbol), value, Expression.Constant(schema), _data),
         (_, ClrKind.Value or ClrKind.Enum) => WritePrimitive(schema, type, value) ?? throw Misfit(schema, type, place),
         _ => throw Misfit(schema, type, place),
     };
@@ -97,7 +108,7 @@ internal sealed class AvroWriterCompiler
         if (!_records.TryGetValue((schema, type), out var writer))
         {
             CompiledAvroHelpers.CheckDepth();
-            // Before its members are looked at: they may be of the same type.
+            // Register the writer before its members are compiled, because the type may be recursive.
             _records[(schema, type)] = writer = Activator.CreateInstance(typeof(AvroRecordWriter<>).MakeGenericType(type))!;
             var body = writer.GetType().GetProperty(nameof(AvroRecordWriter<>.Body))!;
             try
@@ -106,7 +117,7 @@ internal sealed class AvroWriterCompiler
             }
             catch (InvalidSchemaException e)
             {
-                // A part that fits may lead back here.
+                // A member that compiled successfully may already refer to this writer, so the writer needs a body that fails.
                 _misfits[(schema, type)] = e.Message;
                 body.SetValue(writer, Compile(type, Expression.Parameter(type, "value"), [], [Fail(e.Message)]));
                 throw;
@@ -129,7 +140,7 @@ internal sealed class AvroWriterCompiler
         {
             if (record.Find(field.Name, field.Aliases) is { } member)
             {
-                // Once for each value: a property may be computed.
+                // Read the property only once, because it may be computed.
                 var variable = Expression.Variable(member.Type.Declared, member.Name);
                 variables.Add(variable);
                 steps.Add(Expression.Assign(variable, Expression.Property(value, member.Property)));
@@ -139,7 +150,8 @@ internal sealed class AvroWriterCompiler
             {
                 steps.Add(field.Default is not null
                     ? Values(nameof(CompiledAvroHelpers.WriteEncoded), Expression.Constant(field.DefaultData), _data)
-                    : throw new InvalidSchemaException($"The schema's field '{field.Name}' of '{schema.BranchName}' has no default, and {record.Type.Name} has no such member."));
+                    : throw new InvalidSchemaException(
+                        $"The schema's field '{field.Name}' of '{schema.BranchName}' has no default, and {record.Type.Name} has no such member."));
             }
         }
 
@@ -150,17 +162,22 @@ internal sealed class AvroWriterCompiler
         Expression.Lambda(typeof(AvroWrite<>).MakeGenericType(type), Expression.Block(typeof(void), variables, steps), value, _data).Compile();
 
     private MethodCallExpression WriteItems(string method, AvroType schema, ClrType item, Expression value, string place) =>
-        Expression.Call(typeof(CompiledAvroHelpers), method, [item.Declared], value, Expression.Constant(Compile(schema.Parts[0], item, $"An item of {place}")), _data);
+        Expression.Call(
+            typeof(CompiledAvroHelpers), method, [item.Declared],
+            value, Expression.Constant(Compile(schema.Parts[0], item, $"An item of {place}")), _data);
 
     private MethodCallExpression WriteSymbol(AvroType schema, Type type, Expression value, string place)
     {
         var cases = AvroTypeSchema.SymbolsOf(type).DistinctBy(symbol => symbol.Value).Select(symbol => Expression.SwitchCase(
-            schema.FindSymbol(symbol.Name) is >= 0 and var index ? Expression.Constant((long)index) : Fail($"The schema's enum '{schema.BranchName}' has no symbol '{symbol.Name}'."),
+            schema.FindSymbol(symbol.Name) is >= 0 and var index
+                ? Expression.Constant((long)index)
+                : Fail($"The schema's enum '{schema.BranchName}' has no symbol '{symbol.Name}'."),
             Expression.Constant(symbol.Value, type)));
-        return Call(nameof(AvroEncoder.WriteLong), Expression.Switch(value, Fail($"{place} has a value that {type.Name} does not name."), cases.ToArray()));
+        return Call(
+            nameof(AvroEncoder.WriteLong), Expression.Switch(value, Fail($"{place} has a value that {type.Name} does not name."), cases.ToArray()));
     }
 
-    /// <returns>Null where the type does not become such a value.</returns>
+    /// <returns>Null if the .NET type cannot be converted to this Avro type.</returns>
     private Expression? WritePrimitive(AvroType schema, ClrType type, Expression value)
     {
         var from = type.Type;
@@ -168,15 +185,24 @@ internal sealed class AvroWriterCompiler
         {
             return AvroLogical.DigitsOf(schema) is not var (precision, scale) ? null
                 : schema.Kind == AvroKind.Bytes
-                    ? Values(nameof(CompiledAvroHelpers.WriteBytes), Values(nameof(CompiledAvroHelpers.BytesOf), value, Expression.Constant(precision), Expression.Constant(scale)), _data)
-                    : Values(nameof(CompiledAvroHelpers.WriteEncoded), Values(nameof(CompiledAvroHelpers.BytesOf), value, Expression.Constant(precision), Expression.Constant(scale), Expression.Constant(schema.Size)), _data);
+                    ? Values(
+                        nameof(CompiledAvroHelpers.WriteBytes),
+                        Values(nameof(CompiledAvroHelpers.BytesOf), value, Expression.Constant(precision), Expression.Constant(scale)),
+                        _data)
+                    : Values(
+                        nameof(CompiledAvroHelpers.WriteEncoded),
+                        Values(
+                            nameof(CompiledAvroHelpers.BytesOf), value,
+                            Expression.Constant(precision), Expression.Constant(scale), Expression.Constant(schema.Size)),
+                        _data);
         }
 
         if (from == typeof(Guid))
         {
             return !AvroLogical.IsGuid(schema) ? null
-                : schema.Kind == AvroKind.String ? Values(nameof(CompiledAvroHelpers.WriteString), Values(nameof(CompiledAvroHelpers.TextOf), value), _data)
-                : Values(nameof(CompiledAvroHelpers.WriteEncoded), Values(nameof(CompiledAvroHelpers.BytesOf), value), _data);
+                : schema.Kind == AvroKind.String
+                    ? Values(nameof(CompiledAvroHelpers.WriteString), Values(nameof(CompiledAvroHelpers.TextOf), value), _data)
+                    : Values(nameof(CompiledAvroHelpers.WriteEncoded), Values(nameof(CompiledAvroHelpers.BytesOf), value), _data);
         }
 
         if (from == typeof(DateOnly))
@@ -187,7 +213,9 @@ internal sealed class AvroWriterCompiler
         var isTimeOfDay = from == typeof(TimeOnly) || from == typeof(TimeSpan);
         if (isTimeOfDay || from == typeof(DateTime) || from == typeof(DateTimeOffset))
         {
-            return AvroLogical.UnitOf(schema, isTimeOfDay) is { } unit ? WriteLong(Values(nameof(CompiledAvroHelpers.UnitsOf), value, Expression.Constant(unit))) : null;
+            return AvroLogical.UnitOf(schema, isTimeOfDay) is { } unit
+                ? WriteLong(Values(nameof(CompiledAvroHelpers.UnitsOf), value, Expression.Constant(unit)))
+                : null;
         }
 
         var isWhole = from.IsEnum || (from.IsPrimitive && from != typeof(bool) && from != typeof(float) && from != typeof(double));
@@ -197,10 +225,12 @@ internal sealed class AvroWriterCompiler
             AvroKind.Long when isWhole => WriteLong(value),
             AvroKind.Int when isWhole => WriteLong(from == typeof(int) ? value : Expression.ConvertChecked(value, typeof(int))),
             AvroKind.Float when from == typeof(float) || isWhole => Call(nameof(AvroEncoder.WriteFloat), Expression.Convert(value, typeof(float))),
-            AvroKind.Double when from == typeof(float) || from == typeof(double) || isWhole => Call(nameof(AvroEncoder.WriteDouble), Expression.Convert(value, typeof(double))),
+            AvroKind.Double when from == typeof(float) || from == typeof(double) || isWhole =>
+                Call(nameof(AvroEncoder.WriteDouble), Expression.Convert(value, typeof(double))),
             AvroKind.String when from == typeof(string) => Values(nameof(CompiledAvroHelpers.WriteString), value, _data),
             AvroKind.Bytes when from == typeof(byte[]) => Values(nameof(CompiledAvroHelpers.WriteBytes), value, _data),
-            AvroKind.Fixed when from == typeof(byte[]) => Values(nameof(CompiledAvroHelpers.WriteFixed), value, Expression.Constant(schema.Size), _data),
+            AvroKind.Fixed when from == typeof(byte[]) =>
+                Values(nameof(CompiledAvroHelpers.WriteFixed), value, Expression.Constant(schema.Size), _data),
             _ => null,
         };
     }
@@ -210,10 +240,14 @@ internal sealed class AvroWriterCompiler
     private MethodCallExpression Call(string method, params Expression[] arguments) =>
         Expression.Call(_data, typeof(AvroEncoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
 
-    private static MethodCallExpression Values(string method, params Expression[] arguments) => Expression.Call(typeof(CompiledAvroHelpers), method, null, arguments);
+    private static MethodCallExpression Values(string method, params Expression[] arguments) =>
+        Expression.Call(typeof(CompiledAvroHelpers), method, null, arguments);
 
-    private static MethodCallExpression Fail(string problem) => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Fail), [typeof(long)], Expression.Constant(problem));
+    private static MethodCallExpression Fail(string problem) =>
+        Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Fail), [typeof(long)], Expression.Constant(problem));
 
     private static InvalidSchemaException Misfit(AvroType schema, ClrType type, string place) =>
-        new($"{place} is of the type {type}, and the schema has '{schema.BranchName}'{(schema.Properties.GetValueOrDefault("logicalType") is { } logical ? $" ({logical.Text})" : "")} there.");
+        new(
+            $"{place} is of the type {type}, and the schema has '{schema.BranchName}'"
+            + $"{(schema.Properties.GetValueOrDefault("logicalType") is { } logical ? $" ({logical.Text})" : "")} there.");
 }

@@ -4,7 +4,7 @@ namespace Milena.Schemas.Serdes;
 
 internal enum ClrKind
 {
-    /// <summary>What Avro has a primitive or logical type for.</summary>
+    /// <summary>A type that maps to an Avro primitive or logical type.</summary>
     Value,
     Enum,
     List,
@@ -12,28 +12,31 @@ internal enum ClrKind
     Record,
 }
 
-/// <summary>A .NET type as Avro sees it.</summary>
-/// <param name="Type">Without <see cref="Nullable{T}"/>.</param>
+/// <summary>A .NET type as it maps to Avro.</summary>
+/// <param name="Type">The type without <see cref="Nullable{T}"/>.</param>
 /// <param name="IsNullable">Whether null is one of its values.</param>
-/// <param name="Item">Of a list, or the values of a map.</param>
+/// <param name="Item">The type of a list's items or of a map's values.</param>
 internal sealed record ClrType(Type Type, bool IsNullable, ClrKind Kind, ClrType? Item = null)
 {
     public int Precision { get; init; } = 29;
 
     public int Scale { get; init; } = 14;
 
-    /// <summary>As members and variables are declared.</summary>
+    /// <summary>The type of members and variables: a nullable value type is wrapped again.</summary>
     public Type Declared => IsNullable && Type.IsValueType ? typeof(Nullable<>).MakeGenericType(Type) : Type;
 
     public override string ToString() => Item is null ? Type.Name : $"{Type.Name.Split('`')[0]} of {Item}";
 }
 
 /// <summary>A class, record or struct whose members become fields.</summary>
-/// <param name="Name">With its namespace.</param>
-/// <param name="Constructor">Null for a struct without one.</param>
-internal sealed record ClrRecord(Type Type, string Name, IReadOnlyList<string> Aliases, ConstructorInfo? Constructor, IReadOnlyList<ClrMember> Members)
+/// <param name="Name">The full name, including the namespace.</param>
+/// <param name="Constructor">Null for a struct without a constructor.</param>
+internal sealed record ClrRecord(
+    Type Type, string Name, IReadOnlyList<string> Aliases, ConstructorInfo? Constructor, IReadOnlyList<ClrMember> Members)
 {
-    /// <summary>The member for a field of a schema: by its name, then by an alias, then without regard to case, since other languages begin names with small letters.</summary>
+    /// <summary>
+    /// Finds the member for a schema field: by name, then by alias, then ignoring case, because other languages start field names in lower case.
+    /// </summary>
     public ClrMember? Find(string field, IReadOnlyList<string> fieldAliases) =>
         Members.FirstOrDefault(member => member.Name == field)
         ?? Members.FirstOrDefault(member => member.Aliases.Contains(field))
@@ -41,6 +44,7 @@ internal sealed record ClrRecord(Type Type, string Name, IReadOnlyList<string> A
         ?? Members.FirstOrDefault(member => member.Name.Equals(field, StringComparison.OrdinalIgnoreCase));
 }
 
-/// <param name="Parameter">Of the constructor, where that sets the property.</param>
-/// <param name="HasDefault">Whether data may lack the field: then it is <paramref name="Default"/>.</param>
-internal sealed record ClrMember(string Name, IReadOnlyList<string> Aliases, PropertyInfo Property, ClrType Type, ParameterInfo? Parameter, bool HasDefault, object? Default);
+/// <param name="Parameter">The constructor parameter that sets the property, if there is one.</param>
+/// <param name="HasDefault">Whether the field may be missing in the data. The member is then set to <paramref name="Default"/>.</param>
+internal sealed record ClrMember(
+    string Name, IReadOnlyList<string> Aliases, PropertyInfo Property, ClrType Type, ParameterInfo? Parameter, bool HasDefault, object? Default);

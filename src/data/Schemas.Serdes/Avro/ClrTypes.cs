@@ -7,24 +7,26 @@ using System.Runtime.Serialization;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Finds out what a .NET type is in Avro.</summary>
+/// <summary>Maps .NET types to Avro by reflection.</summary>
 internal static class ClrTypes
 {
     private static readonly HashSet<Type> Values =
     [
-        typeof(bool), typeof(byte), typeof(sbyte), typeof(short), typeof(ushort), typeof(int), typeof(uint), typeof(long), typeof(float), typeof(double),
-        typeof(string), typeof(byte[]), typeof(decimal), typeof(Guid), typeof(DateTime), typeof(DateTimeOffset), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan),
+        typeof(bool), typeof(byte), typeof(sbyte), typeof(short), typeof(ushort), typeof(int), typeof(uint), typeof(long),
+        typeof(float), typeof(double),
+        typeof(string), typeof(byte[]), typeof(decimal), typeof(Guid), typeof(DateTime), typeof(DateTimeOffset),
+        typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan),
     ];
 
     private static readonly ConcurrentDictionary<Type, ClrRecord> Records = new();
 
-    /// <exception cref="NotSupportedException">Avro has nothing for the type.</exception>
+    /// <exception cref="NotSupportedException">The type has no Avro equivalent.</exception>
     public static ClrType Of(Type type) => Of(type, nullability: null, isNullable: Nullable.GetUnderlyingType(type) is not null);
 
-    /// <exception cref="NotSupportedException">Avro has nothing for one of its members.</exception>
+    /// <exception cref="NotSupportedException">A member of the type has no Avro equivalent.</exception>
     public static ClrRecord RecordOf(Type type) => Records.GetOrAdd(type, ReadRecord);
 
-    /// <param name="nullability">Of the member that the type stands at; null where nothing tells.</param>
+    /// <param name="nullability">The nullability of the member that has this type; null if unknown.</param>
     private static ClrType Of(Type type, NullabilityInfo? nullability, bool isNullable)
     {
         type = Nullable.GetUnderlyingType(type) ?? type;
@@ -45,7 +47,9 @@ internal static class ClrTypes
 
         if (type.IsGenericType && type.GetGenericArguments() is var arguments)
         {
-            if (arguments.Length == 1 && (type.IsAssignableFrom(typeof(List<>).MakeGenericType(arguments)) || type.IsAssignableFrom(typeof(HashSet<>).MakeGenericType(arguments))))
+            if (arguments.Length == 1
+                && (type.IsAssignableFrom(typeof(List<>).MakeGenericType(arguments))
+                    || type.IsAssignableFrom(typeof(HashSet<>).MakeGenericType(arguments))))
             {
                 return new ClrType(type, isNullable, ClrKind.List, Part(arguments[0], nullability?.GenericTypeArguments[0]));
             }
@@ -56,36 +60,45 @@ internal static class ClrTypes
             }
         }
 
-        return type.IsInterface || type.IsAbstract || type.IsPrimitive || type.IsPointer || type == typeof(object) || typeof(IEnumerable).IsAssignableFrom(type) || typeof(Delegate).IsAssignableFrom(type)
-            ? throw new NotSupportedException($"There is no Avro type for {type}. Collections may be arrays, List, HashSet, Dictionary with strings as keys, and their interfaces; other types need public properties and a constructor.")
+        return type.IsInterface || type.IsAbstract || type.IsPrimitive || type.IsPointer || type == typeof(object)
+            || typeof(IEnumerable).IsAssignableFrom(type) || typeof(Delegate).IsAssignableFrom(type)
+            ? throw new NotSupportedException(
+                $"There is no Avro type for {type}. Collections may be arrays, List, HashSet, Dictionary with strings as keys, "
+                + "and their interfaces; other types need public properties and a constructor.")
             : new ClrType(type, isNullable, ClrKind.Record);
     }
 
     private static ClrType Part(Type type, NullabilityInfo? nullability) =>
         Of(type, nullability, nullability is null ? Nullable.GetUnderlyingType(type) is not null : IsNullable(nullability));
 
-    /// <remarks>Code that was compiled without nullable reference types says nothing: there every reference may be null.</remarks>
+    /// <remarks>In code that was compiled without nullable reference types, every reference counts as nullable.</remarks>
     private static bool IsNullable(NullabilityInfo nullability) =>
         nullability.Type.IsValueType ? Nullable.GetUnderlyingType(nullability.Type) is not null : nullability.ReadState != NullabilityState.NotNull;
 
     private static ClrRecord ReadRecord(Type type)
     {
         var properties = type.GetProperties(BindingFlags.Public | BindingFlags.Instance)
-            .Where(property => property.GetMethod is { IsPublic: true } && property.GetIndexParameters().Length == 0 && !property.IsDefined(typeof(IgnoreDataMemberAttribute)))
-            // Those of base classes first, so that a derived one adds its fields at the end.
+            .Where(property => property.GetMethod is { IsPublic: true } && property.GetIndexParameters().Length == 0
+                && !property.IsDefined(typeof(IgnoreDataMemberAttribute)))
+            // Properties of base classes come first, so that a derived class adds its fields at the end.
             .OrderBy(property => DepthOf(property.DeclaringType!)).ThenBy(property => property.MetadataToken).ToList();
         var constructors = type.GetConstructors().Where(constructor => !IsCopying(constructor, type)).ToList();
         var constructor = constructors.FirstOrDefault(constructor => constructor.GetParameters().Length == 0)
-            ?? constructors.OrderByDescending(constructor => constructor.GetParameters().Length).FirstOrDefault(constructor => Array.TrueForAll(constructor.GetParameters(), parameter => PropertyOf(parameter, properties) is not null));
+            ?? constructors.OrderByDescending(constructor => constructor.GetParameters().Length)
+                .FirstOrDefault(constructor =>
+                    Array.TrueForAll(constructor.GetParameters(), parameter => PropertyOf(parameter, properties) is not null));
         if (constructor is null && !type.IsValueType)
         {
-            throw new NotSupportedException($"{type} needs a public constructor without parameters, or one whose parameters are all named as its properties.");
+            throw new NotSupportedException(
+                $"{type} needs a public constructor without parameters, or one whose parameters are all named as its properties.");
         }
 
         var parameters = constructor?.GetParameters() ?? [];
         var nullability = new NullabilityInfoContext();
-        var members = properties.Select(property => (Property: property, Parameter: parameters.FirstOrDefault(parameter => PropertyOf(parameter, properties) == property)))
-            // A property that nothing can set follows from others.
+        var members = properties
+            .Select(property =>
+                (Property: property, Parameter: parameters.FirstOrDefault(parameter => PropertyOf(parameter, properties) == property)))
+            // A property that cannot be set is computed from others, so it does not become a field.
             .Where(one => one.Parameter is not null || one.Property.SetMethod is { IsPublic: true })
             .Select(one => ReadMember(one.Property, one.Parameter, nullability)).ToList();
         return new ClrRecord(type, NameOf(type), type.GetCustomAttribute<AvroAliasAttribute>()?.Names ?? [], constructor, members);
@@ -101,26 +114,34 @@ internal static class ClrTypes
         }
 
         var given = Find<DefaultValueAttribute>(property, parameter);
-        var (hasDefault, value) = given is not null ? (true, given.Value) : parameter?.HasDefaultValue == true ? (true, parameter.DefaultValue) : (type.IsNullable, null);
-        // That of "Guid id = default" is null here as well.
+        var (hasDefault, value) = given is not null ? (true, given.Value)
+            : parameter?.HasDefaultValue == true ? (true, parameter.DefaultValue)
+            : (type.IsNullable, null);
+        // Reflection also reports null as the default of "Guid id = default". Null counts as a default only for a nullable type.
         hasDefault &= value is null ? type.IsNullable : TryConvert(ref value, type.Type);
         return new ClrMember(
-            Find<AvroNameAttribute>(property, parameter)?.Name ?? property.Name, Find<AvroAliasAttribute>(property, parameter)?.Names ?? [], property, type, parameter, hasDefault, value);
+            Find<AvroNameAttribute>(property, parameter)?.Name ?? property.Name,
+            Find<AvroAliasAttribute>(property, parameter)?.Names ?? [],
+            property, type, parameter, hasDefault, value);
     }
 
-    /// <summary>Makes a default one of the member's type: attributes give an int for a double.</summary>
-    /// <returns>False where no schema could express it.</returns>
+    /// <summary>Converts a default value to the member's type. For example, an attribute may give an int for a double.</summary>
+    /// <returns>False if a schema cannot express the default.</returns>
     private static bool TryConvert(ref object value, Type type)
     {
-        value = type.IsEnum ? Enum.ToObject(type, value) : type.IsPrimitive && value is IConvertible and not string ? Convert.ChangeType(value, type, CultureInfo.InvariantCulture) : value;
+        value = type.IsEnum ? Enum.ToObject(type, value)
+            : type.IsPrimitive && value is IConvertible and not string ? Convert.ChangeType(value, type, CultureInfo.InvariantCulture)
+            : value;
         return value.GetType() == type && (type.IsEnum || type.IsPrimitive || type == typeof(string));
     }
 
-    /// <summary>The attributes of a record's property may stand at the parameter.</summary>
+    /// <summary>Finds an attribute on a property or on its constructor parameter, where positional records have it.</summary>
     private static T? Find<T>(PropertyInfo property, ParameterInfo? parameter)
         where T : Attribute => property.GetCustomAttribute<T>() ?? parameter?.GetCustomAttribute<T>();
 
-    /// <summary>A type's full name in Avro. Of generic types with their arguments: <c>Page&lt;User&gt;</c> is <c>PageOfUser</c>.</summary>
+    /// <summary>
+    /// A type's full Avro name. The name of a generic type includes its arguments: <c>Page&lt;User&gt;</c> becomes <c>PageOfUser</c>.
+    /// </summary>
     public static string NameOf(Type type)
     {
         if (type.GetCustomAttribute<AvroNameAttribute>() is { } given)
@@ -131,16 +152,20 @@ internal static class ClrTypes
         var name = type.Name.Split('`')[0];
         if (type.IsGenericType)
         {
-            name += "Of" + string.Join("And", type.GetGenericArguments().Select(argument => NameOf(argument).Split('.')[^1].Replace("[]", "Array", StringComparison.Ordinal)));
+            name += "Of" + string.Join(
+                "And",
+                type.GetGenericArguments().Select(argument => NameOf(argument).Split('.')[^1].Replace("[]", "Array", StringComparison.Ordinal)));
         }
 
         return type.Namespace is { } space ? $"{space}.{name}" : name;
     }
 
     private static PropertyInfo? PropertyOf(ParameterInfo parameter, List<PropertyInfo> properties) =>
-        properties.Find(property => property.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase) && property.PropertyType == parameter.ParameterType);
+        properties.Find(property =>
+            property.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase) && property.PropertyType == parameter.ParameterType);
 
-    private static bool IsCopying(ConstructorInfo constructor, Type type) => constructor.GetParameters() is [{ ParameterType: var only }] && only == type;
+    private static bool IsCopying(ConstructorInfo constructor, Type type) =>
+        constructor.GetParameters() is [{ ParameterType: var only }] && only == type;
 
     private static int DepthOf(Type type) => type.BaseType is { } above ? DepthOf(above) + 1 : 0;
 }

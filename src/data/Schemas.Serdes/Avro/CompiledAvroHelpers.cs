@@ -8,7 +8,7 @@ internal delegate T AvroRead<out T>(ref AvroDecoder data);
 
 internal delegate void AvroWrite<in T>(T value, ref AvroEncoder data);
 
-/// <summary>What compiled code calls for values that it does not handle itself.</summary>
+/// <summary>Methods that the compiled readers and writers call.</summary>
 internal static class CompiledAvroHelpers
 {
     private const int MostItemsAtOnce = 1000;
@@ -49,7 +49,7 @@ internal static class CompiledAvroHelpers
         var items = new List<T>();
         for (var count = data.ReadBlock(); count > 0; count = data.ReadBlock())
         {
-            // The count is what the data says: memory is taken as items come.
+            // The count comes from the data and may be false, so allocate only a limited number of items in advance.
             items.EnsureCapacity(items.Count + Math.Min(count, MostItemsAtOnce));
             for (var i = 0; i < count; i++)
             {
@@ -101,7 +101,9 @@ internal static class CompiledAvroHelpers
     }
 
     public static void WriteSymbol(string value, AvroType type, ref AvroEncoder data) =>
-        data.WriteLong(type.FindSymbol(value) is >= 0 and var index ? index : throw new FormatException($"The enum '{type.BranchName}' has no symbol '{value}'."));
+        data.WriteLong(type.FindSymbol(value) is >= 0 and var index
+            ? index
+            : throw new FormatException($"The enum '{type.BranchName}' has no symbol '{value}'."));
 
     public static void WriteList<T>(IEnumerable<T> items, AvroWrite<T> write, ref AvroEncoder data)
     {
@@ -124,7 +126,7 @@ internal static class CompiledAvroHelpers
 
                 break;
             default:
-                // How many there are is known at the end.
+                // The count is written before the items, so collect them first.
                 WriteList(items.ToList(), write, ref data);
                 return;
         }
@@ -152,23 +154,25 @@ internal static class CompiledAvroHelpers
 
     public static byte[] BytesOf(Guid guid) => guid.ToByteArray(bigEndian: true);
 
-    /// <param name="unit">In ticks; less than one for nanoseconds.</param>
+    /// <param name="unit">The unit in ticks; less than one for nanoseconds.</param>
     /// <param name="zero">The ticks that the value 0 stands for.</param>
-    /// <param name="what">What the .NET type holds, for the error.</param>
+    /// <param name="what">The range of the .NET type, for the error message.</param>
     private static long TicksOf(long value, double unit, long zero, long min, long max, string what) =>
         (unit < 1 ? value / TimeSpan.NanosecondsPerTick : (Int128)value * (long)unit) + zero is var ticks && ticks >= min && ticks <= max
             ? (long)ticks
             : throw new FormatException($"{value} is not {what}, as its .NET type needs. Let the member be a long to read the number itself.");
 
-    public static long UnitsOf(long ticks, double unit) => unit < 1 ? checked((long)(ticks / (decimal)unit)) : (long)Math.Floor((decimal)ticks / (long)unit);
+    public static long UnitsOf(long ticks, double unit) =>
+        unit < 1 ? checked((long)(ticks / (decimal)unit)) : (long)Math.Floor((decimal)ticks / (long)unit);
 
     public static DateTime TimeOf(long value, double unit) =>
         new(TicksOf(value, unit, DateTime.UnixEpoch.Ticks, 0, DateTime.MaxValue.Ticks, "a time of the years 1 to 9999"), DateTimeKind.Utc);
 
     public static DateTimeOffset OffsetTimeOf(long value, double unit) => new(TimeOf(value, unit));
 
-    /// <remarks>A time of no kind counts as UTC, since the machine's time zone is no part of the data.</remarks>
-    public static long UnitsOf(DateTime time, double unit) => UnitsOf((time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time).Ticks - DateTime.UnixEpoch.Ticks, unit);
+    /// <remarks>A time of unspecified kind counts as UTC, so that the data does not depend on the machine's time zone.</remarks>
+    public static long UnitsOf(DateTime time, double unit) =>
+        UnitsOf((time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time).Ticks - DateTime.UnixEpoch.Ticks, unit);
 
     public static long UnitsOf(DateTimeOffset time, double unit) => UnitsOf(time.UtcTicks - DateTime.UnixEpoch.Ticks, unit);
 
@@ -184,7 +188,8 @@ internal static class CompiledAvroHelpers
 
     public static long UnitsOf(TimeSpan time, double unit) => time >= TimeSpan.Zero && time < TimeSpan.FromDays(1)
         ? UnitsOf(time.Ticks, unit)
-        : throw new FormatException($"A TimeSpan is a time of day in Avro, between 0 and 24 hours, and this one is {time}: let the member be a number for longer ones.");
+        : throw new FormatException(
+            $"A TimeSpan is a time of day in Avro, between 0 and 24 hours, and this one is {time}: let the member be a number for longer ones.");
 
     public static decimal DecimalOf(byte[] bytes, int scale)
     {
@@ -202,7 +207,9 @@ internal static class CompiledAvroHelpers
         }
 
         // Convert the two parts separately, because the unscaled value may have more digits than a decimal.
-        return (decimal)whole + (scale <= 28 ? (decimal)rest / (decimal)magnitude : (decimal)(rest / BigInteger.Pow(10, scale - 28)) / (decimal)BigInteger.Pow(10, 28));
+        return (decimal)whole + (scale <= 28
+            ? (decimal)rest / (decimal)magnitude
+            : (decimal)(rest / BigInteger.Pow(10, scale - 28)) / (decimal)BigInteger.Pow(10, 28));
     }
 
     public static byte[] BytesOf(decimal value, int precision, int scale)
@@ -216,7 +223,8 @@ internal static class CompiledAvroHelpers
             unscaled = BigInteger.DivRem(unscaled, BigInteger.Pow(10, valueScale - scale), out var lost);
             if (!lost.IsZero)
             {
-                throw new FormatException($"{value} has more than the {scale} digits behind the point that its schema has: round it, or set [AvroDecimal].");
+                throw new FormatException(
+                    $"{value} has more than the {scale} digits behind the point that its schema has: round it, or set [AvroDecimal].");
             }
         }
         else
@@ -226,10 +234,11 @@ internal static class CompiledAvroHelpers
 
         return unscaled < BigInteger.Pow(10, precision)
             ? (decimal.IsNegative(value) ? -unscaled : unscaled).ToByteArray(isBigEndian: true)
-            : throw new FormatException($"{value} has more than the {precision} digits that its schema has, of which {scale} stand behind the point: set [AvroDecimal].");
+            : throw new FormatException(
+                $"{value} has more than the {precision} digits that its schema has, of which {scale} stand behind the point: set [AvroDecimal].");
     }
 
-    /// <summary>For a fixed: the number's sign fills it up.</summary>
+    /// <summary>Encodes a decimal as an Avro fixed: the number is sign-extended to the size.</summary>
     public static byte[] BytesOf(decimal value, int precision, int scale, int size)
     {
         var bytes = BytesOf(value, precision, scale);
@@ -246,7 +255,7 @@ internal static class CompiledAvroHelpers
 
     public static void ThrowNull(string what) => throw new FormatException($"{what} is null, and its schema has no null there.");
 
-    /// <summary>Types that refer to each other can be a long chain.</summary>
+    /// <summary>Prevents a stack overflow while compiling: types that refer to each other can form a long chain.</summary>
     public static void CheckDepth()
     {
         if (!RuntimeHelpers.TryEnsureSufficientExecutionStack())
@@ -258,14 +267,14 @@ internal static class CompiledAvroHelpers
     public static T Fail<T>(string problem) => throw new FormatException(problem);
 }
 
-/// <summary>Reads one type of record. Code that reads a record within another one calls it here, also where the two are the same type.</summary>
+/// <summary>Handles one record type. Compiled code calls it for each nested record, which makes recursive types possible.</summary>
 internal sealed class AvroRecordReader<T>
 {
     public AvroRead<T> Body { get; set; } = null!;
 
     public T Read(ref AvroDecoder data)
     {
-        // Data says how deep it goes.
+        // With a recursive type, the data decides the nesting depth, so check the stack.
         return RuntimeHelpers.TryEnsureSufficientExecutionStack() ? Body(ref data) : throw new FormatException("The data is nested too deeply.");
     }
 }

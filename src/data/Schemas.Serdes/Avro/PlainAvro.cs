@@ -6,11 +6,12 @@ internal sealed class PlainAvro<T> : DataFormat<T>
     private readonly ClrType _type = ClrTypes.Of(typeof(T));
     private readonly ValueSchema _schema;
 
-    /// <exception cref="NotSupportedException">Avro has nothing for a part of the type.</exception>
+    /// <exception cref="NotSupportedException">A part of the type has no Avro equivalent.</exception>
     public PlainAvro(SchemaDefinition? schema)
     {
         var text = schema is null ? AvroTypeSchema.Of(_type) : schema.Text;
-        _schema = new ValueSchema(new SchemaDefinition(SchemaFormat.Avro, text), _type.Kind == ClrKind.Record ? ClrTypes.NameOf(_type.Type) : null).Replaced(schema);
+        _schema = new ValueSchema(
+            new SchemaDefinition(SchemaFormat.Avro, text), _type.Kind == ClrKind.Record ? ClrTypes.NameOf(_type.Type) : null).Replaced(schema);
     }
 
     public override SchemaFormat Format => SchemaFormat.Avro;

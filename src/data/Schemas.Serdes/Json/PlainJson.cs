@@ -10,7 +10,7 @@ internal sealed class PlainJson<T> : DataFormat<T>
 {
     private static readonly JsonSchemaExporterOptions Exporting = new()
     {
-        // The root is no member that could be null.
+        // The root type has no nullability annotation, and its schema must not allow null.
         TreatNullObliviousAsNonNullable = true,
         TransformSchemaNode = static (_, node) => Close(node),
     };
@@ -23,7 +23,8 @@ internal sealed class PlainJson<T> : DataFormat<T>
         options ??= JsonSerializerOptions.Default;
         options.MakeReadOnly(populateMissingResolver: true);
         _type = (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
-        _schema = new ValueSchema(schema ?? new SchemaDefinition(SchemaFormat.Json, Write(_type.GetJsonSchemaAsNode(Exporting))), typeof(T).Name).Replaced(schema);
+        _schema = new ValueSchema(
+            schema ?? new SchemaDefinition(SchemaFormat.Json, Write(_type.GetJsonSchemaAsNode(Exporting))), typeof(T).Name).Replaced(schema);
     }
 
     public override SchemaFormat Format => SchemaFormat.Json;
@@ -34,17 +35,19 @@ internal sealed class PlainJson<T> : DataFormat<T>
 
     public override DataWriter<T> CreateWriter(ParsedSchema schema) => (value, destination) =>
     {
-        using var json = new Utf8JsonWriter(destination, new JsonWriterOptions { Encoder = _type.Options.Encoder, Indented = _type.Options.WriteIndented, SkipValidation = true });
+        using var json = new Utf8JsonWriter(
+            destination, new JsonWriterOptions { Encoder = _type.Options.Encoder, Indented = _type.Options.WriteIndented, SkipValidation = true });
         JsonSerializer.Serialize(json, value, _type);
     };
 
     public override DataReader<T> CreateReader(ParsedSchema? writer) =>
         data => JsonSerializer.Deserialize(RecordJson.Repair(data), _type) ?? throw new FormatException("The JSON is null.");
 
-    /// <summary>Says that an object has no other members: only then do registries accept it when a later version adds one.</summary>
+    /// <summary>Forbids additional properties in an object. Only then do registries accept a later version that adds a property.</summary>
     private static JsonNode Close(JsonNode node)
     {
-        if (node is JsonObject schema && schema.ContainsKey("properties") && !schema.ContainsKey("additionalProperties") && !schema.ContainsKey("anyOf"))
+        if (node is JsonObject schema && schema.ContainsKey("properties")
+            && !schema.ContainsKey("additionalProperties") && !schema.ContainsKey("anyOf"))
         {
             schema["additionalProperties"] = false;
         }

@@ -3,11 +3,11 @@ using Google.Protobuf.Reflection;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Protobuf for classes that protoc has generated. They bring their schemas: the files that they come from.</summary>
+/// <summary>Protobuf for classes that protoc generated. The schema of such a class is the file that it was generated from.</summary>
 internal sealed class ProtobufMessages<T> : DataFormat<T>
     where T : class, IMessage<T>, new()
 {
-    /// <summary>Every registry has these files.</summary>
+    /// <summary>The prefix of the files that are built into every registry, and so are not registered.</summary>
     private const string KnownFiles = "google/protobuf/";
 
     private readonly MessageParser<T> _parser = new(static () => new T());
@@ -43,7 +43,8 @@ internal sealed class ProtobufMessages<T> : DataFormat<T>
             imports[import.Name] = SchemaOf(import, message: null, imports);
         }
 
-        return new ValueSchema(new SchemaDefinition(SchemaFormat.Protobuf, file.SerializedData.ToBase64()), message?.FullName ?? file.Name, [.. indexes])
+        return new ValueSchema(
+            new SchemaDefinition(SchemaFormat.Protobuf, file.SerializedData.ToBase64()), message?.FullName ?? file.Name, [.. indexes])
         {
             Imports = [.. needed.Select(import => imports[import.Name])],
         };

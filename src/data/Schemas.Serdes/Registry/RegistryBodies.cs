@@ -6,8 +6,9 @@ namespace Milena.Schemas.Serdes;
 /// <param name="SchemaType">Null for Avro, as in answers.</param>
 internal sealed record SchemaRequest(string Schema, string? SchemaType, IReadOnlyList<SchemaReference>? References);
 
-/// <summary>What registries tell of a schema: each path a part of it.</summary>
-internal sealed record SchemaAnswer(string? Subject, int? Version, int? Id, Guid? Guid, string? SchemaType, string? Schema, IReadOnlyList<SchemaReference>? References)
+/// <summary>A registry's answer about a schema. Each endpoint returns only some of the fields.</summary>
+internal sealed record SchemaAnswer(
+    string? Subject, int? Version, int? Id, Guid? Guid, string? SchemaType, string? Schema, IReadOnlyList<SchemaReference>? References)
 {
     public JsonElement? Metadata { get; init; }
 

@@ -6,7 +6,7 @@ using System.Text.Json;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Sends requests to the servers of a registry, and goes on to the next one when a server cannot answer.</summary>
+/// <summary>Sends requests to the servers of a registry, and tries the next server if one cannot answer.</summary>
 internal sealed class RegistryConnection : IDisposable
 {
     private const int MaxAnswerBytes = 32 << 20;
@@ -17,27 +17,29 @@ internal sealed class RegistryConnection : IDisposable
     private readonly SchemaRegistryOptions _options;
     private readonly HttpClient _http;
 
-    /// <summary>The server that has answered last.</summary>
+    /// <summary>The index of the server that answered last.</summary>
     private volatile int _current;
 
     /// <exception cref="FormatException">A URL cannot be used.</exception>
     public RegistryConnection(string urls, SchemaRegistryOptions options)
     {
         _options = options;
-        _servers = [.. urls.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(url => Server.Parse(url, options.BasicAuth))];
+        _servers = [.. urls.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .Select(url => Server.Parse(url, options.BasicAuth))];
         if (_servers.Length == 0)
         {
             throw new FormatException("There is no URL of a schema registry, such as http://localhost:8081.");
         }
 
-        _http = new HttpClient(options.Handler ?? new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5) }, disposeHandler: options.Handler is null)
+        _http = new HttpClient(
+            options.Handler ?? new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5) }, disposeHandler: options.Handler is null)
         {
             Timeout = Timeout.InfiniteTimeSpan,
             MaxResponseContentBufferSize = MaxAnswerBytes,
         };
     }
 
-    /// <param name="path">With its query, encoded.</param>
+    /// <param name="path">The URL-encoded path and query.</param>
     /// <param name="body">Null for a GET.</param>
     /// <exception cref="RegistryException">The registry refuses the request, or no server answers it.</exception>
     public async Task<SchemaAnswer> SendAsync(string path, SchemaRequest? body, CancellationToken cancellation)
@@ -67,7 +69,9 @@ internal sealed class RegistryConnection : IDisposable
             if (left.Count == 0 || round >= _options.Retries)
             {
                 var all = failures.Values.ToList();
-                throw all.Count == 1 ? all[0] : new RegistryException(all[^1].ErrorCode, string.Join(" ", all.Select(one => one.Message)), new AggregateException(all));
+                throw all.Count == 1
+                    ? all[0]
+                    : new RegistryException(all[^1].ErrorCode, string.Join(" ", all.Select(one => one.Message)), new AggregateException(all));
             }
 
             await Task.Delay(backoff, _options.Time, cancellation).ConfigureAwait(false);
@@ -77,9 +81,10 @@ internal sealed class RegistryConnection : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    /// <returns>An answer, or what keeps this server from giving one, which another server may not have.</returns>
+    /// <returns>The answer, or a failure of this server after which another server may still answer.</returns>
     /// <exception cref="RegistryException">The registry refuses the request.</exception>
-    private async Task<(SchemaAnswer? Answer, RegistryException? Failure, bool IsSlow)> TrySendAsync(Server server, string path, SchemaRequest? body, CancellationToken cancellation)
+    private async Task<(SchemaAnswer? Answer, RegistryException? Failure, bool IsSlow)> TrySendAsync(
+        Server server, string path, SchemaRequest? body, CancellationToken cancellation)
     {
         var call = $"{(body is null ? "GET" : "POST")} {server.Url}{path}";
         using var timeout = new CancellationTokenSource(_options.RequestTimeout, _options.Time);
@@ -88,7 +93,7 @@ internal sealed class RegistryConnection : IDisposable
         {
             using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, new Uri(server.Url + path));
             request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue(MediaType.MediaType!));
-            // Registries then tell the rules and the GUID of a schema that was registered, and not its id alone.
+            // With this header, registries answer a registration with the schema's rules and GUID, not only with its id.
             request.Headers.Add("Confluent-Accept-Unknown-Properties", "true");
             request.Headers.Authorization = await AuthorizationAsync(server, either.Token).ConfigureAwait(false);
             request.Content = body is null ? null : JsonContent.Create(body, RegistryBodies.Default.SchemaRequest, MediaType);
@@ -103,8 +108,10 @@ internal sealed class RegistryConnection : IDisposable
 
             var refusal = TryRead(bytes, RegistryBodies.Default.ErrorAnswer) is { ErrorCode: { } code, Message: var message }
                 ? new RegistryException(code, $"{message} (error {code}, {call})")
-                : new RegistryException(0, $"{call} was answered with the status {(int)response.StatusCode} and no error of a schema registry: {Show(bytes)}");
-            return response.StatusCode is HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests || response.StatusCode >= HttpStatusCode.InternalServerError
+                : new RegistryException(
+                    0, $"{call} was answered with the status {(int)response.StatusCode} and no error of a schema registry: {Show(bytes)}");
+            return response.StatusCode is HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests
+                || response.StatusCode >= HttpStatusCode.InternalServerError
                 ? (null, refusal, false)
                 : throw refusal;
         }
@@ -114,7 +121,11 @@ internal sealed class RegistryConnection : IDisposable
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {
-            return (null, new RegistryException(0, $"The schema registry {server.Url} has not answered within {_options.RequestTimeout.TotalSeconds:0.###} s.", e), true);
+            return (
+                null,
+                new RegistryException(
+                    0, $"The schema registry {server.Url} has not answered within {_options.RequestTimeout.TotalSeconds:0.###} s.", e),
+                true);
         }
     }
 
@@ -137,9 +148,10 @@ internal sealed class RegistryConnection : IDisposable
         }
     }
 
-    private static string Show(byte[] bytes) => bytes.Length == 0 ? "an empty body." : Encoding.UTF8.GetString(bytes, 0, Math.Min(bytes.Length, MostShown)).ReplaceLineEndings(" ");
+    private static string Show(byte[] bytes) =>
+        bytes.Length == 0 ? "an empty body." : Encoding.UTF8.GetString(bytes, 0, Math.Min(bytes.Length, MostShown)).ReplaceLineEndings(" ");
 
-    /// <param name="Url">Without a slash at its end, and without secrets.</param>
+    /// <param name="Url">The URL without a trailing slash and without credentials.</param>
     private sealed record Server(string Url, string? BasicAuth)
     {
         public static Server Parse(string text, string? basicAuth)

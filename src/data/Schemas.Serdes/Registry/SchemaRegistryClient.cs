@@ -1,7 +1,7 @@
 namespace Milena.Schemas.Serdes;
 
-/// <summary>A client of any schema registry that speaks Confluent's HTTP API. Safe for any number of threads; make one for an application.</summary>
-/// <remarks>It makes serializers for <c>Milena.Client</c>: see <see cref="SchemaSerdes"/>.</remarks>
+/// <summary>A client for any schema registry that has Confluent's HTTP API. Thread-safe; create one per application.</summary>
+/// <remarks>To create serializers for <c>Milena.Client</c> from it, see <see cref="SchemaSerdes"/>.</remarks>
 public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
 {
     private const int MaxReferences = 1000;
@@ -15,8 +15,10 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
     private readonly SharedAnswers<(string Subject, int Version), SchemaAnswer> _references;
     private readonly SharedAnswers<string, RegisteredSchema> _latest;
 
-    /// <summary>Makes a client. Nothing is connected before the first call.</summary>
-    /// <param name="urls">One or more servers of the registry, with commas in between, such as <c>http://localhost:8081</c>. Another one is asked when a server cannot answer.</param>
+    /// <summary>Creates a client. It does not connect before the first call.</summary>
+    /// <param name="urls">
+    /// The comma-separated URLs of the registry's servers, such as <c>http://localhost:8081</c>. If a server cannot answer, the next one is asked.
+    /// </param>
     /// <exception cref="FormatException">A URL cannot be used.</exception>
     public SchemaRegistryClient(string urls, SchemaRegistryOptions? options = null)
     {
@@ -33,45 +35,70 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
     public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) => _byId.GetAsync(
         (ContextOf(subject), id),
         async key => await ReadAsync(
-            await AskAsync($"/schemas/ids/{key.Id}{(key.Context.Length > 0 ? $"?subject={Encode(key.Context)}" : "")}").ConfigureAwait(false), key.Context, key.Id).ConfigureAwait(false),
+            await AskAsync($"/schemas/ids/{key.Id}{(key.Context.Length > 0 ? $"?subject={Encode(key.Context)}" : "")}").ConfigureAwait(false),
+            key.Context, key.Id).ConfigureAwait(false),
         cancellation);
 
     public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => _byGuid.GetAsync(
         guid,
-        async guid => (await ReadAsync(await AskAsync($"/schemas/guids/{guid}").ConfigureAwait(false), context: "", id: 0).ConfigureAwait(false)) with { Guid = guid },
+        async guid => (await ReadAsync(
+            await AskAsync($"/schemas/guids/{guid}").ConfigureAwait(false), context: "", id: 0).ConfigureAwait(false)) with
+        {
+            Guid = guid
+        },
         cancellation);
 
-    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) => version is { } number
-        ? _byVersion.GetAsync((subject, number), async key => await ReadAsync(await AskAsync(PathOf(key.Subject, $"{key.Version}")).ConfigureAwait(false), ContextOf(key.Subject)).ConfigureAwait(false), cancellation)
-        : _latest.GetAsync(subject, async subject => await ReadAsync(await AskAsync(PathOf(subject, "latest")).ConfigureAwait(false), ContextOf(subject)).ConfigureAwait(false), cancellation);
+    public ValueTask<RegisteredSchema> GetVersionAsync(
+        string subject, int? version = null, CancellationToken cancellation = default) => version is { } number
+        ? _byVersion.GetAsync(
+            (subject, number),
+            async key => await ReadAsync(await AskAsync(PathOf(key.Subject, $"{key.Version}")).ConfigureAwait(false), ContextOf(key.Subject))
+                .ConfigureAwait(false),
+            cancellation)
+        : _latest.GetAsync(
+            subject,
+            async subject => await ReadAsync(await AskAsync(PathOf(subject, "latest")).ConfigureAwait(false), ContextOf(subject))
+                .ConfigureAwait(false),
+            cancellation);
 
-    public async ValueTask<RegisteredSchema> FindAsync(string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
+    public async ValueTask<RegisteredSchema> FindAsync(
+        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
-        var answer = await _connection.SendAsync($"/subjects/{Encode(subject)}{Normalized(normalize)}", RequestOf(schema), cancellation).ConfigureAwait(false);
+        var answer = await _connection.SendAsync($"/subjects/{Encode(subject)}{Normalized(normalize)}", RequestOf(schema), cancellation)
+            .ConfigureAwait(false);
         return await ReadAsync(answer, ContextOf(subject)).WaitAsync(cancellation).ConfigureAwait(false);
     }
 
-    public async ValueTask<RegisteredSchema> RegisterAsync(string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
+    public async ValueTask<RegisteredSchema> RegisterAsync(
+        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
-        var answer = await _connection.SendAsync($"/subjects/{Encode(subject)}/versions{Normalized(normalize)}", RequestOf(schema), cancellation).ConfigureAwait(false);
-        // Older registries tell nothing but the id.
-        var whole = answer with { Subject = subject, Schema = answer.Schema ?? schema.Text, SchemaType = answer.Schema is null ? NameOf(schema.Format) : answer.SchemaType, References = answer.References ?? schema.References };
+        var answer = await _connection.SendAsync($"/subjects/{Encode(subject)}/versions{Normalized(normalize)}", RequestOf(schema), cancellation)
+            .ConfigureAwait(false);
+        // Older registries return only the id.
+        var whole = answer with
+        {
+            Subject = subject,
+            Schema = answer.Schema ?? schema.Text,
+            SchemaType = answer.Schema is null ? NameOf(schema.Format) : answer.SchemaType,
+            References = answer.References ?? schema.References
+        };
         return await ReadAsync(whole, ContextOf(subject)).WaitAsync(cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>A version, also where it was deleted: data that was written with it may still be there.</summary>
+    /// <summary>Gets a version even if it was soft-deleted, because data that was written with it may still exist.</summary>
     internal ValueTask<RegisteredSchema> GetEvenDeletedAsync(string subject, int version) => _evenDeleted.GetAsync(
         (subject, version),
-        async key => await ReadAsync(await AskAsync(PathOf(key.Subject, $"{key.Version}?deleted=true")).ConfigureAwait(false), ContextOf(key.Subject)).ConfigureAwait(false),
+        async key => await ReadAsync(
+            await AskAsync(PathOf(key.Subject, $"{key.Version}?deleted=true")).ConfigureAwait(false), ContextOf(key.Subject)).ConfigureAwait(false),
         CancellationToken.None);
 
-    /// <summary>Closes the connections. Not needed where the client lives as long as the application.</summary>
+    /// <summary>Closes the connections. Not needed if the client lives as long as the application.</summary>
     public void Dispose() => _connection.Dispose();
 
-    // Shared by all callers that wait for it, so none of them can cancel it. It ends by its own timeout.
+    // Several callers may wait for the same request, so none of them can cancel it. The request has its own timeout.
     private Task<SchemaAnswer> AskAsync(string path) => _connection.SendAsync(path, body: null, CancellationToken.None);
 
-    /// <param name="id">Where the answer may lack it.</param>
+    /// <param name="id">The schema id to use if the answer does not include one.</param>
     private async Task<RegisteredSchema> ReadAsync(SchemaAnswer answer, string context, int? id = null)
     {
         if (answer.Schema is not { } text || (answer.Id ?? id) is not { } known || FormatOf(answer.SchemaType) is not { } format)
@@ -84,7 +111,8 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
         var references = await LoadAsync(answer.References, context).ConfigureAwait(false);
         try
         {
-            return new RegisteredSchema(known, answer.Guid, answer.Subject, answer.Version, ParsedSchema.Parse(format, text, references, isRegistered: true))
+            return new RegisteredSchema(
+                known, answer.Guid, answer.Subject, answer.Version, ParsedSchema.Parse(format, text, references, isRegistered: true))
             {
                 Rules = SchemaRules.Of(answer.Metadata, answer.RuleSet),
             };
@@ -95,7 +123,7 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
         }
     }
 
-    /// <summary>Loads what a schema refers to, each schema once, however many others refer to it.</summary>
+    /// <summary>Loads the schemas that a schema refers to. Each is loaded once, even if several schemas refer to it.</summary>
     private async Task<IReadOnlyList<ReferencedSchema>> LoadAsync(IReadOnlyList<SchemaReference>? references, string context)
     {
         var loaded = new Dictionary<(string, int), ReferencedSchema>();
@@ -115,8 +143,10 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
 
         async Task<ReferencedSchema> LoadOneAsync(SchemaReference reference)
         {
-            // Names of subjects are those within the context of the schema that refers to them.
-            var key = (Subject: reference.Subject.StartsWith(":.", StringComparison.Ordinal) ? reference.Subject : context + reference.Subject, reference.Version);
+            // A subject name without a context belongs to the context of the schema that refers to it.
+            var key = (
+                Subject: reference.Subject.StartsWith(":.", StringComparison.Ordinal) ? reference.Subject : context + reference.Subject,
+                reference.Version);
             if (loaded.TryGetValue(key, out var known))
             {
                 return known with { Name = reference.Name };
@@ -124,19 +154,25 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
 
             if (!path.Add(key) || path.Count + loaded.Count > MaxReferences)
             {
-                throw new RegistryException(InvalidSchema, $"The references of a schema are circular, or more than {MaxReferences}, at version {reference.Version} of '{reference.Subject}'.");
+                throw new RegistryException(
+                    InvalidSchema,
+                    $"The references of a schema are circular, or more than {MaxReferences}, "
+                    + $"at version {reference.Version} of '{reference.Subject}'.");
             }
 
-            // A deleted schema is still needed by those that refer to it.
-            var answer = await _references.GetAsync(key, key => AskAsync(PathOf(key.Subject, $"{key.Version}?deleted=true")), CancellationToken.None).ConfigureAwait(false);
-            var text = answer.Schema ?? throw new RegistryException(0, $"The registry has answered without the schema of version {reference.Version} of '{reference.Subject}'.");
+            // A soft-deleted schema is still needed by the schemas that refer to it.
+            var answer = await _references.GetAsync(key, key => AskAsync(PathOf(key.Subject, $"{key.Version}?deleted=true")), CancellationToken.None)
+                .ConfigureAwait(false);
+            var text = answer.Schema ?? throw new RegistryException(
+                0, $"The registry has answered without the schema of version {reference.Version} of '{reference.Subject}'.");
             var schema = new ReferencedSchema(reference.Name, text, await LoadLevelAsync(answer.References ?? []).ConfigureAwait(false));
             path.Remove(key);
             return loaded[key] = schema;
         }
     }
 
-    private static SchemaRequest RequestOf(SchemaDefinition schema) => new(schema.Text, NameOf(schema.Format), schema.References.Count > 0 ? schema.References : null);
+    private static SchemaRequest RequestOf(SchemaDefinition schema) =>
+        new(schema.Text, NameOf(schema.Format), schema.References.Count > 0 ? schema.References : null);
 
     private static string PathOf(string subject, string version) => $"/subjects/{Encode(subject)}/versions/{version}";
 
@@ -144,9 +180,11 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
 
     private static string Normalized(bool normalize) => normalize ? "?normalize=true" : "";
 
-    /// <summary>The start of a subject's name that is its context, such as <c>:.production:</c>; empty for the default one.</summary>
+    /// <summary>The context prefix of a subject's name, such as <c>:.production:</c>; empty for the default context.</summary>
     private static string ContextOf(string? subject) =>
-        subject is not null && subject.StartsWith(":.", StringComparison.Ordinal) && subject.IndexOf(':', 2) is > 2 and var end ? subject[..(end + 1)] : "";
+        subject is not null && subject.StartsWith(":.", StringComparison.Ordinal) && subject.IndexOf(':', 2) is > 2 and var end
+            ? subject[..(end + 1)]
+            : "";
 
     private static string? NameOf(SchemaFormat format) => format == SchemaFormat.Avro ? null : format.ToString().ToUpperInvariant();
 

@@ -2,14 +2,16 @@ using System.Collections.Concurrent;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Remembers answers. Callers who ask for the same thing at the same time share one request, and a failed one is forgotten.</summary>
-/// <param name="maxAge">Null for answers that stay true.</param>
+/// <summary>Caches answers. Concurrent callers with the same key share one request. A failed request is not cached.</summary>
+/// <param name="maxAge">Null for answers that never expire.</param>
 internal sealed class SharedAnswers<TKey, TAnswer>(TimeProvider time, TimeSpan? maxAge = null)
     where TKey : notnull
 {
     private readonly ConcurrentDictionary<TKey, Asked> _asked = new();
 
-    /// <param name="ask">Not given the caller's cancellation, since others may wait for the same answer.</param>
+    /// <param name="ask">
+    /// Sends the request. It does not get the caller's cancellation token, because other callers may wait for the same answer.
+    /// </param>
     public ValueTask<TAnswer> GetAsync(TKey key, Func<TKey, Task<TAnswer>> ask, CancellationToken cancellation)
     {
         if (!_asked.TryGetValue(key, out var asked) || IsOutdated(asked))
@@ -29,7 +31,7 @@ internal sealed class SharedAnswers<TKey, TAnswer>(TimeProvider time, TimeSpan? 
     private bool IsOutdated(Asked asked) =>
         HasFailed(asked) || (maxAge is { } most && asked.Answer.IsCompleted && time.GetElapsedTime(asked.At) >= most);
 
-    /// <remarks>A registry of the application's own may also end a request by cancelling it.</remarks>
+    /// <remarks>A cancelled request counts as failed: an application's own registry implementation may end a request that way.</remarks>
     private static bool HasFailed(Asked asked) => asked.Answer.IsFaulted || asked.Answer.IsCanceled;
 
     private async Task<TAnswer> WaitAsync(TKey key, Asked asked, CancellationToken cancellation)
@@ -47,7 +49,10 @@ internal sealed class SharedAnswers<TKey, TAnswer>(TimeProvider time, TimeSpan? 
         }
     }
 
-    /// <summary>Asks when it is first looked at: of several that are made at the same time, one is kept.</summary>
+    /// <summary>
+    /// A request that is sent when its answer is first read. Concurrent callers may each create an instance, but only the instance that the
+    /// dictionary keeps sends a request.
+    /// </summary>
     private sealed class Asked(Func<TKey, Task<TAnswer>> ask, TKey key, long at)
     {
         private readonly Lazy<Task<TAnswer>> _answer = new(() => ask(key));
