@@ -2,20 +2,20 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Schemas;
 
-/// <summary>Compares the types of two schemas, which may be recursive, and collects what keeps one from reading the data of the other.</summary>
-/// <typeparam name="T">A type within a schema; equality is identity.</typeparam>
+/// <summary>Compares the types of two schemas, which may be recursive, and collects the reasons why one cannot read the data of the other.</summary>
+/// <typeparam name="T">A type within a schema, compared by reference.</typeparam>
 internal abstract class Comparison<T>(string root) where T : class
 {
-    /// <summary>Pairs of types that are compared before the answer is that the schemas are too large: a second of work.</summary>
+    /// <summary>The number of steps after which the schemas count as too large to compare: about a second of work.</summary>
     private const int MaxSteps = 500_000;
 
     private const int MaxProblems = 1_000;
 
-    // What is known of a pair; one that is still being compared counts as readable, so that recursive types end.
+    // Whether each pair is readable. A pair that is still being compared counts as readable, so that the comparison of recursive types ends.
     private readonly Dictionary<(T Reader, T Writer), bool> _verdicts = [];
 
-    // The readable pairs in the order in which they were found. A verdict may rest on the assumption for a pair that then fails,
-    // so with a failure all that were found since its start are forgotten.
+    // The readable pairs in the order in which they were found. A verdict may depend on a pair that was assumed readable and then fails. So when a
+    // pair fails, all pairs that were found since its comparison began are forgotten.
     private readonly List<(T Reader, T Writer)> _assumed = [];
     private readonly HashSet<(T Reader, T Writer)> _reported = [];
     private readonly List<string> _problems = [];
@@ -45,7 +45,7 @@ internal abstract class Comparison<T>(string root) where T : class
     /// <summary>Compares the parts of two types, and calls <see cref="Fail"/> for what is unreadable.</summary>
     protected abstract bool Compare(T reader, T writer);
 
-    /// <summary>The work beyond that of the parts, such as names that are compared one by one.</summary>
+    /// <summary>The cost of comparing this pair without its parts, such as the number of names that are compared one by one.</summary>
     protected abstract int StepsOf(T reader, T writer);
 
     protected bool Reads(T reader, T writer)
@@ -85,7 +85,7 @@ internal abstract class Comparison<T>(string root) where T : class
         return _verdicts[pair] = false;
     }
 
-    /// <summary>Tries one of several possibilities, which may fail without being a problem.</summary>
+    /// <summary>Tries one of several alternatives. A failure is not reported as a problem.</summary>
     protected bool Silently(Func<bool> compare)
     {
         _silent++;

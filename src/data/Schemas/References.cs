@@ -1,12 +1,14 @@
 namespace Milena.Schemas;
 
-/// <summary>Orders the schemas that one refers to.</summary>
+/// <summary>Sorts referenced schemas in dependency order.</summary>
 internal static class References
 {
     private const int MaxCount = 10_000;
 
-    /// <summary>Every referenced schema once, each after those that it refers to itself. Of several with one name the first counts.</summary>
-    /// <exception cref="InvalidSchemaException">One refers to itself, or there are too many.</exception>
+    /// <summary>
+    /// Returns every referenced schema once, each after the schemas that it refers to. If several have the same name, the first is used.
+    /// </summary>
+    /// <exception cref="InvalidSchemaException">The references are circular, or there are too many.</exception>
     public static IReadOnlyList<ReferencedSchema> InOrder(IReadOnlyList<ReferencedSchema> references)
     {
         var ordered = new List<ReferencedSchema>();
@@ -21,7 +23,8 @@ internal static class References
             {
                 if (path.Any(above => above.Name == reference.Name && above.Text == reference.Text))
                 {
-                    throw new InvalidSchemaException($"References are circular: {string.Join(" → ", path.Append(reference).Select(step => step.Name))}.");
+                    throw new InvalidSchemaException(
+                        $"References are circular: {string.Join(" → ", path.Append(reference).Select(step => step.Name))}.");
                 }
 
                 if (!seen.Add(reference.Name))
@@ -31,7 +34,8 @@ internal static class References
 
                 if (path.Count >= SchemaText.MaxDepth || seen.Count > MaxCount)
                 {
-                    throw new InvalidSchemaException($"There are more than {MaxCount} references, or more than {SchemaText.MaxDepth} levels of them.");
+                    throw new InvalidSchemaException(
+                        $"There are more than {MaxCount} references, or more than {SchemaText.MaxDepth} levels of them.");
                 }
 
                 path.Add(reference);

@@ -3,14 +3,17 @@ using System.Buffers.Binary;
 
 namespace Milena.Schemas;
 
-/// <summary>What tells readers the schema of a record's key or value: the registry's id, or a schema's GUID, and for Protobuf which message of the file it is.</summary>
+/// <summary>
+/// Identifies the schema of a record's key or value: the registry's id or the schema's GUID, and for Protobuf the message in the file.
+/// </summary>
 /// <remarks>
-/// Bytes: 0 and the id as a big-endian i32, or 1 and the GUID in the order of its text. For Protobuf then the way to the message: how many steps, and each step's index among
-/// the messages of one level, as zig-zag varints; the first message of a file is a single 0. An id stands before the data. A GUID stands in a header, and the data is bare.
-/// Source: the documentation of Confluent's serializers, "Wire format".
+/// Bytes: 0 and the id as a big-endian i32, or 1 and the GUID in the order of its text. For Protobuf, the path to the message follows as zig-zag
+/// varints: the number of steps, then each step's index among the messages of its level. The first message of a file is a single 0. An id is
+/// written before the data. A GUID is written into a header, and the data then has no prefix. Source: the documentation of Confluent's
+/// serializers, "Wire format".
 /// </remarks>
-/// <param name="Id">Null where the frame has a GUID.</param>
-/// <param name="Guid">Null where the frame has an id.</param>
+/// <param name="Id">Null if the frame has a GUID.</param>
+/// <param name="Guid">Null if the frame has an id.</param>
 /// <param name="MessageIndexes">Empty for Avro and JSON Schema.</param>
 public sealed record SchemaFrame(int? Id, Guid? Guid, IReadOnlyList<int> MessageIndexes)
 {
@@ -24,8 +27,8 @@ public sealed record SchemaFrame(int? Id, Guid? Guid, IReadOnlyList<int> Message
     public static SchemaFrame OfGuid(Guid guid, params IReadOnlyList<int> messageIndexes) => new(null, guid, messageIndexes);
 
     /// <summary>Reads a frame from the start of a key or value, or from a header's value.</summary>
-    /// <param name="length">Of the frame; the data follows it.</param>
-    /// <returns>False where the bytes do not start with a frame: they were not written with a registry.</returns>
+    /// <param name="length">The length of the frame. The data follows it.</param>
+    /// <returns>False if the bytes do not start with a frame: they were not written with a registry.</returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, SchemaFormat format, out SchemaFrame? frame, out int length)
     {
         (frame, length) = (null, 0);

@@ -2,35 +2,39 @@ using System.Globalization;
 
 namespace Milena.Schemas;
 
-/// <summary>Whether a default value is one of its field's type, in the JSON encoding that the specification gives defaults.</summary>
+/// <summary>Checks whether a default value fits its field's type, in the JSON encoding that the specification defines for defaults.</summary>
 internal sealed class AvroDefaults
 {
-    /// <summary>Values that are held against types: an array of many items against a union of many branches is their product.</summary>
+    /// <summary>Limits the checks of a value against a type: an array of unions needs one for each pair of an item and a branch.</summary>
     private const int MaxSteps = 2_000_000;
 
-    // A record's missing members take their own defaults, which may again be records: without a memory the work doubles with each level, and
-    // a record whose default holds itself would never end. While a pair is looked at it counts as unfit.
+    // Caches the results for records. Missing members take their own defaults, which may again be records: without the cache, the work would double
+    // with each level, and the check of a default that contains itself would never end. A pair that is still being checked counts as not fitting.
     private readonly Dictionary<(AvroType Record, JsonData Value), bool> _records = [];
 
     private int _steps;
 
-    public bool Fits(AvroType type, JsonData value) => ++_steps > MaxSteps ? throw new InvalidSchemaException("The defaults are too large to be checked.") : type.Kind switch
-    {
-        AvroKind.Null => value.Kind == JsonKind.Null,
-        AvroKind.Boolean => value.Kind == JsonKind.Boolean,
-        AvroKind.Int => value.Kind == JsonKind.Number && int.TryParse(value.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _),
-        AvroKind.Long => value.Kind == JsonKind.Number && long.TryParse(value.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _),
-        AvroKind.Float or AvroKind.Double => value.Kind == JsonKind.Number,
-        AvroKind.String => value.Kind == JsonKind.Text,
-        // Each character is a byte.
-        AvroKind.Bytes => value.Kind == JsonKind.Text && value.Text.All(c => c <= 0xFF),
-        AvroKind.Fixed => value.Kind == JsonKind.Text && value.Text.Length == type.Size && value.Text.All(c => c <= 0xFF),
-        AvroKind.Enum => value.Kind == JsonKind.Text && type.HasSymbol(value.Text),
-        AvroKind.Array => value.Kind == JsonKind.Array && value.Items.All(item => Fits(type.Parts[0], item)),
-        AvroKind.Map => value.Kind == JsonKind.Object && value.Members.Values.All(member => Fits(type.Parts[0], member)),
-        AvroKind.Union => type.Parts.Any(branch => Fits(branch, value)),
-        _ => value.Kind == JsonKind.Object && FitsRecord(type, value),
-    };
+    public bool Fits(AvroType type, JsonData value) => ++_steps > MaxSteps
+        ? throw new InvalidSchemaException("The defaults are too large to be checked.")
+        : type.Kind switch
+        {
+            AvroKind.Null => value.Kind == JsonKind.Null,
+            AvroKind.Boolean => value.Kind == JsonKind.Boolean,
+            AvroKind.Int => value.Kind == JsonKind.Number
+                && int.TryParse(value.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _),
+            AvroKind.Long => value.Kind == JsonKind.Number
+                && long.TryParse(value.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _),
+            AvroKind.Float or AvroKind.Double => value.Kind == JsonKind.Number,
+            AvroKind.String => value.Kind == JsonKind.Text,
+            // Each character is a byte.
+            AvroKind.Bytes => value.Kind == JsonKind.Text && value.Text.All(c => c <= 0xFF),
+            AvroKind.Fixed => value.Kind == JsonKind.Text && value.Text.Length == type.Size && value.Text.All(c => c <= 0xFF),
+            AvroKind.Enum => value.Kind == JsonKind.Text && type.HasSymbol(value.Text),
+            AvroKind.Array => value.Kind == JsonKind.Array && value.Items.All(item => Fits(type.Parts[0], item)),
+            AvroKind.Map => value.Kind == JsonKind.Object && value.Members.Values.All(member => Fits(type.Parts[0], member)),
+            AvroKind.Union => type.Parts.Any(branch => Fits(branch, value)),
+            _ => value.Kind == JsonKind.Object && FitsRecord(type, value),
+        };
 
     private bool FitsRecord(AvroType record, JsonData value)
     {

@@ -2,14 +2,15 @@ using System.Globalization;
 
 namespace Milena.Schemas;
 
-/// <summary>Reads the JSON of Avro schemas; one parser reads a schema after those that it refers to.</summary>
+/// <summary>Parses the JSON of Avro schemas. The same parser must first parse the schemas that a schema refers to.</summary>
 /// <remarks>
-/// Two passes: the first finds the names, so that a type may be used before the place where it is defined, as Avro's own library for Java permits. The text that is
-/// stored defines it at its first use, so that every other library reads it.
+/// Parses in two passes. The first collects the names, so that a type may be used before its definition, as the Java Avro library permits. The stored
+/// text defines each type at its first use, so that all other libraries can read it.
 /// </remarks>
 internal sealed class AvroParser
 {
-    private static readonly HashSet<string> AttributesOfTypes = ["doc", "fields", "items", "name", "namespace", "size", "symbols", "values", "type", "aliases"];
+    private static readonly HashSet<string> AttributesOfTypes =
+        ["doc", "fields", "items", "name", "namespace", "size", "symbols", "values", "type", "aliases"];
     private static readonly HashSet<string> AttributesOfEnums = [.. AttributesOfTypes, "default"];
     private static readonly HashSet<string> AttributesOfFields = ["default", "doc", "name", "order", "type", "aliases"];
 
@@ -23,7 +24,7 @@ internal sealed class AvroParser
     private readonly List<string> _place = [];
     private bool _isStrict;
 
-    /// <param name="isStrict">Checks defaults, and namespaces in names.</param>
+    /// <param name="isStrict">Whether to check defaults and namespaces, and to allow only ASCII in names.</param>
     public AvroType Parse(string text, bool isStrict)
     {
         _isStrict = isStrict;
@@ -45,7 +46,8 @@ internal sealed class AvroParser
             {
                 if (!defaults.Fits(field.Type, field.Default!))
                 {
-                    throw new InvalidSchemaException($"{place}: the default of the field '{field.Name}' is not of its type, {field.Type.BranchName}.");
+                    throw new InvalidSchemaException(
+                        $"{place}: the default of the field '{field.Name}' is not of its type, {field.Type.BranchName}.");
                 }
             }
         }
@@ -170,7 +172,8 @@ internal sealed class AvroParser
                 ReadSymbols(json, type);
                 break;
             default:
-                type.Size = int.TryParse(json["size"] is { Kind: JsonKind.Number } size ? size.Text : "", NumberStyles.None, CultureInfo.InvariantCulture, out var bytes)
+                type.Size = int.TryParse(
+                    json["size"] is { Kind: JsonKind.Number } size ? size.Text : "", NumberStyles.None, CultureInfo.InvariantCulture, out var bytes)
                     ? bytes
                     : throw Invalid($"the fixed '{name.Full}' has no 'size' that is a whole number");
                 break;
@@ -230,7 +233,7 @@ internal sealed class AvroParser
         return field;
     }
 
-    /// <summary>JSON has no NaN and no infinity, so floating-point defaults may stand in quotes.</summary>
+    /// <summary>JSON has no NaN and no infinity, so floating-point defaults may be written as strings.</summary>
     private static JsonData? DefaultOf(JsonData field, AvroType type) =>
         type.Kind is AvroKind.Float or AvroKind.Double
         && field.TextOf("default") is { } text && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
@@ -292,7 +295,7 @@ internal sealed class AvroParser
 
     private void CheckName(string name)
     {
-        // Letters beyond ASCII are in schemas that registries once accepted.
+        // Registries once accepted non-ASCII letters, so registered schemas may contain them.
         bool IsLetter(char c) => c == '_' || (_isStrict ? char.IsAsciiLetter(c) : char.IsLetter(c));
         if (name.Length == 0 || !IsLetter(name[0]) || !name.All(c => IsLetter(c) || char.IsAsciiDigit(c) || (!_isStrict && char.IsDigit(c))))
         {

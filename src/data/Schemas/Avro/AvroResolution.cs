@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace Milena.Schemas;
 
-/// <summary>Finds what keeps data of one Avro schema from being read with another, by the specification's rules of schema resolution.</summary>
+/// <summary>Finds the reasons why data of one Avro schema cannot be read with another, by the specification's rules of schema resolution.</summary>
 /// <remarks>
-/// Names of types are compared without their namespaces, and logical types not at all, as Avro's library for Java and with it Confluent's registry do. Messages and
-/// paths are theirs as well; a path leads through the reader's JSON, and within a union's branches there is none.
+/// Type names are compared without their namespaces, and logical types are ignored, as in the Java Avro library and so in Confluent's registry.
+/// Messages and paths also match theirs: a path follows the reader's JSON, and does not continue into the branches of a union.
 /// </remarks>
 internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>("/")
 {
@@ -14,12 +14,13 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
     /// <exception cref="InsufficientExecutionStackException">They are nested too deeply.</exception>
     public bool Allows(AvroType reader, AvroType writer) => Silently(() => Reads(reader, writer));
 
-    /// <summary>Whether data can be read, as far as two types tell without their parts. None is a union.</summary>
+    /// <summary>Whether two types match, without comparing their parts. Neither type may be a union.</summary>
     public static bool Matches(AvroType reader, AvroType writer) => reader.Kind == writer.Kind
         ? reader.Name == null || (IsNamedAs(reader, writer) && reader.Size == writer.Size)
         : Promotes(reader.Kind, writer.Kind);
 
-    protected override int StepsOf(AvroType reader, AvroType writer) => reader.Fields.Count + (reader.Kind == AvroKind.Enum ? writer.Symbols.Count : 0);
+    protected override int StepsOf(AvroType reader, AvroType writer) =>
+        reader.Fields.Count + (reader.Kind == AvroKind.Enum ? writer.Symbols.Count : 0);
 
     protected override bool Compare(AvroType reader, AvroType writer) => (reader.Kind, writer.Kind) switch
     {
@@ -60,7 +61,8 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
 
     private bool HasName(AvroType reader, AvroType writer) =>
         IsNamedAs(reader, writer)
-        || Within("name", () => Fail("NAME_MISMATCH", path => $"The name of the schema has changed (path '{path}')", $"expected: {writer.Name!.Full}"));
+        || Within("name", () => Fail(
+            "NAME_MISMATCH", path => $"The name of the schema has changed (path '{path}')", $"expected: {writer.Name!.Full}"));
 
     private bool ReadsFields(AvroType reader, AvroType writer) => All(reader.Fields, (field, i) => Within("fields", () => Within(Index(i), () =>
     {
@@ -70,7 +72,8 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
             [var source] => Within("type", () => Reads(field.Type, writer.FieldsByName[source].Type)),
             [] => field.Default != null || Fail(
                 "READER_FIELD_MISSING_DEFAULT_VALUE",
-                path => $"The field '{field.Name}' at path '{path}' in the {check.Reader} schema has no default value and is missing in the {check.Writer} schema",
+                path => $"The field '{field.Name}' at path '{path}' in the {check.Reader} schema "
+                    + $"has no default value and is missing in the {check.Writer} schema",
                 field.Name),
             _ => Fail(
                 "NAME_MISMATCH",
@@ -89,7 +92,8 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
         var missing = writer.Symbols.Except(reader.Symbols).Order(StringComparer.Ordinal).ToList();
         return missing.Count == 0 || Within("symbols", () => Fail(
             "MISSING_ENUM_SYMBOLS",
-            path => $"The {check.Reader} schema is missing enum symbols '[{string.Join(", ", missing)}]' at path '{path}' in the {check.Writer} schema",
+            path => $"The {check.Reader} schema is missing enum symbols '[{string.Join(", ", missing)}]' "
+                + $"at path '{path}' in the {check.Writer} schema",
             $"[{string.Join(", ", missing)}]"));
     }
 

@@ -1,6 +1,6 @@
 namespace Milena.Schemas;
 
-/// <summary>A schema in JSON by the Avro specification 1.12.</summary>
+/// <summary>An Avro schema, as the Avro specification 1.12 defines it.</summary>
 internal sealed class AvroSchema : ParsedSchema
 {
     private readonly IReadOnlyList<string> _referenced;
@@ -28,11 +28,15 @@ internal sealed class AvroSchema : ParsedSchema
 
     public override string? Name => Type.Kind == AvroKind.Record ? Type.Name!.Full : null;
 
-    /// <remarks>A type that a reference defines beside or within its main one is written out, as in Confluent's registry: only that main type counts as known.</remarks>
+    /// <remarks>
+    /// As in Confluent's registry, the canonical text refers by name only to the main type of a reference. Any other type that the reference
+    /// defines is written out.
+    /// </remarks>
     public static AvroSchema Parse(string text, IReadOnlyList<ReferencedSchema> references, bool isRegistered)
     {
         var parser = new AvroParser();
-        var referenced = References.InOrder(references).Select(reference => parser.Parse(SchemaText.Clean(reference.Text), isStrict: false).BranchName).ToList();
+        var referenced = References.InOrder(references)
+            .Select(reference => parser.Parse(SchemaText.Clean(reference.Text), isStrict: false).BranchName).ToList();
         return new AvroSchema(parser.Parse(text, isStrict: !isRegistered), referenced);
     }
 

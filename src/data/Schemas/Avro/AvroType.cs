@@ -22,12 +22,12 @@ internal enum AvroKind
 }
 
 /// <summary>The name of a record, enum or fixed.</summary>
-/// <param name="Space">Its namespace; null for none.</param>
+/// <param name="Space">The namespace; null if there is none.</param>
 internal sealed record AvroName(string Name, string? Space)
 {
     public string Full => Space == null ? Name : $"{Space}.{Name}";
 
-    /// <param name="name">With its namespace after all, if it has a dot; it then ignores <paramref name="space"/>.</param>
+    /// <param name="name">A name with a dot includes its namespace, and <paramref name="space"/> is then ignored.</param>
     public static AvroName Of(string name, string? space)
     {
         var dot = name.LastIndexOf('.');
@@ -40,18 +40,20 @@ internal sealed record AvroName(string Name, string? Space)
         Space != null && Space == space && !Enum.TryParse<AvroKind>(Name, ignoreCase: true, out _) ? Name : Full;
 }
 
-/// <param name="Position">Among the fields of its record, from 0.</param>
+/// <param name="Position">The zero-based position among the fields of the record.</param>
 internal sealed record AvroField(string Name, AvroType Type, int Position)
 {
     private byte[]? _defaultData;
 
     public string? Doc { get; init; }
 
-    /// <summary>Null where there is none; a default of null is <see cref="JsonData.Null"/>.</summary>
+    /// <summary>Null if the field has no default. A default of null is <see cref="JsonData.Null"/>.</summary>
     public JsonData? Default { get; init; }
 
     /// <summary>The default in the binary encoding.</summary>
-    /// <exception cref="FormatException">There is none, or it is not of the field's type: registries did not always check that.</exception>
+    /// <exception cref="FormatException">
+    /// The field has no default, or the default does not fit the field's type: registries did not always check that.
+    /// </exception>
     public byte[] DefaultData => _defaultData ??= AvroDefaultWriter.Write(this);
 
     /// <summary>ascending, descending or ignore.</summary>
@@ -62,7 +64,7 @@ internal sealed record AvroField(string Name, AvroType Type, int Position)
     public required OrderedDictionary<string, JsonData> Properties { get; init; }
 }
 
-/// <summary>A type of an Avro schema. Recursive types refer to themselves, so equality is identity.</summary>
+/// <summary>A type in an Avro schema. Compared by reference, because recursive types refer to themselves.</summary>
 internal sealed class AvroType(AvroKind kind, AvroName? name = null)
 {
     private static readonly string[] KindNames = [.. Enum.GetNames<AvroKind>().Select(name => name.ToLowerInvariant())];
@@ -72,22 +74,21 @@ internal sealed class AvroType(AvroKind kind, AvroName? name = null)
 
     public AvroKind Kind { get; } = kind;
 
-    /// <summary>Of a record, enum or fixed.</summary>
+    /// <summary>The name of a record, enum or fixed; null for other types.</summary>
     public AvroName? Name { get; } = name;
 
     public string? Doc { get; set; }
 
     public IReadOnlyList<AvroName> Aliases { get; set; } = [];
 
-    /// <summary>A record that a protocol declares as an error.</summary>
+    /// <summary>Whether the record is declared as an error, as in Avro protocols.</summary>
     public bool IsError { get; set; }
 
     public IReadOnlyList<AvroField> Fields { get; set; } = [];
 
-    /// <summary>The fields by name.</summary>
     public IReadOnlyDictionary<string, AvroField> FieldsByName { get; set; } = new Dictionary<string, AvroField>();
 
-    /// <summary>The position of a record's field; -1 where it has no such.</summary>
+    /// <summary>The position of a record's field; -1 if there is no such field.</summary>
     public int FindField(string name) => FieldsByName.TryGetValue(name, out var field) ? field.Position : -1;
 
     /// <summary>How many fields have no default.</summary>
@@ -97,47 +98,53 @@ internal sealed class AvroType(AvroKind kind, AvroName? name = null)
 
     public string? DefaultSymbol { get; set; }
 
-    /// <summary>Of a fixed, in bytes.</summary>
+    /// <summary>The size of a fixed, in bytes.</summary>
     public int Size { get; set; }
 
     /// <summary>An array's items, a map's values, a union's branches.</summary>
     public IReadOnlyList<AvroType> Parts { get; set; } = [];
 
-    /// <summary>What the specification gives no meaning to, and the logical type with its attributes.</summary>
+    /// <summary>The logical type with its attributes, and all attributes that the specification does not define.</summary>
     public OrderedDictionary<string, JsonData> Properties { get; set; } = [];
 
-    /// <summary>As a union tells its branches apart: by name, and unnamed types by their kind.</summary>
+    /// <summary>The name that identifies the type as a branch of a union: its full name, or its kind if it has no name.</summary>
     public string BranchName { get; } = name?.Full ?? KindNames[(int)kind];
 
     public string KindName => KindNames[(int)Kind];
 
-    /// <summary>Null for none.</summary>
+    /// <summary>Null if the type has no logical type.</summary>
     public string? LogicalType => TextOf("logicalType");
 
-    /// <summary>A property that is a string; null if there is no such.</summary>
+    /// <summary>The value of a string property; null if it is missing or not a string.</summary>
     public string? TextOf(string property) => Properties.GetValueOrDefault(property) is { Kind: JsonKind.Text } value ? value.Text : null;
 
-    /// <summary>A property that is an integer; null if there is no such.</summary>
+    /// <summary>The value of an integer property; null if it is missing or not an integer.</summary>
     public int? NumberOf(string property) =>
-        Properties.GetValueOrDefault(property) is { Kind: JsonKind.Number } value && int.TryParse(value.Text, CultureInfo.InvariantCulture, out var number)
+        Properties.GetValueOrDefault(property) is { Kind: JsonKind.Number } value
+        && int.TryParse(value.Text, CultureInfo.InvariantCulture, out var number)
             ? number
             : null;
 
-    /// <summary>The bytes of a decimal's unscaled value. The sign fills up a fixed; a value that is too large has more bytes than that.</summary>
+    /// <summary>
+    /// Encodes the unscaled value of a decimal, sign-extended to the size of a fixed. If the value is too large, the result is longer than the fixed.
+    /// </summary>
     public byte[] BytesOf(BigInteger unscaled)
     {
         var digits = unscaled.ToByteArray(isBigEndian: true);
-        return digits.Length >= Size ? digits : [.. Enumerable.Repeat(unscaled.Sign < 0 ? byte.MaxValue : byte.MinValue, Size - digits.Length), .. digits];
+        return digits.Length >= Size
+            ? digits
+            : [.. Enumerable.Repeat(unscaled.Sign < 0 ? byte.MaxValue : byte.MinValue, Size - digits.Length), .. digits];
     }
 
     public bool HasSymbol(string symbol) => _symbols.ContainsKey(symbol);
 
-    /// <summary>The index of an enum's symbol; -1 where it has no such.</summary>
+    /// <summary>The index of an enum's symbol; -1 if there is no such symbol.</summary>
     public int FindSymbol(string symbol) => _symbols.GetValueOrDefault(symbol, -1);
 
-    /// <summary>The index of a union's branch; -1 where no branch has the name.</summary>
+    /// <summary>The index of a union's branch; -1 if no branch has the name.</summary>
     public int FindBranch(string name) =>
         (_branches ??= Parts.Select((branch, i) => (branch.BranchName, i)).ToDictionary()).GetValueOrDefault(name, -1);
 
-    public void SetSymbols(IReadOnlyList<string> symbols) => (Symbols, _symbols) = (symbols, symbols.Select((symbol, i) => (symbol, i)).ToDictionary());
+    public void SetSymbols(IReadOnlyList<string> symbols) =>
+        (Symbols, _symbols) = (symbols, symbols.Select((symbol, i) => (symbol, i)).ToDictionary());
 }

@@ -3,9 +3,11 @@ using System.Text;
 
 namespace Milena.Schemas;
 
-/// <summary>Writes Avro schemas as Confluent's registry stores them: as <c>Schema.toString</c> of Avro's library for Java does.</summary>
-/// <param name="known">Full names of types that are written as names; those written join them.</param>
-/// <param name="isNormalized">Sorts what has no order: aliases, and the members of properties.</param>
+/// <summary>
+/// Writes Avro schemas as Confluent's registry stores them, which is the output of <c>Schema.toString</c> in the Java Avro library.
+/// </summary>
+/// <param name="known">The full names of the types that are written only as names. Each type that is written out is added.</param>
+/// <param name="isNormalized">Whether to sort aliases and the members of properties, whose order has no meaning.</param>
 internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = false)
 {
     private static readonly Dictionary<string, (AvroKind Kind, int? Size)[]> LogicalTypes = new()
@@ -36,7 +38,9 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         return writer._text.ToString();
     }
 
-    /// <summary>What makes two definitions of one name the same: all but documentation and aliases. Types within it are their names.</summary>
+    /// <summary>
+    /// The text by which two definitions of one name are compared. It omits documentation and aliases, and has only the names of nested named types.
+    /// </summary>
     public static string DefinitionOf(AvroType type)
     {
         var writer = new AvroWriter([]) { _onlyNames = true };
@@ -46,7 +50,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
 
     private void Write(AvroType type, string? space)
     {
-        // Types that refer to each other nest deeper here than in the text that was read.
+        // Types that refer to each other can nest deeper here than in the parsed text, because each is written out at its first use.
         if (++_depth > SchemaText.MaxDepth)
         {
             throw new InvalidSchemaException($"Types are nested more than {SchemaText.MaxDepth} levels deep, at {type.BranchName}.");
@@ -212,7 +216,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         _text.Append(']');
     }
 
-    /// <summary>Normalized text has a valid logical type and its attributes before all other properties.</summary>
+    /// <summary>The properties that come first in normalized text: a valid logical type and its attributes.</summary>
     private static IReadOnlyList<string> LogicalAttributesOf(AvroType type)
     {
         if (type.Properties.GetValueOrDefault("logicalType") is not { Kind: JsonKind.Text } logical
@@ -228,10 +232,12 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         }
 
         static int? Whole(JsonData? value) =>
-            value is { Kind: JsonKind.Number } && int.TryParse(value.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : null;
+            value is { Kind: JsonKind.Number }
+            && int.TryParse(value.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            ? number : null;
         var precision = Whole(type.Properties.GetValueOrDefault("precision"));
         var scale = type.Properties.ContainsKey("scale") ? Whole(type.Properties["scale"]) : 0;
-        // A signed number of n bytes has that many decimal digits.
+        // The number of decimal digits that fit into a signed integer of the fixed's size.
         var digits = type.Kind == AvroKind.Bytes ? int.MaxValue : Math.Floor(Math.Log10(2) * ((8.0 * type.Size) - 1));
         return precision is not > 0 || precision > digits || scale is not >= 0 || scale > precision ? []
             : scale == 0 ? ["logicalType", "precision"] : ["logicalType", "precision", "scale"];

@@ -3,11 +3,11 @@ using System.Text;
 
 namespace Milena.Schemas;
 
-/// <summary>Where in a value the work is: the names and indexes that lead there. It also bounds how deep values nest.</summary>
-/// <remarks>Errors are thrown without their place. The codec adds it when it catches them, because the steps then still stand.</remarks>
+/// <summary>Tracks the current place in a value, as a path of names and indexes, and limits the nesting depth.</summary>
+/// <remarks>Errors are thrown without their place. The codec adds it when it catches them, because the path is still intact then.</remarks>
 internal sealed class DataPlace
 {
-    /// <summary>Code that follows the levels recurses, and JSON writers accept 1,000 of them.</summary>
+    /// <summary>The depth is limited because the code is recursive, and because JSON writers accept only 1,000 levels.</summary>
     public const int MaxDepth = SchemaText.MaxDepth;
 
     private (string? Name, int Index)[] _steps = new (string?, int)[8];
@@ -17,14 +17,14 @@ internal sealed class DataPlace
 
     public void Enter(int index) => Enter(null, index);
 
-    /// <summary>A level that the reader of a message does not see, such as the branch of a union that the JSON does not name.</summary>
+    /// <summary>Enters a level that error messages do not show, such as a union branch that the JSON does not name.</summary>
     public void EnterUnseen() => Enter(null, -1);
 
     public void Leave() => _depth--;
 
     public int Depth => _depth;
 
-    /// <summary>Returns to where <see cref="Depth"/> was taken, after work that ended at its first problem.</summary>
+    /// <summary>Returns to an earlier <see cref="Depth"/>, after work that stopped at its first problem.</summary>
     public void LeaveTo(int depth) => _depth = depth;
 
     public FormatException Blame(FormatException exception) => new($"{this}: {exception.Message}", exception);

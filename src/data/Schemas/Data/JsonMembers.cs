@@ -3,7 +3,10 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>The members of a JSON object in the order of a record's fields, in which data is written. Takes as much memory as the JSON has members, however many fields there are.</summary>
+/// <summary>
+/// The members of a JSON object, sorted into the order of a record's fields, in which data is written. The memory used depends on the number of
+/// members, not on the number of fields.
+/// </summary>
 internal readonly struct JsonMembers : IDisposable
 {
     private readonly int[] _positions;
@@ -17,8 +20,10 @@ internal readonly struct JsonMembers : IDisposable
 
     public int Count { get; private init; }
 
-    /// <param name="find">The position of a field by its name; -1 where there is none, and -2 for a member that is no field and means something else.</param>
-    /// <exception cref="FormatException">A member is no field, or one field stands twice.</exception>
+    /// <param name="find">
+    /// Returns the position of a field by its name: -1 if there is no such field, and -2 for a member with a special meaning, which is skipped.
+    /// </param>
+    /// <exception cref="FormatException">A member is not a field, or a field occurs twice.</exception>
     public static JsonMembers Order(JsonElement json, string type, Func<string, int> find)
     {
         var members = new JsonMembers(json.GetPropertyCount());

@@ -7,27 +7,27 @@ using System.Text.Unicode;
 
 namespace Milena.Schemas;
 
-/// <summary>What the codecs have in common about JSON values.</summary>
+/// <summary>Helpers for JSON values that all codecs share.</summary>
 internal static class JsonValues
 {
-    /// <summary>JSON of one datum. Names of fields are repeated for each value, so that small data can have a large JSON.</summary>
+    /// <summary>The limit for the JSON of one datum. Field names are repeated for each value, so small data can produce large JSON.</summary>
     private const long MaxBytes = 256 * 1024 * 1024;
 
-    /// <summary>What <see cref="Utf8JsonWriter"/> accepts as one string.</summary>
+    /// <summary>The longest string that <see cref="Utf8JsonWriter"/> accepts.</summary>
     private const int MaxTextLength = 160_000_000;
 
-    /// <summary>How an error names a value: by itself where it is short.</summary>
+    /// <summary>Describes a value for an error message. Long values are shortened.</summary>
     public static string Describe(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Object => "An object",
         JsonValueKind.Array => "An array",
         JsonValueKind.Undefined => "Nothing",
-        // Not GetRawText, which fails for bytes that are no UTF-8.
+        // Avoid GetRawText, which throws for invalid UTF-8.
         _ when JsonMarshal.GetRawUtf8Value(json) is { Length: > 60 } text => $"{Encoding.UTF8.GetString(text[..60])}…",
         _ => Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8Value(json)),
     };
 
-    /// <summary>The first member of that name.</summary>
+    /// <summary>Finds the first member with this name.</summary>
     public static bool TryGetMember(JsonElement json, string name, out JsonElement value)
     {
         foreach (var member in json.EnumerateObject())
@@ -43,8 +43,8 @@ internal static class JsonValues
         return false;
     }
 
-    /// <summary>The characters of a string in UTF-8, without a copy where none are escaped.</summary>
-    /// <exception cref="FormatException">A string holds half of a surrogate pair, or bytes that are no UTF-8.</exception>
+    /// <summary>The characters of a string in UTF-8. They are not copied unless the string has escapes.</summary>
+    /// <exception cref="FormatException">A string contains half of a surrogate pair, or invalid UTF-8.</exception>
     public static ReadOnlySpan<byte> Utf8Of(JsonElement text)
     {
         var raw = JsonMarshal.GetRawUtf8Value(text)[1..^1];
@@ -60,7 +60,8 @@ internal static class JsonValues
         }
         catch (InvalidOperationException exception) when (exception is not ObjectDisposedException)
         {
-            throw new FormatException($"{Describe(text)} holds half of a surrogate pair, or a byte that is no UTF-8. Send whole characters.", exception);
+            throw new FormatException(
+                $"{Describe(text)} holds half of a surrogate pair, or a byte that is no UTF-8. Send whole characters.", exception);
         }
     }
 
@@ -112,7 +113,7 @@ internal static class JsonValues
         }
     }
 
-    /// <summary>A number, or one of the names that JSON has no numbers for.</summary>
+    /// <summary>Reads a number, or one of the strings "NaN", "Infinity" and "-Infinity", for which JSON has no numbers.</summary>
     public static bool TryGetDouble(JsonElement json, out double number)
     {
         number = json.ValueKind switch
@@ -130,12 +131,12 @@ internal static class JsonValues
     public static bool TryGetSingle(JsonElement json, out float number)
     {
         var isNumber = TryGetDouble(json, out var wide);
-        // Not by way of the double, which would round twice.
+        // Parse the float directly: converting the double would round twice.
         number = json.ValueKind == JsonValueKind.Number ? json.GetSingle() : (float)wide;
         return isNumber && float.IsFinite(number) == double.IsFinite(wide);
     }
 
-    /// <summary>Bytes that are written as the characters of those numbers (ISO-8859-1).</summary>
+    /// <summary>Reads bytes from a string in which each character stands for one byte (ISO-8859-1).</summary>
     public static bool TryGetLatin(JsonElement json, out byte[] bytes)
     {
         bytes = [];
@@ -184,7 +185,7 @@ internal static class JsonValues
         json.WritePropertyName(utf8);
     }
 
-    /// <summary>Writes each byte as the character of that number (ISO-8859-1).</summary>
+    /// <summary>Writes bytes as a string in which each character stands for one byte (ISO-8859-1).</summary>
     public static void WriteLatin(Utf8JsonWriter json, ReadOnlySpan<byte> bytes)
     {
         CheckLength(bytes.Length);
@@ -193,7 +194,7 @@ internal static class JsonValues
         ArrayPool<char>.Shared.Return(text);
     }
 
-    /// <summary>Where the JSON of a datum has to end that begins now.</summary>
+    /// <summary>The output position that the JSON of a datum must not pass if the datum begins now.</summary>
     public static long LimitOf(Utf8JsonWriter json) => json.BytesCommitted + json.BytesPending + MaxBytes;
 
     public static void CheckLimit(Utf8JsonWriter json, long limit)

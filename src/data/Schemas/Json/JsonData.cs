@@ -10,8 +10,10 @@ internal enum JsonKind
     Object,
 }
 
-/// <summary>A JSON value that keeps the order of members, as the texts that registries compare do.</summary>
-/// <remarks>Of two members with one name the last counts, at the place of the first; so read the programs that wrote existing schemas.</remarks>
+/// <summary>A JSON value that keeps the order of its members, because that order matters in the texts that registries compare.</summary>
+/// <remarks>
+/// If two members have the same name, the last value is kept at the position of the first, as in the programs that wrote existing schemas.
+/// </remarks>
 internal sealed class JsonData
 {
     private static readonly OrderedDictionary<string, JsonData> NoMembers = [];
@@ -43,7 +45,7 @@ internal sealed class JsonData
 
     public bool IsFalse => Kind == JsonKind.Boolean && Text == "false";
 
-    /// <summary>Of an object; null for what is none.</summary>
+    /// <summary>A member of an object; null if it is missing or this value is not an object.</summary>
     public JsonData? this[string member] => Members.GetValueOrDefault(member);
 
     public static JsonData OfText(string text) => new(JsonKind.Text, text);
@@ -54,6 +56,6 @@ internal sealed class JsonData
 
     public static JsonData OfMembers(OrderedDictionary<string, JsonData> members) => new(JsonKind.Object, "", members: members);
 
-    /// <summary>The member's characters; null where it is missing or no string.</summary>
+    /// <summary>The value of a string member; null if it is missing or not a string.</summary>
     public string? TextOf(string member) => this[member] is { Kind: JsonKind.Text } value ? value.Text : null;
 }

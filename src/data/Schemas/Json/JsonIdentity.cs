@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Schemas;
 
-/// <summary>Numbers JSON values so that equal ones, whatever the order of their members, have one number. The work is that of reading each value once.</summary>
+/// <summary>
+/// Assigns numbers to JSON values so that equal values get the same number, regardless of the order of their members. Each value is read only once.
+/// </summary>
 internal sealed class JsonIdentity
 {
     private readonly Dictionary<JsonData, int> _known = new(ReferenceEqualityComparer.Instance);
@@ -15,11 +17,12 @@ internal sealed class JsonIdentity
             return known;
         }
 
-        // Parts are their numbers, so that no text holds another.
+        // A key contains the numbers of the value's parts instead of their text, so keys do not grow with the nesting depth.
         var key = value.Kind switch
         {
             JsonKind.Array => $"[{string.Join(',', value.Items.Select(Of))}",
-            JsonKind.Object => $"{{{string.Join(',', value.Members.OrderBy(member => member.Key, StringComparer.Ordinal).Select(member => $"{Of(JsonData.OfText(member.Key))}:{Of(member.Value)}"))}",
+            JsonKind.Object => $"{{{string.Join(',', value.Members.OrderBy(member => member.Key, StringComparer.Ordinal)
+                .Select(member => $"{Of(JsonData.OfText(member.Key))}:{Of(member.Value)}"))}",
             JsonKind.Text => $"\"{value.Text}",
             JsonKind.Number => JsonText.NumberText(value.Text),
             _ => value.Text,

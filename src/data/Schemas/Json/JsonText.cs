@@ -4,10 +4,10 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Reads JSON, and writes it as Java's registries do, character by character: their clients compare these texts.</summary>
+/// <summary>Reads JSON, and writes it exactly as registries written in Java do, because their clients compare these texts.</summary>
 internal static class JsonText
 {
-    /// <exception cref="InvalidSchemaException">Names the line.</exception>
+    /// <exception cref="InvalidSchemaException">The text is not valid JSON. The message names the line.</exception>
     public static JsonData Read(string text)
     {
         var options = new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, MaxDepth = SchemaText.MaxDepth };
@@ -25,7 +25,7 @@ internal static class JsonText
         }
         catch (InvalidOperationException exception)
         {
-            // Half of a surrogate pair, as an escape.
+            // The reader throws this for an escape that is half of a surrogate pair.
             throw new InvalidSchemaException("A string holds an escape that is no character.", exception);
         }
     }
@@ -53,7 +53,9 @@ internal static class JsonText
             case JsonKind.Object:
                 to.Append('{');
                 var separator = "";
-                foreach (var (name, member) in sorted ? value.Members.OrderBy(member => member.Key, StringComparer.Ordinal) : value.Members.AsEnumerable())
+                foreach (var (name, member) in sorted
+                    ? value.Members.OrderBy(member => member.Key, StringComparer.Ordinal)
+                    : value.Members.AsEnumerable())
                 {
                     to.Append(separator);
                     WriteString(to, name);
@@ -92,7 +94,9 @@ internal static class JsonText
         to.Append('"');
     }
 
-    /// <summary>A number without a point or exponent as it stands, any other as Java prints a double: <c>1e3</c> is <c>1000.0</c>.</summary>
+    /// <summary>
+    /// A number without a point or exponent stays unchanged. Any other is printed as Java prints a double: <c>1e3</c> becomes <c>1000.0</c>.
+    /// </summary>
     public static string NumberText(string json) => json switch
     {
         "-0" => "0",
@@ -102,7 +106,7 @@ internal static class JsonText
 
     public static bool IsWhole(string number) => number.AsSpan().IndexOfAny('.', 'e', 'E') < 0;
 
-    /// <summary>As <c>Double.toString</c> does; what is no number stands in quotes.</summary>
+    /// <summary>Formats a number like Java's <c>Double.toString</c>. NaN and the infinities are put in quotes.</summary>
     public static string JavaText(double number)
     {
         if (!double.IsFinite(number))
@@ -113,7 +117,7 @@ internal static class JsonText
         return JavaText(number.ToString("E16", CultureInfo.InvariantCulture), number.ToString("R", CultureInfo.InvariantCulture), number == 0);
     }
 
-    /// <summary>As <c>Float.toString</c> does.</summary>
+    /// <summary>Formats a number like Java's <c>Float.toString</c>.</summary>
     public static string JavaText(float number) => float.IsFinite(number)
         ? JavaText(number.ToString("E8", CultureInfo.InvariantCulture), number.ToString("R", CultureInfo.InvariantCulture), number == 0)
         : JavaText((double)number);
@@ -126,7 +130,7 @@ internal static class JsonText
             return sign + "0.0";
         }
 
-        // The exponent is that of the long form, except where the short one rounded up to the next power of ten.
+        // Take the exponent from the long form, and add one if the short form was rounded up to the next power of ten.
         var exponent = int.Parse(scientific[(scientific.IndexOf('E') + 1)..], CultureInfo.InvariantCulture);
         var mantissa = shortest.TrimStart('-').Split('E')[0];
         var digits = mantissa.Replace(".", "", StringComparison.Ordinal).Trim('0');

@@ -18,7 +18,7 @@ internal sealed class JsonSchema : ParsedSchema
         _codec = new Lazy<JsonSchemaCodec>(() => new JsonSchemaCodec(JsonRules.Read(document, root)));
     }
 
-    /// <summary>What the schema states, with references followed.</summary>
+    /// <summary>The root of the schema, with references resolved.</summary>
     public JsonSchemaNode Root => _document.Root;
 
     public override SchemaFormat Format => SchemaFormat.Json;
@@ -37,7 +37,8 @@ internal sealed class JsonSchema : ParsedSchema
             throw new InvalidSchemaException("A JSON Schema is an object, true or false.");
         }
 
-        var referenced = References.InOrder(references).Select(reference => (reference.Name, JsonText.Read(SchemaText.Clean(reference.Text)))).ToList();
+        var referenced = References.InOrder(references)
+            .Select(reference => (reference.Name, JsonText.Read(SchemaText.Clean(reference.Text)))).ToList();
         return new JsonSchema(root, new JsonSchemaDocument(root, referenced, isStrict: !isRegistered));
     }
 
@@ -52,7 +53,7 @@ internal sealed class JsonSchema : ParsedSchema
 
     public override bool IsData(ReadOnlySpan<byte> data, IReadOnlyList<int>? messageIndexes = null) => _codec.Value.IsData(data);
 
-    /// <summary>The document holds its own names, so that the writer's schema says nothing that is needed.</summary>
+    /// <summary>A JSON document contains its own member names, so the writer's schema is not needed.</summary>
     private protected override IJsonReader CreateReader(ParsedSchema writer, IReadOnlyList<int>? messageIndexes) => _codec.Value;
 
     private protected override IReadOnlyList<string> FindProblems(ParsedSchema writer, ReadingCheck check) =>

@@ -4,14 +4,15 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Schemas;
 
-/// <summary>Finds what keeps data of one JSON Schema from being valid by another, by the rules of Confluent's registry.</summary>
+/// <summary>Finds the reasons why data of one JSON Schema may be invalid under another, by the rules of Confluent's registry.</summary>
 /// <remarks>
-/// The rules look at keywords one by one, and so refuse some changes that no data would notice. An object's content model is open (any further property),
-/// partially open (further properties by a schema) or closed: a property is added compatibly to a closed model only, and removed from an open one.
+/// The rules compare keywords one by one, so they refuse some changes that would not affect any data. An object's content model is open (any other
+/// property is allowed), partially open (other properties must match a schema) or closed. Adding a property is compatible only with a closed model,
+/// and removing one only with an open model.
 /// </remarks>
 internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<JsonSchemaNode>("#/")
 {
-    /// <summary>How long one comparison may hold names against patterns.</summary>
+    /// <summary>How long one comparison may spend on matching property names against patterns.</summary>
     private static readonly TimeSpan MaxMatching = TimeSpan.FromSeconds(1);
 
     private readonly Stopwatch _matching = new();
@@ -22,8 +23,11 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     {
         static int Count(JsonSchemaNode node, string keyword) => node.Json[keyword] is { } value ? value.Members.Count + value.Items.Count : 0;
         int Both(string keyword) => Count(reader, keyword) + Count(writer, keyword);
-        // Each property that only one of them has is held against the patterns of the other.
-        return (int)Math.Min(int.MaxValue / 2, (Both("properties") * (1L + Both("patternProperties"))) + Both("required") + Both("enum") + Both("dependencies") + Both("dependentRequired"));
+        // Each property that only one schema has is matched against the patterns of the other.
+        return (int)Math.Min(
+            int.MaxValue / 2,
+            (Both("properties") * (1L + Both("patternProperties")))
+                + Both("required") + Both("enum") + Both("dependencies") + Both("dependentRequired"));
     }
 
     protected override bool Compare(JsonSchemaNode reader, JsonSchemaNode writer)
@@ -89,7 +93,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
             & ReadsBound(reader, writer, "minimum", "MINIMUM", isUpper: false)
             & ReadsBound(reader, writer, "exclusiveMaximum", "EXCLUSIVE_MAXIMUM", isUpper: true)
             & ReadsBound(reader, writer, "exclusiveMinimum", "EXCLUSIVE_MINIMUM", isUpper: false);
-        // In draft 4 a bound is made exclusive by true.
+        // In draft 4, these keywords are booleans that make a bound exclusive.
         foreach (var (keyword, type) in new[] { ("exclusiveMaximum", "EXCLUSIVE_MAXIMUM_ADDED"), ("exclusiveMinimum", "EXCLUSIVE_MINIMUM_ADDED") })
         {
             reads &= reader.Json[keyword] is not { IsTrue: true } || writer.Json[keyword] is { IsTrue: true } || Fail(type, keyword);
@@ -108,7 +112,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
 
         return reads & (!reader.IsInteger || writer.IsInteger || Fail("TYPE_NARROWED"));
 
-        // Exact, because 0.3 is no multiple of 0.1 in binary.
+        // Uses decimal, because in binary floating point 0.3 is not a multiple of 0.1.
         static decimal? MultipleOf(JsonSchemaNode node) =>
             node.Json["multipleOf"] is { Kind: JsonKind.Number } value
             && decimal.TryParse(value.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && number != 0 ? number : null;
@@ -136,10 +140,11 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
             & (news.Count >= olds.Count || writer.Kind == JsonSchemaKind.AllOf || Fail("SUM_TYPE_NARROWED"));
         return reads & (Matches(news, olds) == Math.Min(news.Count, olds.Count) || Fail("COMBINED_TYPE_SUBSCHEMAS_CHANGED"));
 
-        List<JsonSchemaNode> Distinct(JsonSchemaNode node) => [.. node.Parts.DistinctBy(part => (part.Kind, part.IsInteger, _identity.Of(part.Json)))];
+        List<JsonSchemaNode> Distinct(JsonSchemaNode node) =>
+            [.. node.Parts.DistinctBy(part => (part.Kind, part.IsInteger, _identity.Of(part.Json)))];
     }
 
-    /// <summary>The size of the largest matching that gives each old part a new one of its own that reads it.</summary>
+    /// <summary>The size of the maximum bipartite matching that pairs each writer's part with a different reader's part that can read it.</summary>
     private int Matches(List<JsonSchemaNode> readers, List<JsonSchemaNode> writers)
     {
         var writerOf = new int?[readers.Count];
@@ -150,7 +155,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
             for (var i = 0; i < readers.Count; i++)
             {
                 var reader = readers[i];
-                if (!tried.Contains(i) && Silently(() => Reads(reader, writers[writer])) && tried.Add(i) && (writerOf[i] is not { } other || Assign(other, tried)))
+                if (!tried.Contains(i) && Silently(() => Reads(reader, writers[writer])) && tried.Add(i)
+                    && (writerOf[i] is not { } other || Assign(other, tried)))
                 {
                     writerOf[i] = writer;
                     return true;
@@ -213,10 +219,11 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     private static bool IsOpen(JsonSchemaNode node, bool ofItems = false) =>
         (ofItems ? AdditionalItems(node) : node.Json["additionalProperties"]) is { } additional
             ? node.At(additional).Kind == JsonSchemaKind.Any && (ofItems || node.Json["patternProperties"] == null)
-            : (node.Json[ofItems ? "unevaluatedItems" : "unevaluatedProperties"] is not { } unevaluated || node.At(unevaluated).Kind == JsonSchemaKind.Any)
+            : (node.Json[ofItems ? "unevaluatedItems" : "unevaluatedProperties"] is not { } unevaluated
+                || node.At(unevaluated).Kind == JsonSchemaKind.Any)
                 && (ofItems || node.Json["patternProperties"] is not { Members.Count: > 0 });
 
-    /// <summary>The schema that a property without one of its own must follow; null where it is refused, or anything.</summary>
+    /// <summary>The schema for a property that has no schema of its own; null if such a property is refused or may have any value.</summary>
     private JsonSchemaNode? RestOf(JsonSchemaNode node, string name)
     {
         var pattern = node.Json["patternProperties"]?.Members.FirstOrDefault(member => IsMatch(member.Key, name)).Value;
@@ -233,7 +240,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
 
         if (_matching.Elapsed > MaxMatching)
         {
-            // Each match is short, and there may be one for each pair of a pattern and a name.
+            // The total time is limited too: each match is short, but there may be one for each pair of a pattern and a name.
             throw new TimeoutException();
         }
 
@@ -244,7 +251,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         }
         catch (RegexMatchTimeoutException)
         {
-            // Then the property must be compatible with the pattern's schema, which is the safe side.
+            // Count a timeout as a match, which is the safe choice: the property must then be compatible with the pattern's schema.
             return true;
         }
         finally
@@ -257,7 +264,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     {
         try
         {
-            // Without backtracking, the time grows with the length of the name times the number of states, which may be large.
+            // The timeout is needed even without backtracking: the time grows with the name's length times the number of states.
             return new Regex(pattern, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, MaxMatching);
         }
         catch (NotSupportedException)
@@ -295,7 +302,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
                 .DistinctBy(member => member.Key).ToDictionary();
     }
 
-    /// <summary>Compares what holds for properties or items without a schema of their own.</summary>
+    /// <summary>Compares the constraints on properties or items that have no schema of their own.</summary>
     private bool ReadsRest(JsonSchemaNode reader, JsonSchemaNode writer, string keyword, string type, bool isLenient)
     {
         var isItems = keyword == "additionalItems";
@@ -321,12 +328,13 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
             & ReadsBound(reader, writer, "minItems", "MIN_ITEMS", isUpper: false)
             & ReadsBound(reader, writer, "maxContains", "MAX_CONTAINS", isUpper: true)
             & ReadsBound(reader, writer, "minContains", "MIN_CONTAINS", isUpper: false)
-            & (reader.Json["uniqueItems"] is not { IsTrue: true } || writer.Json["uniqueItems"] is { IsTrue: true } || Fail("UNIQUE_ITEMS_ADDED", "uniqueItems"));
+            & (reader.Json["uniqueItems"] is not { IsTrue: true } || writer.Json["uniqueItems"] is { IsTrue: true }
+                || Fail("UNIQUE_ITEMS_ADDED", "uniqueItems"));
 
         static IReadOnlyList<JsonData> TupleOf(JsonSchemaNode node) => node.Json["prefixItems"]?.Items ?? node.Json["items"]?.Items ?? [];
     }
 
-    /// <summary>The one schema of all items.</summary>
+    /// <summary>Compares the schemas that apply to all items of an array.</summary>
     private bool ReadsItems(JsonSchemaNode reader, JsonSchemaNode writer) =>
         AllItems(reader) is not { } items || (AllItems(writer) is { } old ? Reads(reader.At(items), writer.At(old))
             : reader.At(items).Kind == JsonSchemaKind.Any || Fail("SCHEMA_ADDED"));
@@ -344,12 +352,15 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     private static JsonData? AllItems(JsonSchemaNode node) =>
         node.Json["prefixItems"] == null && node.Json["items"] is { Kind: not JsonKind.Array } items ? items : null;
 
-    /// <summary>What follows a tuple: since draft 2020-12 its schema stands under <c>items</c>.</summary>
+    /// <summary>The schema of the items after a tuple. Since draft 2020-12, its keyword is <c>items</c>.</summary>
     private static JsonData? AdditionalItems(JsonSchemaNode node) =>
-        node.Json["prefixItems"] != null ? node.Json["items"] : node.Json["items"] is null or { Kind: JsonKind.Array } ? node.Json["additionalItems"] : null;
+        node.Json["prefixItems"] != null ? node.Json["items"]
+        : node.Json["items"] is null or { Kind: JsonKind.Array } ? node.Json["additionalItems"]
+        : null;
 
-    /// <summary>The schema that items behind a tuple must follow; null where there is none, or none is accepted.</summary>
-    private static JsonData? RestOfItems(JsonSchemaNode node) => (AdditionalItems(node) ?? node.Json["unevaluatedItems"]) is { IsFalse: false } rest ? rest : null;
+    /// <summary>The schema for the items after a tuple; null if there is no such schema, or if such items are refused.</summary>
+    private static JsonData? RestOfItems(JsonSchemaNode node) =>
+        (AdditionalItems(node) ?? node.Json["unevaluatedItems"]) is { IsFalse: false } rest ? rest : null;
 
     private bool Fail(string type, string keyword) => Within(keyword, () => Fail(type));
 

@@ -3,8 +3,13 @@ using System.Globalization;
 
 namespace Milena.Schemas;
 
-/// <summary>A JSON Schema with those that it refers to: checks keywords, follows <c>$ref</c>, and reads what each schema states.</summary>
-/// <remarks>Drafts 4 to 2020-12 together: a keyword means the same in each draft that has it, but for <c>$ref</c>, which hides what stands beside it up to draft 7.</remarks>
+/// <summary>
+/// A JSON Schema together with the schemas that it refers to. Checks keywords, resolves <c>$ref</c>, and reads each schema's constraints.
+/// </summary>
+/// <remarks>
+/// Handles drafts 4 to 2020-12 together, because a keyword means the same in each draft that has it. The exception is <c>$ref</c>: up to draft 7, the
+/// keywords next to it are ignored.
+/// </remarks>
 internal sealed class JsonSchemaDocument
 {
     private const string Base = "mem://input/";
@@ -12,7 +17,8 @@ internal sealed class JsonSchemaDocument
     private static readonly string[] Types = ["string", "number", "integer", "boolean", "null", "object", "array"];
     private static readonly string[] Schemas =
     [
-        "additionalProperties", "additionalItems", "unevaluatedItems", "unevaluatedProperties", "propertyNames", "not", "if", "then", "else", "contains", "contentSchema",
+        "additionalProperties", "additionalItems", "unevaluatedItems", "unevaluatedProperties", "propertyNames",
+        "not", "if", "then", "else", "contains", "contentSchema",
     ];
 
     private static readonly string[] SchemaMaps = ["properties", "patternProperties", "$defs", "definitions", "dependentSchemas"];
@@ -38,14 +44,15 @@ internal sealed class JsonSchemaDocument
     private readonly Dictionary<JsonData, JsonData> _targets = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<JsonData, JsonData> _dynamicTargets = new(ReferenceEqualityComparer.Instance);
 
-    // Following a reference may find more of them.
+    // The schemas whose references are not resolved yet. A queue, because resolving a reference may find more such schemas.
     private readonly Queue<JsonData> _referring = [];
     private readonly bool _isStrict;
     private readonly bool _hidesSiblings;
 
     public JsonSchemaDocument(JsonData root, IEnumerable<(string Name, JsonData Schema)> references, bool isStrict)
     {
-        _hidesSiblings = root.TextOf("$schema") is not { } draft || !(draft.Contains("2019-09", StringComparison.Ordinal) || draft.Contains("2020-12", StringComparison.Ordinal));
+        _hidesSiblings = root.TextOf("$schema") is not { } draft
+            || !(draft.Contains("2019-09", StringComparison.Ordinal) || draft.Contains("2020-12", StringComparison.Ordinal));
         foreach (var (name, schema) in references)
         {
             var uri = Absolute(Base, name);
@@ -68,13 +75,15 @@ internal sealed class JsonSchemaDocument
 
     public JsonSchemaNode Root { get; }
 
-    /// <summary>Whether what stands beside a <c>$ref</c> counts for nothing.</summary>
+    /// <summary>Whether the keywords next to a <c>$ref</c> are ignored.</summary>
     public bool HidesSiblings => _hidesSiblings;
 
-    /// <summary>What the <c>$ref</c> of a schema leads to; null where it has none.</summary>
+    /// <summary>The target of a schema's <c>$ref</c>; null if it has no <c>$ref</c>.</summary>
     public JsonData? TargetOf(JsonData schema) => _targets.GetValueOrDefault(schema);
 
-    /// <summary>The same for <c>$dynamicRef</c> and <c>$recursiveRef</c>, which lead to their anchor in the schema itself.</summary>
+    /// <summary>
+    /// The target of a schema's <c>$dynamicRef</c> or <c>$recursiveRef</c>. It is resolved statically, to the anchor in the schema itself.
+    /// </summary>
     public JsonData? DynamicTargetOf(JsonData schema) => _dynamicTargets.GetValueOrDefault(schema);
 
     public JsonSchemaNode NodeOf(JsonData schema) => _nodes.GetOrAdd(schema, Read);
@@ -82,7 +91,7 @@ internal sealed class JsonSchemaDocument
     private static string Absolute(string baseUri, string reference) =>
         Uri.TryCreate(baseUri, UriKind.Absolute, out var from) && Uri.TryCreate(from, reference, out var uri) ? uri.AbsoluteUri : reference;
 
-    /// <summary>Finds the identifiers of a schema and those within it, and checks the shape of its keywords.</summary>
+    /// <summary>Collects the identifiers of a schema and its subschemas, and checks that the values of keywords have the right form.</summary>
     private void Visit(JsonData schema, string baseUri, string place)
     {
         if (schema.Kind != JsonKind.Object)
@@ -91,7 +100,7 @@ internal sealed class JsonSchemaDocument
             return;
         }
 
-        // Draft 4 writes id; as the name of a property it is no text.
+        // Draft 4 uses "id" instead of "$id". A property that is named "id" is not mistaken for it, because its value is not a string.
         if ((schema.TextOf("$id") ?? schema.TextOf("id")) is { } id && (!_hidesSiblings || schema["$ref"] == null))
         {
             baseUri = Absolute(baseUri, id);
@@ -170,11 +179,14 @@ internal sealed class JsonSchemaDocument
         }
         else if (keyword == "required")
         {
-            Check(value.Kind == JsonKind.Boolean || (value.Kind == JsonKind.Array && value.Items.All(name => name.Kind == JsonKind.Text)), at, "is no array of strings");
+            Check(
+                value.Kind == JsonKind.Boolean || (value.Kind == JsonKind.Array && value.Items.All(name => name.Kind == JsonKind.Text)),
+                at, "is no array of strings");
         }
     }
 
-    public static double? NumberOf(JsonData? value) => value is { Kind: JsonKind.Number } ? double.Parse(value.Text, CultureInfo.InvariantCulture) : null;
+    public static double? NumberOf(JsonData? value) =>
+        value is { Kind: JsonKind.Number } ? double.Parse(value.Text, CultureInfo.InvariantCulture) : null;
 
     private void Check(bool holds, string place, string reason)
     {
@@ -184,7 +196,7 @@ internal sealed class JsonSchemaDocument
         }
     }
 
-    /// <summary>Follows references until one leads to a schema that is none.</summary>
+    /// <summary>Follows a chain of references to the first schema that is not just a reference.</summary>
     private void FollowReference(JsonData schema)
     {
         var chain = new HashSet<JsonData>(ReferenceEqualityComparer.Instance);
@@ -211,24 +223,27 @@ internal sealed class JsonSchemaDocument
     {
         if (DynamicReferenceOf(schema) is { } reference)
         {
-            // Registries accept one that leads nowhere, so it then asks for nothing.
+            // Registries accept a dynamic reference that has no target. Such a reference accepts every value.
             _dynamicTargets[schema] = TryFind(reference, _bases[schema]) ?? JsonData.True;
         }
     }
 
-    private JsonData Find(string reference, string baseUri) => TryFind(reference, baseUri) ?? throw new InvalidSchemaException($"The reference '{reference}' leads nowhere.");
+    private JsonData Find(string reference, string baseUri) =>
+        TryFind(reference, baseUri) ?? throw new InvalidSchemaException($"The reference '{reference}' leads nowhere.");
 
     private JsonData? TryFind(string reference, string baseUri)
     {
-        // The schemas of schemas accept more or less everything, and are not among the references.
-        if (reference.StartsWith("http://json-schema.org/", StringComparison.Ordinal) || reference.StartsWith("https://json-schema.org/", StringComparison.Ordinal))
+        // The meta-schemas of json-schema.org are not among the references. They accept almost everything, so treat them as the schema true.
+        if (reference.StartsWith("http://json-schema.org/", StringComparison.Ordinal)
+            || reference.StartsWith("https://json-schema.org/", StringComparison.Ordinal))
         {
             return JsonData.True;
         }
 
         var parts = reference.Split('#', 2);
         var uri = parts[0].Length == 0 ? baseUri : Absolute(baseUri, parts[0]);
-        var resource = _resources.GetValueOrDefault(uri) ?? _resources.GetValueOrDefault(parts[0]) ?? _resources.GetValueOrDefault(parts[0].Replace("./", "", StringComparison.Ordinal));
+        var resource = _resources.GetValueOrDefault(uri) ?? _resources.GetValueOrDefault(parts[0])
+            ?? _resources.GetValueOrDefault(parts[0].Replace("./", "", StringComparison.Ordinal));
         var fragment = parts.Length == 1 ? "" : Uri.UnescapeDataString(parts[1]);
         var found = fragment switch
         {
@@ -239,7 +254,7 @@ internal sealed class JsonSchemaDocument
         };
         if (found?.Kind == JsonKind.Object && !_bases.ContainsKey(found))
         {
-            // A place that is no schema by itself, such as one under a keyword of another specification.
+            // The target was not visited as a schema yet, for example because it is under a keyword of another specification.
             Visit(found, resource != null ? _bases.GetValueOrDefault(resource, uri) : uri, fragment);
         }
 
@@ -249,12 +264,14 @@ internal sealed class JsonSchemaDocument
     private static JsonData? Point(JsonData resource, string pointer)
     {
         var found = resource;
-        foreach (var step in pointer[1..].Split('/').Select(step => step.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal)))
+        foreach (var step in pointer[1..].Split('/')
+            .Select(step => step.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal)))
         {
-            // Both names of the place for definitions work in every draft.
+            // "$defs" and "definitions" are interchangeable in every draft.
             found = found?.Kind == JsonKind.Array
                 ? found.Items.ElementAtOrDefault(int.TryParse(step, NumberStyles.None, CultureInfo.InvariantCulture, out var i) ? i : -1)
-                : found?[step] ?? (found == resource ? step switch { "$defs" => found["definitions"], "definitions" => found["$defs"], _ => null } : null);
+                : found?[step]
+                    ?? (found == resource ? step switch { "$defs" => found["definitions"], "definitions" => found["$defs"], _ => null } : null);
         }
 
         return found;
@@ -309,7 +326,8 @@ internal sealed class JsonSchemaDocument
 
         if (schema["type"] is { Kind: JsonKind.Array } types)
         {
-            statements.Add(new JsonSchemaNode(this, JsonSchemaKind.AnyOf, schema, parts: () => [.. types.Items.Select(type => OfType(type.Text, schema))]));
+            statements.Add(new JsonSchemaNode(
+                this, JsonSchemaKind.AnyOf, schema, parts: () => [.. types.Items.Select(type => OfType(type.Text, schema))]));
         }
         else if (schema.TextOf("type") is { } type)
         {
@@ -317,8 +335,9 @@ internal sealed class JsonSchemaDocument
         }
         else
         {
-            // Without a type, keywords speak of values of theirs.
-            statements.AddRange(Hints.Where(hint => hint.Keywords.Any(schema.Members.ContainsKey)).Select(hint => new JsonSchemaNode(this, hint.Kind, schema)));
+            // Without "type", each keyword implies the type that it applies to.
+            statements.AddRange(Hints.Where(hint => hint.Keywords.Any(schema.Members.ContainsKey))
+                .Select(hint => new JsonSchemaNode(this, hint.Kind, schema)));
         }
 
         return statements switch

@@ -5,7 +5,7 @@ internal enum JsonSchemaKind
     /// <summary>Accepts every value.</summary>
     Any,
 
-    /// <summary>Accepts none: the schema false.</summary>
+    /// <summary>Accepts no value: the schema <c>false</c>.</summary>
     Nothing,
     String,
     Number,
@@ -22,10 +22,15 @@ internal enum JsonSchemaKind
     OneOf,
 }
 
-/// <summary>One statement of a JSON Schema. A schema that makes several, such as a type and an enum, is <see cref="JsonSchemaKind.AllOf"/> of them.</summary>
-/// <param name="json">Where the attributes of the statement stand; those of others may stand there too.</param>
-/// <param name="parts">Of a combination, and what a negation refuses. Found when they are needed: a schema may hold itself.</param>
-internal sealed class JsonSchemaNode(JsonSchemaDocument document, JsonSchemaKind kind, JsonData json, bool isInteger = false, Func<IReadOnlyList<JsonSchemaNode>>? parts = null)
+/// <summary>
+/// One constraint of a JSON Schema. A schema with several, such as a type and an enum, is their <see cref="JsonSchemaKind.AllOf"/>.
+/// </summary>
+/// <param name="json">The schema that has the keywords of this constraint. It may have the keywords of other constraints too.</param>
+/// <param name="parts">
+/// The parts of a combination, or the schema that a negation refuses. Evaluated lazily, because a schema may contain itself.
+/// </param>
+internal sealed class JsonSchemaNode(
+    JsonSchemaDocument document, JsonSchemaKind kind, JsonData json, bool isInteger = false, Func<IReadOnlyList<JsonSchemaNode>>? parts = null)
 {
     private readonly Lazy<IReadOnlyList<JsonSchemaNode>> _parts = new(parts ?? (() => []));
     private JsonRule? _rule;
@@ -38,10 +43,10 @@ internal sealed class JsonSchemaNode(JsonSchemaDocument document, JsonSchemaKind
 
     public IReadOnlyList<JsonSchemaNode> Parts => _parts.Value;
 
-    /// <summary>All that the schema says in which the statement stands, to hold values against.</summary>
+    /// <summary>The validation rule for the whole schema that this constraint is part of.</summary>
     public JsonRule Rule => _rule ??= JsonRules.Read(document, Json);
 
-    /// <summary>A schema of the same document; null, for a missing keyword, accepts everything.</summary>
+    /// <summary>The node of a schema in the same document. For null, which means a missing keyword, the node accepts every value.</summary>
     public JsonSchemaNode At(JsonData? schema) => document.NodeOf(schema ?? JsonData.True);
 
     public bool IsCombined => Kind >= JsonSchemaKind.AllOf;

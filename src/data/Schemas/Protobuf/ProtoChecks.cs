@@ -1,6 +1,6 @@
 namespace Milena.Schemas;
 
-/// <summary>The rules of the Protobuf language beyond its grammar.</summary>
+/// <summary>Checks the rules of the Protobuf language that go beyond its grammar.</summary>
 internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
 {
     public void Check()
@@ -20,7 +20,8 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
 
     private void CheckMessage(ProtoMessage message, string? scope)
     {
-        CheckUnique(message.Messages.Select(nested => nested.Name).Concat(message.Enums.Select(nested => nested.Name)).Concat(message.AllFields.Select(field => field.Name))
+        CheckUnique(message.Messages.Select(nested => nested.Name).Concat(message.Enums.Select(nested => nested.Name))
+            .Concat(message.AllFields.Select(field => field.Name))
             .Concat(message.OneOfs.Select(oneOf => oneOf.Name)), name => $"The name '{name}' stands twice in {Where(scope)}.");
         CheckUnique(message.AllFields.Select(field => field.Number), number => $"Two fields of {Where(scope)} have the number {number}.");
         foreach (var field in message.AllFields)
@@ -39,7 +40,8 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
         {
             if (type.Constants.Count == 0 || (file.Syntax == "proto3" && type.Constants[0].Number != 0))
             {
-                throw new InvalidSchemaException($"The enum '{ProtoTypes.Within(scope, type.Name)}' does not begin with a constant{(type.Constants.Count == 0 ? "" : " of 0")}.");
+                throw new InvalidSchemaException(
+                    $"The enum '{ProtoTypes.Within(scope, type.Name)}' does not begin with a constant{(type.Constants.Count == 0 ? "" : " of 0")}.");
             }
         }
 
@@ -59,7 +61,9 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
             next = next < 0 ? ~next : next;
             if (range.Name != null ? names.Contains(range.Name) : next < numbers.Count && numbers[next] <= range.To)
             {
-                throw new InvalidSchemaException($"A field of {Where(scope)} uses {(range.Name != null ? $"the name '{range.Name}'" : $"the number {numbers[next]}")}, which is reserved.");
+                throw new InvalidSchemaException(
+                    $"A field of {Where(scope)} uses "
+                    + $"{(range.Name != null ? $"the name '{range.Name}'" : $"the number {numbers[next]}")}, which is reserved.");
             }
         }
     }
@@ -68,7 +72,8 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
     {
         if (file.Syntax == "proto3" && (field.Label == "required" || field.Group != null))
         {
-            throw new InvalidSchemaException($"The field '{field.Name}' of {Where(scope)} is {(field.Group == null ? "required" : "a group")}, which proto3 does not have.");
+            throw new InvalidSchemaException(
+                $"The field '{field.Name}' of {Where(scope)} is {(field.Group == null ? "required" : "a group")}, which proto3 does not have.");
         }
 
         if (field.KeyType != null && (!ProtoTypes.Scalars.Contains(field.KeyType) || field.KeyType is "float" or "double" or "bytes"))

@@ -1,6 +1,9 @@
 namespace Milena.Schemas;
 
-/// <summary>The common types of Google and Confluent that schemas import without a reference, as far as their data is read and written.</summary>
+/// <summary>
+/// The common types of Google and Confluent that schemas may import without a reference. Only the types whose data can be read
+/// and written are defined.
+/// </summary>
 internal static class ProtoCommonTypes
 {
     private const string Google = """
@@ -28,6 +31,6 @@ internal static class ProtoCommonTypes
     private static readonly Lazy<ProtoTypes> Types = new(() => new ProtoTypes(
         ProtoParser.Parse(Google), new Dictionary<string, ProtoFile> { ["confluent"] = ProtoParser.Parse(Confluent) }, isStrict: false));
 
-    /// <param name="name">With its package.</param>
+    /// <param name="name">The full name, including the package.</param>
     public static ProtoType? Find(string name) => Types.Value.Find(name, null);
 }

@@ -2,9 +2,14 @@ using System.Globalization;
 
 namespace Milena.Schemas;
 
-/// <summary>Finds what keeps data of one <c>.proto</c> file from being read with another, by the rules of Confluent's registry.</summary>
-/// <remarks>Fields are compared by number: names do not travel. Messages are compared by name, also those that no field uses, because data may be of each of them.</remarks>
-internal sealed class ProtoComparison(ProtoFile readerFile, ProtoTypes readerTypes, ProtoFile writerFile, ProtoTypes writerTypes, ReadingCheck check) : Comparison<ProtoMessage>("#/")
+/// <summary>Finds the reasons why data of one <c>.proto</c> file cannot be read with another, by the rules of Confluent's registry.</summary>
+/// <remarks>
+/// Fields are compared by number, because the data does not contain names. Messages are compared by name, even if no field uses them, because a
+/// record may be any message of the file.
+/// </remarks>
+internal sealed class ProtoComparison(
+    ProtoFile readerFile, ProtoTypes readerTypes, ProtoFile writerFile, ProtoTypes writerTypes, ReadingCheck check)
+    : Comparison<ProtoMessage>("#/")
 {
     private readonly Dictionary<ProtoMessage, string> _scopes = new(ReferenceEqualityComparer.Instance);
 
@@ -20,7 +25,9 @@ internal sealed class ProtoComparison(ProtoFile readerFile, ProtoTypes readerTyp
     protected override bool Compare(ProtoMessage reader, ProtoMessage writer)
     {
         var reads = reader != readerFile.Content || readerFile.Package == writerFile.Package
-            || Fail("PACKAGE_CHANGED", path => $"The package at '{path}' in the {check.Reader} schema does not match the package in the {check.Writer} schema");
+            || Fail(
+                "PACKAGE_CHANGED",
+                path => $"The package at '{path}' in the {check.Reader} schema does not match the package in the {check.Writer} schema");
         return reads & ReadsFields(reader, writer) & ReadsOneOfs(reader, writer) & ReadsMessages(reader, writer);
     }
 
@@ -31,7 +38,9 @@ internal sealed class ProtoComparison(ProtoFile readerFile, ProtoTypes readerTyp
         {
             if (!messages.TryGetValue(old.Name, out var message))
             {
-                return Fail("MESSAGE_REMOVED", path => $"The {check.Reader} schema is missing a MESSAGE type at path '{path}' in the {check.Writer} schema");
+                return Fail(
+                    "MESSAGE_REMOVED",
+                    path => $"The {check.Reader} schema is missing a MESSAGE type at path '{path}' in the {check.Writer} schema");
             }
 
             _scopes[message] = ProtoTypes.Within(_scopes[reader], message.Name);
@@ -40,18 +49,21 @@ internal sealed class ProtoComparison(ProtoFile readerFile, ProtoTypes readerTyp
         }));
     }
 
-    /// <summary>Fields that could be set together may not come to exclude each other.</summary>
+    /// <summary>Fields that could be set together in the writer's schema must not exclude each other in the reader's.</summary>
     private bool ReadsOneOfs(ProtoMessage reader, ProtoMessage writer)
     {
         var olds = writer.Fields.Select(field => field.Number).ToHashSet();
-        var oldOneOfs = writer.OneOfs.SelectMany(oneOf => oneOf.Fields.Select(field => (field.Number, oneOf))).DistinctBy(member => member.Number).ToDictionary();
+        var oldOneOfs = writer.OneOfs.SelectMany(oneOf => oneOf.Fields.Select(field => (field.Number, oneOf)))
+            .DistinctBy(member => member.Number).ToDictionary();
         return All(reader.OneOfs, (oneOf, _) => Within(oneOf.Name, () =>
         {
             var moved = oneOf.Fields.Count(field => olds.Contains(field.Number));
             var origins = moved + oneOf.Fields.Select(field => oldOneOfs.GetValueOrDefault(field.Number)).OfType<ProtoOneOf>().Distinct().Count();
             return origins <= 1 || (moved > 1
-                ? Fail("MULTIPLE_FIELDS_MOVED_TO_ONEOF", path => $"Multiple fields in the oneof at path '{path}' in the {check.Reader} schema are outside a oneof in the {check.Writer} schema")
-                : Fail("FIELD_MOVED_TO_EXISTING_ONEOF", path => $"A field in the oneof at path '{path}' in the {check.Reader} schema is outside an existing oneof in the {check.Writer} schema"));
+                ? Fail("MULTIPLE_FIELDS_MOVED_TO_ONEOF", path => $"Multiple fields in the oneof at path '{path}' "
+                    + $"in the {check.Reader} schema are outside a oneof in the {check.Writer} schema")
+                : Fail("FIELD_MOVED_TO_EXISTING_ONEOF", path => $"A field in the oneof at path '{path}' "
+                    + $"in the {check.Reader} schema is outside an existing oneof in the {check.Writer} schema"));
         }));
     }
 
@@ -59,9 +71,10 @@ internal sealed class ProtoComparison(ProtoFile readerFile, ProtoTypes readerTyp
     {
         var news = ByNumber(reader);
         var olds = ByNumber(writer);
-        // A oneof that went with all its fields is as compatible as a field that went.
+        // Removing a oneof with all its fields is as compatible as removing a field.
         var names = reader.OneOfs.Select(oneOf => oneOf.Name).ToHashSet();
-        var partlyRemoved = writer.OneOfs.Where(oneOf => names.Contains(oneOf.Name) || oneOf.Fields.Any(field => news.ContainsKey(field.Number))).ToHashSet();
+        var partlyRemoved = writer.OneOfs
+            .Where(oneOf => names.Contains(oneOf.Name) || oneOf.Fields.Any(field => news.ContainsKey(field.Number))).ToHashSet();
         return All(olds.Keys.Union(news.Keys).Order().ToList(), (number, _) =>
         {
             var (field, oneOf) = news.GetValueOrDefault(number);
@@ -69,16 +82,23 @@ internal sealed class ProtoComparison(ProtoFile readerFile, ProtoTypes readerTyp
             return WithinField(oneOf ?? (field == null ? oldOneOf : null), number, () =>
                 field == null ? (oldOneOf != null
                     ? !partlyRemoved.Contains(oldOneOf)
-                        || Fail("ONEOF_FIELD_REMOVED", path => $"The {check.Reader} schema is missing a oneof field at path '{path}' in the {check.Writer} schema")
+                        || Fail(
+                            "ONEOF_FIELD_REMOVED",
+                            path => $"The {check.Reader} schema is missing a oneof field at path '{path}' in the {check.Writer} schema")
                     : old!.Label != "required"
-                        || Fail("REQUIRED_FIELD_REMOVED", path => $"The {check.Reader} schema is missing a required field at path: '{path}' in the {check.Writer} schema"))
+                        || Fail(
+                            "REQUIRED_FIELD_REMOVED",
+                            path => $"The {check.Reader} schema is missing a required field at path: '{path}' in the {check.Writer} schema"))
                 : old == null ? field.Label != "required"
-                    || Fail("REQUIRED_FIELD_ADDED", path => $"A required field  at path '{path}' in the {check.Reader} schema is missing in the {check.Writer} schema")
+                    || Fail(
+                        "REQUIRED_FIELD_ADDED",
+                        path => $"A required field  at path '{path}' in the {check.Reader} schema is missing in the {check.Writer} schema")
                 : ReadsField(new Use(field, _scopes[reader]), new Use(old, _scopes[writer])));
         });
 
         static Dictionary<int, (ProtoField Field, ProtoOneOf? OneOf)> ByNumber(ProtoMessage message) =>
-            message.Fields.Select(field => (field, (ProtoOneOf?)null)).Concat(message.OneOfs.SelectMany(oneOf => oneOf.Fields.Select(field => (field, (ProtoOneOf?)oneOf))))
+            message.Fields.Select(field => (field, (ProtoOneOf?)null))
+                .Concat(message.OneOfs.SelectMany(oneOf => oneOf.Fields.Select(field => (field, (ProtoOneOf?)oneOf))))
                 .DistinctBy(member => member.field.Number).ToDictionary(member => member.field.Number);
     }
 
@@ -97,7 +117,10 @@ internal sealed class ProtoComparison(ProtoFile readerFile, ProtoTypes readerTyp
 
         return reader.Field.KeyType == null
             ? ReadsType(reader, writer, reader.Field.Label, writer.Field.Label)
-            : ReadsType(reader with { Field = reader.Field with { Type = reader.Field.KeyType } }, writer with { Field = writer.Field with { Type = writer.Field.KeyType! } }, null, null)
+            : ReadsType(
+                reader with { Field = reader.Field with { Type = reader.Field.KeyType } },
+                writer with { Field = writer.Field with { Type = writer.Field.KeyType! } },
+                null, null)
                 & ReadsType(reader, writer, null, null);
     }
 
@@ -113,9 +136,11 @@ internal sealed class ProtoComparison(ProtoFile readerFile, ProtoTypes readerTyp
         if (kind != null)
         {
             return kind != oldKind
-                ? Fail("FIELD_SCALAR_KIND_CHANGED", path => $"The kind of a SCALAR field at path '{path}' in the {check.Reader} schema does not match its kind in the {check.Writer} schema")
+                ? Fail("FIELD_SCALAR_KIND_CHANGED", path => $"The kind of a SCALAR field at path '{path}' "
+                    + $"in the {check.Reader} schema does not match its kind in the {check.Writer} schema")
                 : label == null || oldLabel == null || label == oldLabel || kind == "text"
-                    || Fail("FIELD_NUMERIC_LABEL_CHANGED", path => $"The label for a NUMERIC field at path '{path}' in the {check.Reader} schema does not match its label in the {check.Writer} schema");
+                    || Fail("FIELD_NUMERIC_LABEL_CHANGED", path => $"The label for a NUMERIC field at path '{path}' "
+                        + $"in the {check.Reader} schema does not match its label in the {check.Writer} schema");
         }
 
         if ((type?.LocalName ?? reader.Field.Type) != (old?.LocalName ?? writer.Field.Type))
@@ -123,7 +148,7 @@ internal sealed class ProtoComparison(ProtoFile readerFile, ProtoTypes readerTyp
             return TypeChanged();
         }
 
-        // Messages of the files themselves are compared where they are declared.
+        // Messages that the two files declare themselves are compared at their declarations, not here.
         if (type?.Message == null || old?.Message == null || (readerTypes.IsOwn(type) && writerTypes.IsOwn(old)))
         {
             return true;
@@ -134,7 +159,7 @@ internal sealed class ProtoComparison(ProtoFile readerFile, ProtoTypes readerTyp
         return Reads(type.Message, old.Message) || TypeChanged();
     }
 
-    /// <summary>Scalar types of one kind have the same encoding; null for messages.</summary>
+    /// <summary>Groups the scalar types that have the same encoding; null for messages.</summary>
     private static string? WireKindOf(string name, ProtoType? type) => name switch
     {
         _ when type?.Enum != null => "number",
@@ -147,13 +172,18 @@ internal sealed class ProtoComparison(ProtoFile readerFile, ProtoTypes readerTyp
         _ => null,
     };
 
-    private bool KindChanged() => Fail("FIELD_KIND_CHANGED", path => $"The type of a field at path '{path}' in the {check.Reader} schema does not match the {check.Writer} schema");
+    private bool KindChanged() => Fail(
+        "FIELD_KIND_CHANGED",
+        path => $"The type of a field at path '{path}' in the {check.Reader} schema does not match the {check.Writer} schema");
 
     private bool TypeChanged() =>
-        Fail("FIELD_NAMED_TYPE_CHANGED", path => $"The type of a MESSAGE field at path '{path}' in the {check.Reader} schema does not match its type in the {check.Writer} schema");
+        Fail(
+            "FIELD_NAMED_TYPE_CHANGED",
+            path => $"The type of a MESSAGE field at path '{path}' "
+                + $"in the {check.Reader} schema does not match its type in the {check.Writer} schema");
 
     private bool Fail(string type, Func<string, string> describe) => Fail(path => $"{{errorType:\"{type}\", description:\"{describe(path)}\"}}");
 
-    /// <summary>A field with the full name of its message, in which the name of its type is looked up.</summary>
+    /// <summary>A field and the full name of its message, which is the scope in which the field's type is looked up.</summary>
     private sealed record Use(ProtoField Field, string Scope);
 }

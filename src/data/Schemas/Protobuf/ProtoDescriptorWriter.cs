@@ -6,10 +6,11 @@ using FileOptions = Google.Protobuf.Reflection.FileOptions;
 
 namespace Milena.Schemas;
 
-/// <summary>Makes the descriptor of a file, as protoc does.</summary>
+/// <summary>Builds the descriptor of a file, as protoc does.</summary>
 internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
 {
-    public static string WriteBase64(ProtoFile file, ProtoTypes types) => Convert.ToBase64String(new ProtoDescriptorWriter(file, types).Write().ToByteArray());
+    public static string WriteBase64(ProtoFile file, ProtoTypes types) =>
+        Convert.ToBase64String(new ProtoDescriptorWriter(file, types).Write().ToByteArray());
 
     private FileDescriptorProto Write()
     {
@@ -70,7 +71,7 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
             }
         }
 
-        // An optional field of proto3 is the only one of a oneof; those stand behind all others.
+        // Each optional field of proto3 gets a synthetic oneof. These oneofs come after all real ones.
         var optional = message.Fields.Where(field => file.Syntax == "proto3" && field.Label == "optional").Select(field => field.Number).ToHashSet();
         foreach (var field in written.Field.Where(field => optional.Contains(field.Number)))
         {
@@ -87,7 +88,8 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
             written.NestedType.Add(entry);
         }
 
-        written.NestedType.AddRange(message.Messages.Concat(message.AllFields.Select(field => field.Group).OfType<ProtoMessage>()).Select(nested => Write(nested, scope)));
+        written.NestedType.AddRange(message.Messages.Concat(message.AllFields.Select(field => field.Group).OfType<ProtoMessage>())
+            .Select(nested => Write(nested, scope)));
         written.EnumType.AddRange(message.Enums.Select(Write));
         written.Extension.AddRange(ExtensionsOf(message, scope));
         foreach (var range in message.Reserved.SelectMany(ranges => ranges))
@@ -119,7 +121,11 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         var reserved = type.Reserved.SelectMany(ranges => ranges).ToList();
         written.ReservedName.AddRange(reserved.Select(range => range.Name).OfType<string>());
         written.ReservedRange.AddRange(reserved.Where(range => range.Name == null)
-            .Select(range => new EnumDescriptorProto.Types.EnumReservedRange { Start = range.From, End = range.To == ProtoRange.MaxNumber ? int.MaxValue : range.To }));
+            .Select(range => new EnumDescriptorProto.Types.EnumReservedRange
+            {
+                Start = range.From,
+                End = range.To == ProtoRange.MaxNumber ? int.MaxValue : range.To
+            }));
         return written;
     }
 
@@ -137,7 +143,9 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
             Name = field.Name,
             Number = field.Number,
             JsonName = field.Options.FirstOrDefault(option => option.Name == "json_name")?.Value.Text ?? ProtoDescriptors.JsonNameOf(field.Name),
-            Label = field.Label == "repeated" || field.KeyType != null ? Field.Types.Label.Repeated : field.Label == "required" ? Field.Types.Label.Required : Field.Types.Label.Optional,
+            Label = field.Label == "repeated" || field.KeyType != null ? Field.Types.Label.Repeated
+                : field.Label == "required" ? Field.Types.Label.Required
+                : Field.Types.Label.Optional,
             Options = Options(new FieldOptions(), field.Options),
         };
         if (field.Options.FirstOrDefault(option => option.Name == "default")?.Value is { } value)
@@ -156,7 +164,9 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         }
         else
         {
-            written.Type = field.Group != null ? Field.Types.Type.Group : types.Find(field.Type, scope)?.Enum != null ? Field.Types.Type.Enum : Field.Types.Type.Message;
+            written.Type = field.Group != null ? Field.Types.Type.Group
+                : types.Find(field.Type, scope)?.Enum != null ? Field.Types.Type.Enum
+                : Field.Types.Type.Message;
             written.TypeName = FullName(field.Type, scope);
         }
 
@@ -171,7 +181,7 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
 
     private string FullName(string type, string? scope) => "." + (types.Find(type, scope)?.FullName ?? type.TrimStart('.'));
 
-    /// <summary>Sets the options that Protobuf defines; null where none is set.</summary>
+    /// <summary>Sets the options that Protobuf itself defines. Returns null if none is set.</summary>
     private static T? Options<T>(T target, IReadOnlyList<ProtoOption> options) where T : class, IMessage
     {
         foreach (var option in options)
@@ -189,7 +199,8 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
     {
         FieldType.String => value.Text,
         FieldType.Bool => value.Word == "true",
-        FieldType.Enum when field.EnumType.FindValueByName(value.Word ?? "") is { } constant => Enum.ToObject(field.EnumType.ClrType, constant.Number),
+        FieldType.Enum when field.EnumType.FindValueByName(value.Word ?? "") is { } constant =>
+            Enum.ToObject(field.EnumType.ClrType, constant.Number),
         FieldType.Int32 when int.TryParse(value.Word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) => number,
         _ => null,
     };

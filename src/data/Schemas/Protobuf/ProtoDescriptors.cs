@@ -4,13 +4,14 @@ using Google.Protobuf.WellKnownTypes;
 
 namespace Milena.Schemas;
 
-/// <summary>Reads files from the descriptors that protoc makes of them.</summary>
+/// <summary>Reads <c>.proto</c> files from the descriptors that protoc generates.</summary>
 internal static class ProtoDescriptors
 {
     private static readonly Dictionary<string, Lazy<ProtoFile>> WellKnown = new[]
     {
         AnyReflection.Descriptor, ApiReflection.Descriptor, DurationReflection.Descriptor, EmptyReflection.Descriptor, FieldMaskReflection.Descriptor,
-        SourceContextReflection.Descriptor, StructReflection.Descriptor, TimestampReflection.Descriptor, TypeReflection.Descriptor, WrappersReflection.Descriptor,
+        SourceContextReflection.Descriptor, StructReflection.Descriptor, TimestampReflection.Descriptor, TypeReflection.Descriptor,
+        WrappersReflection.Descriptor,
         DescriptorReflection.Descriptor,
     }.ToDictionary(file => file.Name, file => new Lazy<ProtoFile>(() => Read(file.ToProto())));
 
@@ -28,13 +29,13 @@ internal static class ProtoDescriptors
     public static ProtoTypes WellKnownTypes => AllTypes.Value;
 
     /// <param name="text">A <see cref="FileDescriptorProto"/> in base64.</param>
-    /// <returns>Null where it is none.</returns>
+    /// <returns>Null if the text is not a descriptor.</returns>
     public static ProtoFile? TryRead(string text)
     {
         try
         {
             var file = FileDescriptorProto.Parser.ParseFrom(Convert.FromBase64String(text.Trim()));
-            // Many short texts are base64 by chance; a descriptor of theirs declares nothing.
+            // Many short texts are valid base64 by chance. Accept a descriptor only if it declares a message or an enum.
             return file.MessageType.Count + file.EnumType.Count > 0 ? Read(file) : null;
         }
         catch (Exception exception) when (exception is FormatException or InvalidProtocolBufferException)
@@ -72,15 +73,19 @@ internal static class ProtoDescriptors
         }
 
         var message = new ProtoMessage(from.Name);
-        // A map is a repeated field of messages that protoc invents for it.
-        var entries = from.NestedType.Where(nested => nested.Options?.MapEntry == true && nested.Field.Count == 2).DistinctBy(entry => entry.Name).ToDictionary(entry => entry.Name);
-        var groupNames = from.Field.Where(field => field.Type == FieldDescriptorProto.Types.Type.Group).Select(field => field.TypeName.Split('.')[^1]).ToHashSet();
-        var groups = from.NestedType.Where(nested => groupNames.Contains(nested.Name)).DistinctBy(nested => nested.Name).ToDictionary(nested => nested.Name);
+        // In a descriptor, a map is a repeated field of an entry message that protoc generates.
+        var entries = from.NestedType.Where(nested => nested.Options?.MapEntry == true && nested.Field.Count == 2)
+            .DistinctBy(entry => entry.Name).ToDictionary(entry => entry.Name);
+        var groupNames = from.Field.Where(field => field.Type == FieldDescriptorProto.Types.Type.Group)
+            .Select(field => field.TypeName.Split('.')[^1]).ToHashSet();
+        var groups = from.NestedType.Where(nested => groupNames.Contains(nested.Name))
+            .DistinctBy(nested => nested.Name).ToDictionary(nested => nested.Name);
         var members = from.Field.Where(field => field.HasOneofIndex && !field.Proto3Optional).ToLookup(field => field.OneofIndex);
         ProtoField ReadOne(FieldDescriptorProto field)
         {
             var typeName = field.TypeName.Split('.')[^1];
-            if (field.Type == FieldDescriptorProto.Types.Type.Message && entries.TryGetValue(typeName, out var entry) && field.TypeName.EndsWith($"{from.Name}.{typeName}", StringComparison.Ordinal))
+            if (field.Type == FieldDescriptorProto.Types.Type.Message && entries.TryGetValue(typeName, out var entry)
+                && field.TypeName.EndsWith($"{from.Name}.{typeName}", StringComparison.Ordinal))
             {
                 return ReadField(field, file) with { Label = null, KeyType = TypeOf(entry.Field[0]), Type = TypeOf(entry.Field[1]) };
             }
@@ -95,12 +100,14 @@ internal static class ProtoDescriptors
             oneOf.Name,
             [.. members[i].Select(field => ReadOne(field) with { Label = null })],
             OptionsOf(oneOf.Options))).Where(oneOf => oneOf.Fields.Count > 0));
-        message.Messages.AddRange(from.NestedType.Where(nested => !entries.ContainsKey(nested.Name) && !groups.ContainsKey(nested.Name)).Select(nested => Read(nested, file, depth + 1)));
+        message.Messages.AddRange(from.NestedType.Where(nested => !entries.ContainsKey(nested.Name) && !groups.ContainsKey(nested.Name))
+            .Select(nested => Read(nested, file, depth + 1)));
         message.Enums.AddRange(from.EnumType.Select(Read));
-        // The ranges of messages end before their last number, those of enums with it.
+        // In descriptors, the end of a range is exclusive for messages and inclusive for enums.
         message.Reserved.AddRange(from.ReservedRange.Select(range => (IReadOnlyList<ProtoRange>)[new ProtoRange(range.Start, range.End - 1)]));
         message.Reserved.AddRange(from.ReservedName.Select(name => (IReadOnlyList<ProtoRange>)[new ProtoRange(0, 0, name)]));
-        message.Extensions.AddRange(from.ExtensionRange.Select(range => ((IReadOnlyList<ProtoRange>)[new ProtoRange(range.Start, range.End - 1)], OptionsOf(range.Options))));
+        message.Extensions.AddRange(from.ExtensionRange.Select(range =>
+            ((IReadOnlyList<ProtoRange>)[new ProtoRange(range.Start, range.End - 1)], OptionsOf(range.Options))));
         message.Extends.AddRange(ExtendsOf(from.Extension, file));
         message.Options.AddRange(OptionsOf(from.Options));
         return message;
@@ -138,20 +145,22 @@ internal static class ProtoDescriptors
         return new ProtoField(label, TypeOf(from), from.Name, from.Number, options);
     }
 
-    /// <summary>The name that a field has in JSON unless it says another: without underscores, the letters behind them as capitals.</summary>
+    /// <summary>The default JSON name of a field: underscores are removed, and the letter after each becomes upper case.</summary>
     public static string JsonNameOf(string name) =>
         string.Concat(name.Select((c, i) => c == '_' ? "" : (i > 0 && name[i - 1] == '_' ? char.ToUpperInvariant(c) : c).ToString()));
 
     private static string TypeOf(FieldDescriptorProto field) => field.TypeName.Length > 0 ? field.TypeName : field.Type.ToString().ToLowerInvariant();
 
-    /// <summary>Options of Protobuf itself. Those that a file defines are not kept: their types are unknown here.</summary>
+    /// <summary>Reads the options that Protobuf itself defines. Custom options are dropped, because their types are unknown here.</summary>
     private static IReadOnlyList<ProtoOption> OptionsOf(IMessage? options) => options == null ? [] :
-        [.. options.Descriptor.Fields.InFieldNumberOrder().Where(field => !field.IsRepeated && field.FieldType != FieldType.Message && field.Accessor.HasValue(options))
+        [.. options.Descriptor.Fields.InFieldNumberOrder()
+            .Where(field => !field.IsRepeated && field.FieldType != FieldType.Message && field.Accessor.HasValue(options))
             .Select(field => new ProtoOption(field.Name, field.Accessor.GetValue(options) switch
             {
                 string text => new ProtoValue(Text: text),
                 bool value => new ProtoValue(Word: value ? "true" : "false"),
-                var value when field.FieldType == FieldType.Enum => new ProtoValue(Word: field.EnumType.FindValueByNumber((int)value)?.Name ?? ((int)value).ToString()),
+                var value when field.FieldType == FieldType.Enum =>
+                    new ProtoValue(Word: field.EnumType.FindValueByNumber((int)value)?.Name ?? ((int)value).ToString()),
                 var value => new ProtoValue(Word: value.ToString()),
             }))];
 }

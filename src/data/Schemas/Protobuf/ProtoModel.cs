@@ -1,22 +1,25 @@
 namespace Milena.Schemas;
 
 /// <summary>The value of an option: a string, a word such as a number or an enum's constant, an object, or a list.</summary>
-internal sealed record ProtoValue(string? Text = null, string? Word = null, IReadOnlyList<(string Name, ProtoValue Value)>? Members = null, IReadOnlyList<ProtoValue>? Items = null);
+internal sealed record ProtoValue(
+    string? Text = null, string? Word = null,
+    IReadOnlyList<(string Name, ProtoValue Value)>? Members = null,
+    IReadOnlyList<ProtoValue>? Items = null);
 
-/// <param name="Name">With parentheses and further steps, as in <c>(my.option).field</c>.</param>
+/// <param name="Name">The name with its parentheses and subfields, as in <c>(my.option).field</c>.</param>
 internal sealed record ProtoOption(string Name, ProtoValue Value);
 
 /// <param name="Label">required, optional or repeated; null for none.</param>
-/// <param name="Type">As written: a scalar type, or the name of a message or enum; of a map the type of its values.</param>
-/// <param name="KeyType">Of a map only.</param>
+/// <param name="Type">The type as written: a scalar type, or the name of a message or enum. For a map, the type of its values.</param>
+/// <param name="KeyType">The type of a map's keys; null for other fields.</param>
 /// <param name="Group">The message of a group, which is a field and a nested message in one.</param>
 internal sealed record ProtoField(
     string? Label, string Type, string Name, int Number, IReadOnlyList<ProtoOption> Options, string? KeyType = null, ProtoMessage? Group = null);
 
 internal sealed record ProtoOneOf(string Name, IReadOnlyList<ProtoField> Fields, IReadOnlyList<ProtoOption> Options);
 
-/// <summary>Numbers, from and to, or a name, that may not be used again, or that are left to extensions.</summary>
-/// <param name="IsWrittenOut">As <c>5 to 5</c>, which the canonical text keeps.</param>
+/// <summary>A range of numbers (both ends included) or a name, which is reserved or left to extensions.</summary>
+/// <param name="IsWrittenOut">Whether the range was written with <c>to</c>. The canonical text keeps that form even for <c>5 to 5</c>.</param>
 internal sealed record ProtoRange(int From, int To, string? Name = null, bool IsWrittenOut = false)
 {
     /// <summary>What the word max stands for in a message.</summary>
@@ -25,15 +28,17 @@ internal sealed record ProtoRange(int From, int To, string? Name = null, bool Is
 
 internal sealed record ProtoConstant(string Name, int Number, IReadOnlyList<ProtoOption> Options);
 
-internal sealed record ProtoEnum(string Name, IReadOnlyList<ProtoConstant> Constants, IReadOnlyList<IReadOnlyList<ProtoRange>> Reserved, IReadOnlyList<ProtoOption> Options);
+internal sealed record ProtoEnum(
+    string Name, IReadOnlyList<ProtoConstant> Constants, IReadOnlyList<IReadOnlyList<ProtoRange>> Reserved, IReadOnlyList<ProtoOption> Options);
 
 internal sealed record ProtoExtend(string Type, IReadOnlyList<ProtoField> Fields);
 
-internal sealed record ProtoRpc(string Name, string Request, bool RequestStreams, string Response, bool ResponseStreams, IReadOnlyList<ProtoOption> Options);
+internal sealed record ProtoRpc(
+    string Name, string Request, bool RequestStreams, string Response, bool ResponseStreams, IReadOnlyList<ProtoOption> Options);
 
 internal sealed record ProtoService(string Name, IReadOnlyList<ProtoRpc> Rpcs, IReadOnlyList<ProtoOption> Options);
 
-/// <summary>A message; also a whole file, which holds messages and enums in the same way. Equality is identity.</summary>
+/// <summary>A message, or the content of a whole file, which holds messages and enums in the same way. Compared by reference.</summary>
 internal sealed class ProtoMessage(string name)
 {
     public string Name { get; } = name;
@@ -59,12 +64,12 @@ internal sealed class ProtoMessage(string name)
 
 internal sealed class ProtoFile
 {
-    /// <summary>proto2, proto3, or an edition such as 2023; null where the file says nothing, which means proto2.</summary>
+    /// <summary>proto2, proto3, or an edition such as 2023; null if the file does not declare one, which means proto2.</summary>
     public string? Syntax { get; set; }
 
     public string? Package { get; set; }
 
-    /// <summary>With the word public or weak, if there is one.</summary>
+    /// <summary>The imported files. The kind is "public", "weak" or null.</summary>
     public List<(string File, string? Kind)> Imports { get; } = [];
 
     public ProtoMessage Content { get; } = new("");

@@ -5,7 +5,7 @@ namespace Milena.Schemas;
 /// <summary>Reads the text of <c>.proto</c> files: proto2, proto3 and editions.</summary>
 internal sealed class ProtoParser
 {
-    /// <summary>Levels of messages and of option values; protoc permits as many.</summary>
+    /// <summary>The maximum nesting of messages and of option values, the same as in protoc.</summary>
     public const int MaxDepth = 32;
 
     private readonly ProtoTokens _tokens;
@@ -60,10 +60,9 @@ internal sealed class ProtoParser
         }
     }
 
-    /// <summary>What both a file and a message may hold.</summary>
+    /// <summary>Reads a declaration that may occur both in a file and in a message. Returns false if the word does not begin one.</summary>
     private bool ReadMember(ProtoMessage owner, string word)
     {
-        // A field may have a type of that name: then another word or a dot follows the name.
         switch (word)
         {
             case "message":
@@ -166,7 +165,8 @@ internal sealed class ProtoParser
 
     private ProtoEnum ReadEnum()
     {
-        var (name, constants, reserved, options) = (Name(), new List<ProtoConstant>(), new List<IReadOnlyList<ProtoRange>>(), new List<ProtoOption>());
+        var (name, constants, reserved, options) =
+            (Name(), new List<ProtoConstant>(), new List<IReadOnlyList<ProtoRange>>(), new List<ProtoOption>());
         Block(() =>
         {
             var word = Word();
@@ -273,7 +273,7 @@ internal sealed class ProtoParser
         return ranges;
     }
 
-    /// <summary>Those in brackets, if there are any.</summary>
+    /// <summary>Reads the options in square brackets, if there are any.</summary>
     private List<ProtoOption> ReadOptions()
     {
         var options = new List<ProtoOption>();
@@ -405,7 +405,8 @@ internal sealed class ProtoParser
         return word;
     }
 
-    private string Name() => _tokens.Kind == ProtoToken.Word && (char.IsAsciiLetter(_tokens.Value[0]) || _tokens.Value[0] is '_' or '.') && !_tokens.Value.EndsWith('.')
+    private string Name() => _tokens.Kind == ProtoToken.Word && (char.IsAsciiLetter(_tokens.Value[0]) || _tokens.Value[0] is '_' or '.')
+        && !_tokens.Value.EndsWith('.')
         && !_tokens.Value.Contains("..", StringComparison.Ordinal)
         ? Word()
         : throw _tokens.Invalid($"a name is expected instead of '{_tokens.Value}'");
@@ -415,7 +416,8 @@ internal sealed class ProtoParser
         var digits = _tokens.Value.TrimStart('-', '+');
         var sign = _tokens.Value.StartsWith('-') ? -1 : 1;
         var isHex = digits.StartsWith("0x", StringComparison.OrdinalIgnoreCase);
-        var read = long.TryParse(isHex ? digits[2..] : digits, isHex ? NumberStyles.AllowHexSpecifier : NumberStyles.None, CultureInfo.InvariantCulture, out var number);
+        var read = long.TryParse(
+            isHex ? digits[2..] : digits, isHex ? NumberStyles.AllowHexSpecifier : NumberStyles.None, CultureInfo.InvariantCulture, out var number);
         if (_tokens.Kind != ProtoToken.Word || !read || number < 0 || sign * number is < int.MinValue or > int.MaxValue)
         {
             throw _tokens.Invalid($"a whole number is expected instead of '{_tokens.Value}'");
@@ -432,7 +434,7 @@ internal sealed class ProtoParser
             throw _tokens.Invalid($"a string is expected instead of '{_tokens.Value}'");
         }
 
-        // Strings that follow each other are one.
+        // Adjacent string literals are concatenated.
         var text = new System.Text.StringBuilder();
         while (_tokens.Kind == ProtoToken.Text)
         {

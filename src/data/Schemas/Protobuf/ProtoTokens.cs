@@ -13,7 +13,7 @@ internal enum ProtoToken
     Symbol,
 }
 
-/// <summary>Cuts the text of a <c>.proto</c> file into tokens; comments are dropped.</summary>
+/// <summary>Splits the text of a <c>.proto</c> file into tokens, and drops comments.</summary>
 internal sealed class ProtoTokens
 {
     private readonly string _text;
@@ -51,7 +51,8 @@ internal sealed class ProtoTokens
             {
                 _at++;
             }
-            while (_at < _text.Length && (IsPartOfWord(_text[_at]) || (_text[_at] is '-' or '+' && _text[_at - 1] is 'e' or 'E' && char.IsAsciiDigit(_text[_start]))));
+            while (_at < _text.Length
+                && (IsPartOfWord(_text[_at]) || (_text[_at] is '-' or '+' && _text[_at - 1] is 'e' or 'E' && char.IsAsciiDigit(_text[_start]))));
             (Kind, Value) = (ProtoToken.Word, _text[_start.._at]);
         }
         else
@@ -141,6 +142,7 @@ internal sealed class ProtoTokens
         }
 
         return _at == from ? throw Invalid("an escape has no digits")
-            : _text[from.._at].Aggregate(0, (number, digit) => (number * radix) + int.Parse(digit.ToString(), NumberStyles.HexNumber, CultureInfo.InvariantCulture));
+            : _text[from.._at].Aggregate(
+                0, (number, digit) => (number * radix) + int.Parse(digit.ToString(), NumberStyles.HexNumber, CultureInfo.InvariantCulture));
     }
 }

@@ -1,9 +1,9 @@
 namespace Milena.Schemas;
 
-/// <summary>A message or enum under its full name; neither where only its package is known.</summary>
+/// <summary>A message or enum with its full name. Both are null for a type of which only the package is known.</summary>
 internal sealed record ProtoType(string FullName, ProtoFile? File, ProtoMessage? Message = null, ProtoEnum? Enum = null)
 {
-    /// <summary>Without the package.</summary>
+    /// <summary>The name without the package.</summary>
     public string LocalName => File?.Package is { } package ? FullName[(package.Length + 1)..] : FullName;
 
     public bool IsMapEntry => Message?.Options.Any(option => option.Name == "map_entry" && option.Value.Word == "true") ?? false;
@@ -14,10 +14,11 @@ internal sealed class ProtoTypes
 {
     public static readonly IReadOnlySet<string> Scalars = new HashSet<string>
     {
-        "double", "float", "int32", "int64", "uint32", "uint64", "sint32", "sint64", "fixed32", "fixed64", "sfixed32", "sfixed64", "bool", "string", "bytes",
+        "double", "float", "int32", "int64", "uint32", "uint64", "sint32", "sint64", "fixed32", "fixed64", "sfixed32", "sfixed64",
+        "bool", "string", "bytes",
     };
 
-    // Files that every registry knows without being given them, but whose content is no matter here.
+    // Files that are built into every registry and need no reference. Their content is not needed here, so any name in their packages is accepted.
     private static readonly (string Folder, string Package)[] Opaque = [("google/type/", "google.type."), ("confluent/", "confluent.")];
 
     private readonly Dictionary<string, ProtoType> _types = [];
@@ -35,7 +36,8 @@ internal sealed class ProtoTypes
             Add(referenced, referenced.Content, referenced.Package);
         }
 
-        foreach (var import in references.Values.Append(file).SelectMany(from => from.Imports).Select(import => import.File).Distinct().Where(name => !references.ContainsKey(name)))
+        foreach (var import in references.Values.Append(file).SelectMany(from => from.Imports).Select(import => import.File).Distinct()
+            .Where(name => !references.ContainsKey(name)))
         {
             if (ProtoDescriptors.WellKnownFile(import) is { } known)
             {
@@ -57,8 +59,8 @@ internal sealed class ProtoTypes
         }
     }
 
-    /// <summary>Finds a type as Protobuf does: in the scope, then in each one around it.</summary>
-    /// <param name="scope">The full name of the message in which the name stands, or the package.</param>
+    /// <summary>Finds a type as Protobuf does: first in the scope, then in each enclosing scope.</summary>
+    /// <param name="scope">The full name of the message in which the name is used, or the package.</param>
     public ProtoType? Find(string name, string? scope)
     {
         if (name.StartsWith('.'))
@@ -77,7 +79,7 @@ internal sealed class ProtoTypes
         return FindFull(name);
     }
 
-    /// <summary>The full name of a field that extends a message, such as an option; the name itself where it is not known.</summary>
+    /// <summary>The full name of an extension field, such as a custom option; the name itself if it is unknown.</summary>
     public string FindExtension(string name, string? scope)
     {
         for (var around = scope ?? ""; around.Length > 0; around = around[..Math.Max(0, around.LastIndexOf('.'))])
@@ -91,7 +93,7 @@ internal sealed class ProtoTypes
         return name.TrimStart('.');
     }
 
-    /// <param name="message">Of one of the files.</param>
+    /// <param name="message">A message of this file or of an imported file.</param>
     public ProtoType TypeOf(ProtoMessage message) => _messages[message];
 
     public static string Within(string? scope, string name) => string.IsNullOrEmpty(scope) ? name : $"{scope}.{name}";
@@ -99,7 +101,8 @@ internal sealed class ProtoTypes
     public bool IsOwn(ProtoType type) => type.File == _file;
 
     private ProtoType? FindFull(string name) =>
-        _types.GetValueOrDefault(name) ?? (_opaque.Any(package => name.StartsWith(package, StringComparison.Ordinal)) ? new ProtoType(name, null) : null);
+        _types.GetValueOrDefault(name)
+            ?? (_opaque.Any(package => name.StartsWith(package, StringComparison.Ordinal)) ? new ProtoType(name, null) : null);
 
     private void Add(ProtoFile file, ProtoMessage owner, string? scope)
     {

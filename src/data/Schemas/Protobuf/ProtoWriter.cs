@@ -4,13 +4,15 @@ using System.Text;
 namespace Milena.Schemas;
 
 /// <summary>Writes <c>.proto</c> files in the layout in which Confluent's registry stores them.</summary>
-/// <param name="types">Null for the canonical text. For the normalized one, names become full, and what has no order is sorted: fields by number, options by name.</param>
+/// <param name="types">
+/// Null to write the canonical text. Otherwise the text is normalized: names are fully qualified, fields are sorted by number, and options by name.
+/// </param>
 internal sealed class ProtoWriter(ProtoTypes? types)
 {
     private readonly StringBuilder _text = new();
     private int _depth;
 
-    // In which the names of options are looked up.
+    // The scope in which the names of options are looked up.
     private string? _scope;
 
     public static string Write(ProtoFile file, ProtoTypes? types = null)
@@ -27,7 +29,7 @@ internal sealed class ProtoWriter(ProtoTypes? types)
     private void WriteFile(ProtoFile file)
     {
         _scope = file.Package;
-        // proto2 is what a file without syntax means.
+        // Normalized text omits proto2, because that is the default syntax.
         if (file.Syntax != null && !(IsNormalized && file.Syntax == "proto2"))
         {
             Line($"{(file.IsEdition ? "edition" : "syntax")} = \"{file.Syntax}\";");
@@ -57,11 +59,13 @@ internal sealed class ProtoWriter(ProtoTypes? types)
             Section(Sorted(message.Options), WriteOption);
             Section(Sorted(message.Fields.Where(field => field.Group == null)), field => WriteField(field, scope));
             var oneOfs = message.OneOfs.Where(oneOf => !IsNormalized || oneOf.Fields.Count > 0);
-            Section((IsNormalized ? oneOfs.OrderBy(oneOf => oneOf.Fields.Min(field => field.Number)) : oneOfs).ToList(), oneOf => Block($"oneof {oneOf.Name} {{", () =>
-            {
-                Section(Sorted(oneOf.Options), WriteOption);
-                Section(Sorted(oneOf.Fields), field => WriteField(field, scope));
-            }));
+            Section(
+                (IsNormalized ? oneOfs.OrderBy(oneOf => oneOf.Fields.Min(field => field.Number)) : oneOfs).ToList(),
+                oneOf => Block($"oneof {oneOf.Name} {{", () =>
+                {
+                    Section(Sorted(oneOf.Options), WriteOption);
+                    Section(Sorted(oneOf.Fields), field => WriteField(field, scope));
+                }));
             Section(Sorted(message.Fields.Where(field => field.Group != null)), field => WriteField(field, scope));
             Section(message.Extensions, extension => Line($"extensions {RangesOf(extension.Ranges)}{OptionsOf(extension.Options)};"));
             Section(Grouped(message.Extends, scope), extend => WriteExtend(extend, scope));
@@ -70,7 +74,7 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         _scope = outer;
     }
 
-    /// <summary>Messages keep their order, by which data names its type.</summary>
+    /// <summary>Messages are never sorted, because data identifies its message by index.</summary>
     private void WriteTypes(ProtoMessage owner, string? scope)
     {
         if (owner.Messages.Count + owner.Enums.Count > 0)
@@ -90,7 +94,9 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         }
 
         Sorted(type.Options).ForEach(WriteOption);
-        var constants = IsNormalized ? type.Constants.OrderBy(constant => constant.Number).ThenBy(constant => constant.Name, StringComparer.Ordinal) : type.Constants.AsEnumerable();
+        var constants = IsNormalized
+            ? type.Constants.OrderBy(constant => constant.Number).ThenBy(constant => constant.Name, StringComparer.Ordinal)
+            : type.Constants.AsEnumerable();
         foreach (var constant in constants)
         {
             Line($"{constant.Name} = {constant.Number.ToString(CultureInfo.InvariantCulture)}{OptionsOf(constant.Options)};");
@@ -112,7 +118,8 @@ internal sealed class ProtoWriter(ProtoTypes? types)
     }
 
     private List<ProtoExtend> Grouped(List<ProtoExtend> extends, string? scope) => !IsNormalized ? extends
-        : [.. extends.GroupBy(extend => FullName(extend.Type, scope)).Select(group => new ProtoExtend(group.Key, [.. group.SelectMany(extend => extend.Fields)]))];
+        : [.. extends.GroupBy(extend => FullName(extend.Type, scope))
+            .Select(group => new ProtoExtend(group.Key, [.. group.SelectMany(extend => extend.Fields)]))];
 
     private void WriteExtend(ProtoExtend extend, string? scope) => Block($"extend {FullName(extend.Type, scope)} {{", () =>
         Section(Sorted(extend.Fields), field => WriteField(field, scope)));
@@ -141,7 +148,8 @@ internal sealed class ProtoWriter(ProtoTypes? types)
 
     private void WriteOption(ProtoOption option) => Line($"option {TextOf(option)};");
 
-    private string FullName(string type, string? scope) => types != null && !ProtoTypes.Scalars.Contains(type) && types.Find(type, scope) is { } found ? "." + found.FullName : type;
+    private string FullName(string type, string? scope) =>
+        types != null && !ProtoTypes.Scalars.Contains(type) && types.Find(type, scope) is { } found ? "." + found.FullName : type;
 
     private string OptionsOf(IReadOnlyList<ProtoOption> options) => options.Count switch
     {
@@ -154,8 +162,14 @@ internal sealed class ProtoWriter(ProtoTypes? types)
     private string TextOf(ProtoValue value) => value switch
     {
         { Text: { } text } => $"\"{Escape(text)}\"",
-        { Members: { } members } => List("{", IsNormalized ? [.. members.Where(member => member.Value.Items is not { Count: 0 }).OrderBy(member => member.Name, StringComparer.Ordinal)] : members,
-            member => $"{(IsNormalized && member.Name is ['[', .. var name, ']'] ? $"[{FullNameOfOption(name)}]" : member.Name)}: {TextOf(member.Value)}", "}"),
+        { Members: { } members } => List(
+            "{",
+            IsNormalized
+                ? [.. members.Where(member => member.Value.Items is not { Count: 0 }).OrderBy(member => member.Name, StringComparer.Ordinal)]
+                : members,
+            member =>
+                $"{(IsNormalized && member.Name is ['[', .. var name, ']'] ? $"[{FullNameOfOption(name)}]" : member.Name)}: {TextOf(member.Value)}",
+            "}"),
         { Items: [var only] } when IsNormalized => TextOf(only),
         { Items: { } items } => List("[", items, TextOf, "]"),
         _ => IsNormalized ? ProtoOptions.WordOf(value.Word!) : value.Word!,
@@ -174,18 +188,22 @@ internal sealed class ProtoWriter(ProtoTypes? types)
     {
         { Name: { } name } => $"\"{Escape(name)}\"",
         _ when range.From == range.To && (IsNormalized || !range.IsWrittenOut) => range.From.ToString(CultureInfo.InvariantCulture),
-        _ => string.Create(CultureInfo.InvariantCulture, $"{range.From} to {(range.To == ProtoRange.MaxNumber ? "max" : range.To.ToString(CultureInfo.InvariantCulture))}"),
+        _ => string.Create(
+            CultureInfo.InvariantCulture,
+            $"{range.From} to {(range.To == ProtoRange.MaxNumber ? "max" : range.To.ToString(CultureInfo.InvariantCulture))}"),
     }));
 
-    private List<ProtoOption> Sorted(IReadOnlyList<ProtoOption> options) => IsNormalized ? ProtoOptions.Normalize(options, FullNameOfOption) : [.. options];
+    private List<ProtoOption> Sorted(IReadOnlyList<ProtoOption> options) =>
+        IsNormalized ? ProtoOptions.Normalize(options, FullNameOfOption) : [.. options];
 
     private List<ProtoField> Sorted(IEnumerable<ProtoField> fields) => IsNormalized ? [.. fields.OrderBy(field => field.Number)] : [.. fields];
 
     private List<IReadOnlyList<ProtoRange>> Sorted(IReadOnlyList<IReadOnlyList<ProtoRange>> reserved) => !IsNormalized ? [.. reserved]
-        : [.. reserved.SelectMany(ranges => ranges).OrderBy(range => range.Name != null).ThenBy(range => range.From).ThenBy(range => range.Name, StringComparer.Ordinal)
+        : [.. reserved.SelectMany(ranges => ranges)
+            .OrderBy(range => range.Name != null).ThenBy(range => range.From).ThenBy(range => range.Name, StringComparer.Ordinal)
             .Select(range => (IReadOnlyList<ProtoRange>)[range])];
 
-    /// <summary>Parts of one kind, after a blank line.</summary>
+    /// <summary>Writes a blank line and then the parts, if there are any.</summary>
     private void Section<T>(IReadOnlyList<T> parts, Action<T> write)
     {
         if (parts.Count > 0)
@@ -198,10 +216,10 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         }
     }
 
-    /// <summary>Within nested messages blank lines are indented as well, less than what stands around them.</summary>
+    /// <summary>In nested messages, blank lines are indented too, one level less than the lines around them.</summary>
     private void BlankLine() => _text.Append(' ', _text.Length > 0 && _text[^1] == '\n' ? 2 * Math.Max(0, _depth - 1) : 0).Append('\n');
 
-    /// <summary>The first section's blank line ends that of the opening brace.</summary>
+    /// <summary>Writes no line break after the opening brace: the blank line that begins the first section ends that line.</summary>
     private void Block(string opening, Action writeContent)
     {
         _text.Append(' ', 2 * _depth++).Append(opening);

@@ -25,7 +25,7 @@ internal sealed class ProtobufSchema : ParsedSchema
 
     public ProtoShapes Shapes => _shapes;
 
-    /// <summary>Of the file's own messages, without those within others, with their package.</summary>
+    /// <summary>The full names of the file's own top-level messages.</summary>
     public IReadOnlyList<string> MessageNames => [.. _file.Content.Messages.Select(message => ProtoTypes.Within(_file.Package, message.Name))];
 
     public override SchemaFormat Format => SchemaFormat.Protobuf;
@@ -38,7 +38,8 @@ internal sealed class ProtobufSchema : ParsedSchema
 
     public static ProtobufSchema Parse(string text, IReadOnlyList<ReferencedSchema> references, bool isRegistered)
     {
-        var referenced = References.InOrder(references).ToDictionary(reference => reference.Name, reference => ParseFile(SchemaText.Clean(reference.Text)));
+        var referenced = References.InOrder(references)
+            .ToDictionary(reference => reference.Name, reference => ParseFile(SchemaText.Clean(reference.Text)));
         var file = ParseFile(text);
         return new ProtobufSchema(file, new ProtoTypes(file, referenced, isStrict: !isRegistered));
     }
@@ -77,7 +78,7 @@ internal sealed class ProtobufSchema : ParsedSchema
         }
     }
 
-    /// <summary>The message is that of the same name, as for every reader of Protobuf: its data is read directly.</summary>
+    /// <summary>Reads the data directly as this schema's message of the same name, as every Protobuf reader does.</summary>
     private protected override IJsonReader CreateReader(ParsedSchema writer, IReadOnlyList<int>? messageIndexes)
     {
         var name = ((ProtobufSchema)writer).ShapeOf(messageIndexes).Name;
@@ -89,15 +90,16 @@ internal sealed class ProtobufSchema : ParsedSchema
         ? _shapes.Of(message)
         : throw new FormatException($"The schema has no message at the place '{string.Join('/', messageIndexes ?? [])}'.");
 
-    /// <summary>Where a message stands in the file: the reverse of <see cref="ShapeOf"/>.</summary>
-    /// <param name="name">With the package, and with the messages around it.</param>
-    /// <returns>Null where the file has none with that name.</returns>
+    /// <summary>The position of a message in the file: the reverse of <see cref="ShapeOf"/>.</summary>
+    /// <param name="name">The full name, including the package and the enclosing messages.</param>
+    /// <returns>Null if the file has no message with that name.</returns>
     public IReadOnlyList<int>? IndexesOf(string name)
     {
         var (around, scope, indexes) = (_file.Content, _file.Package, new List<int>());
         while (scope != name)
         {
-            var index = around.Messages.FindIndex(message => $"{name}.".StartsWith($"{ProtoTypes.Within(scope, message.Name)}.", StringComparison.Ordinal));
+            var index = around.Messages.FindIndex(message =>
+                $"{name}.".StartsWith($"{ProtoTypes.Within(scope, message.Name)}.", StringComparison.Ordinal));
             if (index < 0)
             {
                 return null;

@@ -2,11 +2,11 @@ using System.Text.Json.Serialization;
 
 namespace Milena.Schemas;
 
-/// <summary>What serializers, HTTP proxies and brokers ask a schema registry, wherever it runs. Safe for several threads.</summary>
-/// <remarks>What an id means never changes, so that implementations answer for a known one from memory, and then at once.</remarks>
+/// <summary>The operations that serializers, HTTP proxies and brokers need from a schema registry, local or remote. Thread-safe.</summary>
+/// <remarks>The schema of an id never changes. So implementations cache it, and a call for a known id completes synchronously.</remarks>
 public interface ISchemaRegistry
 {
-    /// <param name="subject">One that has the schema; its context decides in which the id counts. Null for the default context.</param>
+    /// <param name="subject">A subject that has the schema. The id is looked up in that subject's context. Null for the default context.</param>
     /// <exception cref="RegistryException">There is no such schema, or the registry does not answer.</exception>
     ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default);
 
@@ -17,39 +17,43 @@ public interface ISchemaRegistry
     /// <exception cref="RegistryException">There is no such version, or the registry does not answer.</exception>
     ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default);
 
-    /// <summary>Finds the version that a subject has of a schema.</summary>
-    /// <exception cref="RegistryException">It has none, or the registry does not answer.</exception>
+    /// <summary>Finds the version under which a subject has this schema.</summary>
+    /// <exception cref="RegistryException">The subject does not have the schema, or the registry does not answer.</exception>
     ValueTask<RegisteredSchema> FindAsync(string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default);
 
     /// <summary>Makes a schema the newest version of a subject, unless the subject has it already.</summary>
-    /// <exception cref="RegistryException">It is invalid or incompatible, or the registry does not answer.</exception>
-    ValueTask<RegisteredSchema> RegisterAsync(string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default);
+    /// <exception cref="RegistryException">The schema is invalid or incompatible, or the registry does not answer.</exception>
+    ValueTask<RegisteredSchema> RegisterAsync(
+        string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default);
 
-    /// <summary>Deletes the versions of a subject. Data that names them stays readable.</summary>
-    /// <exception cref="RegistryException">There are none, others refer to one, or the registry does not answer.</exception>
-    /// <exception cref="NotSupportedException">Nothing can be deleted this way.</exception>
-    ValueTask DeleteSubjectAsync(string subject, CancellationToken cancellation = default) => throw new NotSupportedException($"{GetType().Name} deletes no schemas.");
+    /// <summary>Deletes the versions of a subject. Data that was written with them stays readable.</summary>
+    /// <exception cref="RegistryException">
+    /// The subject has no versions, another schema refers to one of them, or the registry does not answer.
+    /// </exception>
+    /// <exception cref="NotSupportedException">This implementation cannot delete subjects.</exception>
+    ValueTask DeleteSubjectAsync(string subject, CancellationToken cancellation = default) =>
+        throw new NotSupportedException($"{GetType().Name} deletes no schemas.");
 }
 
 /// <summary>A schema as it is given to a registry.</summary>
 public sealed record SchemaDefinition(SchemaFormat Format, string Text, params IReadOnlyList<SchemaReference> References);
 
-/// <summary>Names another registered schema that one refers to.</summary>
-/// <param name="Name">As the schema's text says it: a type's full name, a URL, or an imported file.</param>
+/// <summary>A reference from a schema to another registered schema.</summary>
+/// <param name="Name">The name that the referring schema uses: a type's full name, a URL, or an imported file.</param>
 public sealed record SchemaReference([property: JsonRequired] string Name, [property: JsonRequired] string Subject, int Version);
 
 /// <summary>A schema that a registry knows.</summary>
-/// <param name="Subject">Null where it was asked for by its id alone, and so is <paramref name="Version"/>.</param>
-/// <param name="Guid">Null where the registry does not tell.</param>
-/// <param name="Schema">Read, with all that it refers to.</param>
+/// <param name="Subject">Null if the schema was looked up by its id alone. <paramref name="Version"/> is then null too.</param>
+/// <param name="Guid">Null if the registry does not report a GUID.</param>
+/// <param name="Schema">The parsed schema, with its references resolved.</param>
 public sealed record RegisteredSchema(int Id, Guid? Guid, string? Subject, int? Version, ParsedSchema Schema)
 {
-    /// <summary>What clients have to do with its data; null where that is nothing.</summary>
+    /// <summary>The rules that clients must run on data of this schema; null if there are none.</summary>
     public SchemaRules? Rules { get; init; }
 }
 
 /// <summary>A registry refused a request, or did not answer.</summary>
-/// <param name="errorCode">In Confluent's numbers, such as 40403 for an unknown schema; 0 where no registry answered.</param>
+/// <param name="errorCode">Confluent's error code, such as 40403 for an unknown schema; 0 if no registry answered.</param>
 public sealed class RegistryException(int errorCode, string message, Exception? inner = null) : Exception(message, inner)
 {
     public int ErrorCode { get; } = errorCode;

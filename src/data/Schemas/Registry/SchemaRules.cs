@@ -14,7 +14,7 @@ public enum RuleMode
     WriteRead,
 }
 
-/// <summary>What a rule gives: whether the data is right, or other data in its place.</summary>
+/// <summary>Whether a rule transforms the data or checks a condition on it.</summary>
 public enum RuleKind
 {
     Transform,
@@ -22,10 +22,12 @@ public enum RuleKind
 }
 
 /// <summary>One rule of a schema, as it is registered.</summary>
-/// <param name="Type">Which language the expression has: CEL, CEL_FIELD, JSONATA, ENCRYPT, or one of a client's own.</param>
-/// <param name="Tags">Only fields with one of them are meant; none for all fields.</param>
-/// <param name="OnSuccess">An action such as ERROR, NONE or DLQ; two with a comma where the rule runs in two modes. Null for none.</param>
-/// <param name="OnFailure">The same; null for ERROR.</param>
+/// <param name="Type">The language of the expression: CEL, CEL_FIELD, JSONATA, ENCRYPT, or a client's custom type.</param>
+/// <param name="Tags">The rule applies only to fields with one of these tags; empty for all fields.</param>
+/// <param name="OnSuccess">
+/// An action such as ERROR, NONE or DLQ, or two comma-separated actions if the rule runs in two modes. Null for no action.
+/// </param>
+/// <param name="OnFailure">The action on failure, in the same form; null for ERROR.</param>
 public sealed record SchemaRule(
     string Name,
     string? Doc,
@@ -39,11 +41,11 @@ public sealed record SchemaRule(
     string? OnFailure,
     bool Disabled)
 {
-    /// <summary>Why the rule cannot be run; null where nothing is wrong with its shape. Registries take rules that clients do not know.</summary>
+    /// <summary>Why the rule cannot be run; null if it is well-formed. Registries accept rules that clients do not understand.</summary>
     public string? Problem { get; init; }
 }
 
-/// <summary>The rules of a schema (<c>ruleSet</c>), with what its metadata tells them.</summary>
+/// <summary>The rules of a schema (<c>ruleSet</c>), and the tags and properties from its metadata that the rules use.</summary>
 public sealed class SchemaRules
 {
     private readonly Lazy<IReadOnlyList<(Regex Path, IReadOnlyList<string> Tags)>> _patterns;
@@ -58,30 +60,31 @@ public sealed class SchemaRules
         _patterns = new(() => [.. Tags.Select(tag => (PatternOf(tag.Key), tag.Value))]);
     }
 
-    /// <summary>Run when data is written and read.</summary>
+    /// <summary>The rules that run when data is written or read.</summary>
     public IReadOnlyList<SchemaRule> DomainRules { get; }
 
-    /// <summary>Run when data of one version is read as another.</summary>
+    /// <summary>The rules that run when data of one version is read as another version.</summary>
     public IReadOnlyList<SchemaRule> MigrationRules { get; }
 
-    /// <summary>Run on the bytes.</summary>
+    /// <summary>The rules that run on the encoded bytes.</summary>
     public IReadOnlyList<SchemaRule> EncodingRules { get; }
 
     /// <summary>Tags of fields by paths such as <c>shop.Order.*</c>.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>> Tags { get; }
 
-    /// <summary>Parameters of all rules that do not set them themselves.</summary>
+    /// <summary>Default parameters for all rules. A rule's own parameters take precedence.</summary>
     public IReadOnlyDictionary<string, string> Properties { get; }
 
-    /// <summary>A setting of a rule, such as <c>dlq.topic</c>: its own, or that of the schema's metadata. Null where there is none.</summary>
+    /// <summary>A parameter such as <c>dlq.topic</c>, from the rule or else from the schema's metadata. Null if neither sets it.</summary>
     public string? ParameterOf(SchemaRule rule, string name) => rule.Params.GetValueOrDefault(name) ?? Properties.GetValueOrDefault(name);
 
-    /// <summary>What the metadata says of a field.</summary>
-    /// <param name="fullName">With its record: <c>shop.Order.price</c>.</param>
-    public IEnumerable<string> TagsOf(string fullName) => _patterns.Value.Where(pattern => pattern.Path.IsMatch(fullName)).SelectMany(pattern => pattern.Tags);
+    /// <summary>The tags that the metadata gives a field.</summary>
+    /// <param name="fullName">The field's name, qualified by its record: <c>shop.Order.price</c>.</param>
+    public IEnumerable<string> TagsOf(string fullName) =>
+        _patterns.Value.Where(pattern => pattern.Path.IsMatch(fullName)).SelectMany(pattern => pattern.Tags);
 
-    /// <summary>Reads the bodies that registries store.</summary>
-    /// <returns>Null where there is no rule that clients run, as with almost all schemas.</returns>
+    /// <summary>Reads the rules from the JSON that registries store.</summary>
+    /// <returns>Null if there is no rule for clients to run, as with almost all schemas.</returns>
     public static SchemaRules? Of(JsonElement? metadata, JsonElement? ruleSet)
     {
         if (ruleSet is not { ValueKind: JsonValueKind.Object } set || TextOf(set, "enableAt") is not (null or "ALL" or "CLIENT"))
@@ -93,13 +96,19 @@ public sealed class SchemaRules
         return rules.DomainRules.Count + rules.MigrationRules.Count + rules.EncodingRules.Count > 0 ? rules : null;
     }
 
-    /// <summary>One star stands for a part of a name without points, two for any.</summary>
+    /// <summary>In a path, <c>*</c> matches any text without a dot, and <c>**</c> matches any text.</summary>
     private static Regex PatternOf(string path) => new(
-        $@"\A{Regex.Escape(path.Replace("**.*", "**", StringComparison.Ordinal)).Replace(@"\*\*", ".*", StringComparison.Ordinal).Replace(@"\*", "[^.]*", StringComparison.Ordinal).Replace(@"\?", "[^.]", StringComparison.Ordinal)}\z",
+        $@"\A{Regex.Escape(path.Replace("**.*", "**", StringComparison.Ordinal))
+            .Replace(@"\*\*", ".*", StringComparison.Ordinal)
+            .Replace(@"\*", "[^.]*", StringComparison.Ordinal)
+            .Replace(@"\?", "[^.]", StringComparison.Ordinal)}\z",
         RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
 
     private static List<SchemaRule> RulesOf(JsonElement set, string list, RuleMode usual) =>
-        set.TryGetProperty(list, out var rules) && rules.ValueKind == JsonValueKind.Array ? [.. rules.EnumerateArray().Where(rule => rule.ValueKind == JsonValueKind.Object).Select(rule => RuleOf(rule, usual)).Where(rule => !rule.Disabled)] : [];
+        set.TryGetProperty(list, out var rules) && rules.ValueKind == JsonValueKind.Array
+            ? [.. rules.EnumerateArray().Where(rule => rule.ValueKind == JsonValueKind.Object)
+                .Select(rule => RuleOf(rule, usual)).Where(rule => !rule.Disabled)]
+            : [];
 
     private static SchemaRule RuleOf(JsonElement rule, RuleMode usual)
     {
@@ -124,9 +133,13 @@ public sealed class SchemaRules
     }
 
     private static IEnumerable<JsonProperty> MembersOf(JsonElement json, string name) =>
-        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Object ? value.EnumerateObject().DistinctBy(member => member.Name) : [];
+        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Object
+            ? value.EnumerateObject().DistinctBy(member => member.Name)
+            : [];
 
-    private static IReadOnlyList<string> TextsOf(JsonElement json) => json.ValueKind == JsonValueKind.Array ? [.. json.EnumerateArray().Select(one => one.ToString())] : [];
+    private static IReadOnlyList<string> TextsOf(JsonElement json) =>
+        json.ValueKind == JsonValueKind.Array ? [.. json.EnumerateArray().Select(one => one.ToString())] : [];
 
-    private static string? TextOf(JsonElement json, string name) => json.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+    private static string? TextOf(JsonElement json, string name) =>
+        json.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 }

@@ -21,7 +21,7 @@ internal enum DataKind
     Map,
     Struct,
 
-    /// <summary>A union or a oneof: a struct with one field for each alternative, of which one has a value.</summary>
+    /// <summary>A union or a oneof: a struct with one field for each alternative, of which only one has a value.</summary>
     Choice,
 }
 
@@ -36,7 +36,7 @@ internal sealed record DataType(DataKind Kind)
 
     public bool IsOptional { get; init; }
 
-    /// <summary>The name that Connect's schema gets; null for none, and for the usual name of a logical type.</summary>
+    /// <summary>The name of the Connect schema; null if it has no name, or the usual name of a logical type.</summary>
     public string? Name { get; init; }
 
     public int? Version { get; init; }

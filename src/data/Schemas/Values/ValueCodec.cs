@@ -2,12 +2,12 @@ using System.Buffers;
 
 namespace Milena.Schemas;
 
-/// <summary>Turns the data of one Avro or Protobuf schema into values, and back. Safe for several threads.</summary>
+/// <summary>Converts the data of one Avro or Protobuf schema to values and back. Thread-safe.</summary>
 internal abstract class ValueCodec(DataType type)
 {
     public DataType Type => type;
 
-    /// <param name="messageIndexes">Which message of a Protobuf file the data is.</param>
+    /// <param name="messageIndexes">Protobuf only: the position of the data's message in the file.</param>
     /// <exception cref="FormatException">The form has no types for the schema.</exception>
     public static ValueCodec Create(ParsedSchema schema, IReadOnlyList<int> messageIndexes, ValueForm form) => schema switch
     {

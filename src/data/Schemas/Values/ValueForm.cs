@@ -2,10 +2,10 @@ using System.Numerics;
 
 namespace Milena.Schemas;
 
-/// <summary>How a user of the codecs holds the values that .NET has no single type for: structs, decimals, dates and times.</summary>
+/// <summary>Defines how a user of the codecs represents the values that have no single .NET type: structs, decimals, dates and times.</summary>
 /// <remarks>
-/// All other values are the same for every user: bool, int, long, float, double, string, byte[], a list, and a dictionary with keys of the type object.
-/// Methods throw <see cref="FormatException"/> for a value that the form cannot hold.
+/// All other values are the same for every user: bool, int, long, float, double, string, byte[], a list, and a dictionary with keys of the type
+/// object. Methods throw <see cref="FormatException"/> for a value that the form cannot hold.
 /// </remarks>
 internal abstract class ValueForm(TypeRules rules)
 {
@@ -15,7 +15,7 @@ internal abstract class ValueForm(TypeRules rules)
     public TypeRules Rules => rules;
 
     /// <param name="type">A struct or a choice.</param>
-    /// <param name="fields">In the order of the type. The form may keep the array.</param>
+    /// <param name="fields">The values in the order of the type's fields. The form may keep the array.</param>
     public abstract object OfFields(DataType type, object?[] fields);
 
     /// <param name="type">An integer of 8 or 16 bits, a date in days, or a time or timestamp in milliseconds.</param>
@@ -23,19 +23,19 @@ internal abstract class ValueForm(TypeRules rules)
     public abstract object OfNumber(DataType type, long number, int ticks = 0);
 
     /// <param name="unscaled">The digits as a big-endian integer.</param>
-    /// <param name="scale">The scale that the data itself states; null if only the type does.</param>
+    /// <param name="scale">The scale that the data itself states; null if only the type has a scale.</param>
     public abstract object OfDecimal(DataType type, ReadOnlySpan<byte> unscaled, int? scale);
 
     public abstract bool IsStruct(object value);
 
     /// <param name="value">A struct.</param>
     /// <param name="position">The position of the field in <paramref name="type"/>.</param>
-    /// <returns>False if the struct leaves the field to the default of the schema.</returns>
+    /// <returns>False if the struct does not set the field, so that the schema's default applies.</returns>
     public abstract bool TryGetField(DataType type, object value, int position, out object? field);
 
     /// <summary>Takes the chosen value out of a choice.</summary>
     /// <param name="name">The name of the alternative; null if the choice has no value.</param>
-    /// <returns>False if the value is no choice.</returns>
+    /// <returns>False if the value is not a choice.</returns>
     public abstract bool TryGetChoice(DataType type, object value, out string? name, out object? chosen);
 
     /// <summary>The name of a struct's own schema; null for none.</summary>
@@ -43,14 +43,14 @@ internal abstract class ValueForm(TypeRules rules)
 
     /// <summary>The reverse of <see cref="OfNumber"/>, for dates and times.</summary>
     /// <param name="type">The type that the value is written as.</param>
-    /// <returns>The kind of the value; null if it is no date or time.</returns>
+    /// <returns>The kind of the value; null if it is not a date or time.</returns>
     public abstract DataKind? FindTime(DataType type, object value, out long number, out int ticks);
 
     public abstract bool IsDecimal(object value);
 
-    /// <returns>The digits of a decimal at this scale; null if the value is no decimal.</returns>
+    /// <returns>The unscaled value of a decimal at this scale; null if the value is not a decimal.</returns>
     public abstract BigInteger? FindUnscaled(object value, int scale);
 
-    /// <summary>Names a value in an error.</summary>
+    /// <summary>Describes a value for an error message.</summary>
     public abstract string Describe(object value);
 }

@@ -5,12 +5,12 @@ namespace Milena.Schemas;
 
 /// <summary>Finds the branch of a union to which a JSON value belongs.</summary>
 /// <remarks>
-/// Avro's JSON names it: <c>{"string": "a"}</c>. People leave the name out, and where one branch alone can hold the value its meaning is certain. What the encoding itself
-/// accepts always has the encoding's meaning, so that no valid JSON is read differently than by other programs.
+/// Avro's JSON encoding names the branch: <c>{"string": "a"}</c>. People often omit the name, which is unambiguous if only one branch can hold the
+/// value. JSON that is valid in Avro's encoding always keeps that meaning, so it is read as other programs read it.
 /// </remarks>
 internal static class AvroBranches
 {
-    /// <summary>Each branch is tried for each value.</summary>
+    /// <summary>Limits the branches that are tried, because each branch is tried for each value.</summary>
     private const int MaxTried = 100;
 
     public static bool TryGetNamed(AvroType union, JsonElement json, out int branch, out JsonElement value)
@@ -29,7 +29,7 @@ internal static class AvroBranches
         return branch >= 0;
     }
 
-    /// <exception cref="FormatException">None can hold the value, or several can.</exception>
+    /// <exception cref="FormatException">No branch can hold the value, or several can.</exception>
     public static int FindOnly(AvroType union, JsonElement json, bool isPlain)
     {
         var fitting = union.Parts.Count > MaxTried
@@ -40,20 +40,22 @@ internal static class AvroBranches
             return only;
         }
 
-        var names = string.Join(", ", (fitting.Count == 0 ? Enumerable.Range(0, Math.Min(union.Parts.Count, MaxTried)) : fitting).Select(i => union.Parts[i].BranchName));
+        var names = string.Join(", ", (fitting.Count == 0 ? Enumerable.Range(0, Math.Min(union.Parts.Count, MaxTried)) : fitting)
+            .Select(i => union.Parts[i].BranchName));
         throw new FormatException(fitting.Count == 0
             ? $"{JsonValues.Describe(json)} is no value of the union of {names}."
-            : $"{JsonValues.Describe(json)} can be a value of several branches of the union: {names}. Name one, as in {{\"{union.Parts[fitting[0]].BranchName}\": …}}.");
+            : $"{JsonValues.Describe(json)} can be a value of several branches of the union: {names}. "
+                + $"Name one, as in {{\"{union.Parts[fitting[0]].BranchName}\": …}}.");
     }
 
-    /// <summary>Whether a record or map of the union can hold the object as it stands.</summary>
+    /// <summary>Whether a record or map branch of the union can hold the object as it is.</summary>
     public static bool HasObjectFor(AvroType union, JsonElement json) =>
         json.ValueKind == JsonValueKind.Object && union.Parts.Take(MaxTried).Any(branch => CanHold(branch, json, isPlain: true));
 
-    /// <summary>Whether plain JSON has a date or time here.</summary>
+    /// <summary>Whether the value is a string for a date or time type, as in plain JSON.</summary>
     public static bool IsTime(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.String && AvroLogicalText.UnitOf(type) != 0;
 
-    /// <exception cref="FormatException">A decimal has more digits behind the point than its type.</exception>
+    /// <exception cref="FormatException">A decimal has more digits after the point than its type allows.</exception>
     public static bool TryGetBytes(AvroType type, JsonElement json, bool isPlain, [NotNullWhen(true)] out byte[]? bytes)
     {
         if (!isPlain)
@@ -67,7 +69,9 @@ internal static class AvroBranches
 
     private static bool IsDecimal(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.Number && AvroLogicalText.ScaleOf(type) != null;
 
-    /// <summary>By the value itself and the names of its members; their values are not looked at, so that the work does not multiply with each level.</summary>
+    /// <summary>
+    /// Checks only the value itself and the names of its members. Member values are not checked, so that the work does not multiply with each level.
+    /// </summary>
     private static bool CanHold(AvroType type, JsonElement json, bool isPlain) => (type.Kind, json.ValueKind) switch
     {
         (AvroKind.Null, JsonValueKind.Null) => true,

@@ -3,13 +3,14 @@ using System.Text.Unicode;
 
 namespace Milena.Schemas;
 
-/// <summary>Reads the primitives of Avro's binary encoding, in place. No length or count is believed that the bytes cannot hold.</summary>
+/// <summary>Reads the primitives of Avro's binary encoding in place. Lengths and counts are checked against the remaining bytes.</summary>
 /// <remarks>
-/// Pass it by reference; a copy reads on from the same place. <c>Try…</c> methods return false for damaged data, the others throw <see cref="FormatException"/>.
+/// Pass it by reference, because a copy has its own position. The <c>Try…</c> methods return false for damaged data; the others throw
+/// <see cref="FormatException"/>.
 /// </remarks>
 internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
 {
-    /// <summary>Values without bytes in one datum, beyond those in unions: a few bytes could claim 2^60 of them.</summary>
+    /// <summary>The limit for zero-length values in one datum, not counting those in unions. A few bytes could claim 2^60 of them.</summary>
     public const int MaxNulls = 1_000_000;
 
     public const string TooManyNulls = "The data has more than 1000000 values that take no bytes.";
@@ -20,7 +21,7 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
 
     public readonly int Remaining => _data.Length - _at;
 
-    /// <summary>Reads no byte; call it also for records without fields and fixeds of no bytes, so that their number is bounded.</summary>
+    /// <summary>Reads no bytes, but counts a zero-length value. Call it also for records without fields and for fixeds of size 0.</summary>
     public bool TryReadNull() => ++_nulls <= MaxNulls;
 
     public bool TryReadBoolean(out bool value)
@@ -55,7 +56,7 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
         return isRead && value == read;
     }
 
-    /// <summary>Bytes without their length, such as a fixed.</summary>
+    /// <summary>Reads bytes that have no length prefix, such as a fixed.</summary>
     public bool TryReadFixed(long length, out ReadOnlySpan<byte> value)
     {
         if (length < 0 || length > Remaining)
@@ -75,24 +76,26 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
         return TryReadLong(out var length) && TryReadFixed(length, out value);
     }
 
-    /// <summary>The string's UTF-8, which is valid.</summary>
+    /// <summary>Reads a string as validated UTF-8.</summary>
     public bool TryReadString(out ReadOnlySpan<byte> value) => TryReadBytes(out value) && Utf8.IsValid(value);
 
     /// <summary>The index of an enum's symbol.</summary>
-    /// <param name="count">Of the symbols.</param>
+    /// <param name="count">The number of symbols.</param>
     public bool TryReadSymbol(int count, out int index) => TryReadInt(out index) && (uint)index < (uint)count;
 
     /// <summary>The index of a union's branch, whose value follows.</summary>
-    /// <param name="count">Of the branches.</param>
+    /// <param name="count">The number of branches.</param>
     public bool TryReadBranch(int count, out int index)
     {
-        // A null in a union takes this byte, and needs no other bound.
+        // A null in a union takes the byte of its branch index, so it does not count against the limit.
         _nulls--;
         return TryReadSymbol(count, out index);
     }
 
     /// <summary>The number of items in the next block of an array or map; 0 at its end.</summary>
-    /// <remarks>Grow a collection as items are read: those that take no bytes make any count up to <see cref="MaxNulls"/> possible.</remarks>
+    /// <remarks>
+    /// Do not allocate for the whole count in advance: items may take no bytes, so any count up to <see cref="MaxNulls"/> is accepted.
+    /// </remarks>
     public bool TryReadBlock(out int count)
     {
         count = 0;

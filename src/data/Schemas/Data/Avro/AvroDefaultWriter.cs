@@ -5,17 +5,19 @@ using System.Text;
 
 namespace Milena.Schemas;
 
-/// <summary>Writes the default of a field as data of its type. Defaults do not name the branch of a union: it is the first that fits.</summary>
+/// <summary>
+/// Writes the default of a field as data of its type. A default does not name its union branch: the first branch that fits is used.
+/// </summary>
 internal ref struct AvroDefaultWriter(IBufferWriter<byte> destination)
 {
-    /// <summary>A record's missing members take their own defaults, so that a short text can stand for much data.</summary>
+    /// <summary>Limits the result: a record's missing members take their own defaults, so a short text can expand to much data.</summary>
     private const int MaxBytes = 1024 * 1024;
 
     private readonly AvroDefaults _rules = new();
     private AvroEncoder _to = new(destination);
     private int _bytes;
 
-    /// <exception cref="FormatException">The field has none, or one that is not of its type.</exception>
+    /// <exception cref="FormatException">The field has no default, or the default does not fit its type.</exception>
     public static byte[] Write(AvroField field)
     {
         if (field.Default == null)
@@ -23,7 +25,7 @@ internal ref struct AvroDefaultWriter(IBufferWriter<byte> destination)
             throw new FormatException($"The field '{field.Name}' is missing, and has no default.");
         }
 
-        // With the check for the stack: in a schema that was registered unchecked, a default may hold itself.
+        // Check the stack: in a schema that was registered without validation, a default may contain itself.
         if (!RuntimeHelpers.TryEnsureSufficientExecutionStack())
         {
             throw new FormatException($"The default of the field '{field.Name}' is nested too deeply.");

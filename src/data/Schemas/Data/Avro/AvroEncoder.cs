@@ -4,7 +4,9 @@ using System.Text;
 
 namespace Milena.Schemas;
 
-/// <summary>Writes the primitives of Avro's binary encoding. It keeps a piece of the destination: nothing is appended before <see cref="Flush"/>.</summary>
+/// <summary>
+/// Writes the primitives of Avro's binary encoding. It writes into a span of the destination, so call <see cref="Flush"/> to complete the data.
+/// </summary>
 /// <remarks>Pass it by reference. Arrays and maps are blocks: <see cref="BeginItems"/>, the items, <see cref="EndItems"/>.</remarks>
 internal ref struct AvroEncoder(IBufferWriter<byte> destination)
 {
@@ -21,8 +23,8 @@ internal ref struct AvroEncoder(IBufferWriter<byte> destination)
         _used = 0;
     }
 
-    /// <summary>Writes nothing, and so do records without fields and fixeds of no bytes: call it for them as well.</summary>
-    /// <exception cref="FormatException">There are more than a reader accepts.</exception>
+    /// <summary>Writes nothing, but counts a zero-length value. Call it also for records without fields and for fixeds of size 0.</summary>
+    /// <exception cref="FormatException">There are more zero-length values than a reader accepts.</exception>
     public void WriteNull()
     {
         if (++_nulls > AvroDecoder.MaxNulls)
@@ -79,7 +81,7 @@ internal ref struct AvroEncoder(IBufferWriter<byte> destination)
         _used += length;
     }
 
-    /// <summary>Bytes without their length: a fixed, or data that is encoded already.</summary>
+    /// <summary>Writes bytes without a length prefix: a fixed, or data that is already encoded.</summary>
     public void WriteFixed(ReadOnlySpan<byte> value)
     {
         value.CopyTo(Reserve(value.Length));
@@ -90,7 +92,7 @@ internal ref struct AvroEncoder(IBufferWriter<byte> destination)
     public void WriteBranch(int index)
     {
         WriteLong(index);
-        // A null in a union takes this byte.
+        // A null in a union takes the byte of its branch index, so it does not count against the limit.
         _nulls--;
     }
 

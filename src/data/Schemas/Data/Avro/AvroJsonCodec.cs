@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Avro's JSON encoding. A value of a union may also stand without the name of its branch, where one branch alone can hold it.</summary>
+/// <summary>Avro's JSON encoding. The value of a union may omit the name of its branch if only one branch can hold it.</summary>
 /// <param name="isPlain"><inheritdoc cref="AvroJsonReader" path="/param[@name='isPlain']"/></param>
 internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJsonReader(AvroResolver.Resolve(type, type), isPlain), IJsonCodec
 {
@@ -24,7 +24,7 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
 
     private ref struct Value(IBufferWriter<byte> destination, DataPlace place, bool isPlain)
     {
-        /// <summary>Short JSON can ask for much data where fields are missing.</summary>
+        /// <summary>Limits the bytes of defaults in one datum: short JSON with missing fields can expand to much data.</summary>
         private const int MaxDefaults = 16 * 1024 * 1024;
 
         private AvroEncoder _to = new(destination);
@@ -93,7 +93,7 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
 
         private void WriteBranch(AvroType union, JsonElement json)
         {
-            // Plain JSON names a branch only where the value alone leaves it open.
+            // Plain JSON names a branch only if the value alone is ambiguous.
             if (AvroBranches.TryGetNamed(union, json, out var branch, out var value) && !(isPlain && AvroBranches.HasObjectFor(union, json)))
             {
                 place.Enter(union.Parts[branch].BranchName);

@@ -2,9 +2,9 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Reads data of one Avro schema with another, or with the same, as JSON.</summary>
+/// <summary>Reads data of one Avro schema as JSON, using the same or another schema as the reader's.</summary>
 /// <param name="isPlain">
-/// Whether the JSON is for people: the value of a union has no wrapper, bytes are in Base64, and logical types are dates, times and numbers.
+/// Whether the JSON is meant for people: the value of a union has no wrapper, bytes are in Base64, and logical types are dates, times and numbers.
 /// </param>
 internal class AvroJsonReader(AvroReading reading, bool isPlain = false) : IJsonReader
 {
@@ -76,7 +76,7 @@ internal class AvroJsonReader(AvroReading reading, bool isPlain = false) : IJson
             }
         }
 
-        /// <summary>JSON names the branch, but for null.</summary>
+        /// <summary>Avro's JSON wraps the value in an object that names the branch, except for null.</summary>
         private void ReadBranch(AvroReading reading)
         {
             if (isPlain || reading.Writer.Kind == AvroKind.Null)
@@ -164,7 +164,7 @@ internal class AvroJsonReader(AvroReading reading, bool isPlain = false) : IJson
             }
         }
 
-        /// <summary>The fields stand in the order of the data; those that it does not have follow.</summary>
+        /// <summary>Writes the fields in the order of the data, and then the defaults of the fields that the data lacks.</summary>
         private void ReadRecord(AvroReading reading)
         {
             if (reading.Writer.Fields.Count == 0)

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Schemas;
 
-/// <summary>Values of Avro's logical types as people read and type them: dates, times and decimal numbers.</summary>
+/// <summary>Formats and parses the values of Avro's logical types in a form for people: dates, times and decimal numbers.</summary>
 internal static partial class AvroLogicalText
 {
     /// <summary>Longer decimals are disproportionately slow to format, and have no practical use.</summary>
@@ -15,7 +15,7 @@ internal static partial class AvroLogicalText
     private const long NanosecondsPerSecond = 1_000_000_000;
     private const long SecondsPerDay = 86_400;
 
-    /// <summary>A date outside the years 1 to 9999, and a time outside a day, stay numbers.</summary>
+    /// <summary>Writes a date or time as a string. A date outside the years 1 to 9999 and a time outside one day are written as numbers.</summary>
     public static void WriteNumber(Utf8JsonWriter json, AvroType type, long number)
     {
         var (logical, unit) = (type.LogicalType, UnitOf(type));
@@ -35,7 +35,7 @@ internal static partial class AvroLogicalText
         json.WriteStringValue($"{text}{digits}{(logical!.StartsWith("timestamp", StringComparison.Ordinal) ? "Z" : "")}");
     }
 
-    /// <summary>Bytes that are no decimal are written in Base64.</summary>
+    /// <summary>Writes a decimal as a number, and other bytes in Base64.</summary>
     public static void WriteBytes(Utf8JsonWriter json, AvroType type, ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length is > 0 and <= MaxDecimalBytes && ScaleOf(type) is { } scale)
@@ -50,8 +50,8 @@ internal static partial class AvroLogicalText
         }
     }
 
-    /// <summary>The number that Avro has for a date or time. Digits below the type's unit are dropped.</summary>
-    /// <exception cref="FormatException">The text is no value of the type.</exception>
+    /// <summary>Parses a date or time into Avro's number for it. Digits below the type's unit are dropped.</summary>
+    /// <exception cref="FormatException">The text is not a value of the type.</exception>
     public static long ParseNumber(AvroType type, string text)
     {
         var unit = UnitOf(type);
@@ -60,7 +60,7 @@ internal static partial class AvroLogicalText
             throw new FormatException($"'{text}' is no number.");
         }
 
-        // .NET keeps seven digits of a second, and Avro up to nine.
+        // Parse the fraction separately, because .NET keeps only seven digits of a second, and Avro up to nine.
         var fraction = Fraction().Match(text);
         var whole = text.Remove(fraction.Index, fraction.Length);
         var ticks = IsTimeOfDay(type)
@@ -78,7 +78,7 @@ internal static partial class AvroLogicalText
     }
 
     /// <summary>The bytes of a decimal: the unscaled value in the fewest bytes, or padded to the size of a fixed.</summary>
-    /// <exception cref="FormatException">The text is no value of the type.</exception>
+    /// <exception cref="FormatException">The text is not a value of the type.</exception>
     public static byte[] ParseDecimal(AvroType type, string text)
     {
         var scale = ScaleOf(type) ?? throw new FormatException("The schema gives the number no scale that can be written.");
@@ -103,7 +103,7 @@ internal static partial class AvroLogicalText
 
     public static bool IsTimeOfDay(AvroType type) => type.LogicalType is "time-millis" or "time-micros";
 
-    /// <summary>Null if the type is no decimal.</summary>
+    /// <summary>The scale of a decimal; null for other types.</summary>
     public static int? ScaleOf(AvroType type) =>
         type.LogicalType == AvroNames.DecimalType && (type.NumberOf(AvroNames.Scale) ?? 0) is >= 0 and <= MaxScale and var scale ? scale : null;
 

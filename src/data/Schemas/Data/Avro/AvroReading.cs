@@ -4,16 +4,16 @@ namespace Milena.Schemas;
 
 internal enum AvroAction
 {
-    /// <summary>The schemas do not fit each other here: data that comes here is unreadable.</summary>
+    /// <summary>The schemas are incompatible here. Data that reaches this step cannot be read.</summary>
     Fail,
 
-    /// <summary>Read a branch's index, then go on with that part.</summary>
+    /// <summary>The writer has a union: read the branch index, then continue with that part.</summary>
     FromUnion,
 
-    /// <summary>The reader has a union: the value is one of its branch.</summary>
+    /// <summary>The reader has a union: read the value as one of its branches.</summary>
     IntoUnion,
 
-    /// <summary>Read a primitive value of the writer's kind, and take it as one of the reader's.</summary>
+    /// <summary>Read a primitive value of the writer's type, and convert it to the reader's type.</summary>
     Primitive,
     Fixed,
     Enum,
@@ -23,8 +23,8 @@ internal enum AvroAction
 }
 
 /// <summary>How data of one type is read as another type, or as itself, by the specification's rules of schema resolution.</summary>
-/// <remarks>Whatever values are made of, JSON or objects, follows these steps. Recursive types refer to themselves.</remarks>
-/// <param name="reader">For <see cref="AvroAction.IntoUnion"/> the union.</param>
+/// <remarks>The steps do not depend on whether the result is JSON or objects. The reading of a recursive type refers to itself.</remarks>
+/// <param name="reader">The reader's type. For <see cref="AvroAction.IntoUnion"/> it is the whole union.</param>
 internal sealed class AvroReading(AvroType reader, AvroType writer)
 {
     public AvroType Reader { get; } = reader;
@@ -33,10 +33,12 @@ internal sealed class AvroReading(AvroType reader, AvroType writer)
 
     public AvroAction Action { get; set; }
 
-    /// <summary>The reason of <see cref="AvroAction.Fail"/>.</summary>
+    /// <summary>The reason for <see cref="AvroAction.Fail"/>.</summary>
     public string? Problem { get; set; }
 
-    /// <summary>By the writer's branch; or one for the reader's branch, the items of an array, or the values of a map.</summary>
+    /// <summary>
+    /// One reading for each branch of the writer's union; or a single one for the reader's branch, an array's items, or a map's values.
+    /// </summary>
     public AvroReading[] Parts { get; set; } = [];
 
     /// <summary>Which branch of the reader's union the value belongs to.</summary>
@@ -45,10 +47,10 @@ internal sealed class AvroReading(AvroType reader, AvroType writer)
     /// <summary>The name of that branch.</summary>
     public JsonEncodedText BranchName { get; set; }
 
-    /// <summary>By the writer's symbol the index of the reader's; -1 where it has none.</summary>
+    /// <summary>For each of the writer's symbols, the index of the reader's symbol; -1 if the reader has none.</summary>
     public int[] Symbols { get; set; } = [];
 
-    /// <summary>In the order of the writer's data.</summary>
+    /// <summary>The writer's fields, in the order of the data.</summary>
     public AvroFieldReading[] Fields { get; set; } = [];
 
     /// <summary>The reader's fields that the writer does not have.</summary>
@@ -56,11 +58,11 @@ internal sealed class AvroReading(AvroType reader, AvroType writer)
 }
 
 /// <summary>A field of the writer's record.</summary>
-/// <param name="Targets">The reader's fields that take it. Several, by their aliases: each reads the same bytes.</param>
-/// <param name="Skipper">Where none takes it.</param>
+/// <param name="Targets">The reader's fields that get its value. With aliases there may be several, and each reads the same bytes.</param>
+/// <param name="Skipper">Skips the field if it has no targets.</param>
 internal sealed record AvroFieldReading(AvroFieldTarget[] Targets, AvroSkipper? Skipper = null);
 
 internal sealed record AvroFieldTarget(AvroField Field, JsonEncodedText Name, AvroReading Reading);
 
-/// <param name="Reading">Of the field's <see cref="AvroField.DefaultData"/>.</param>
+/// <param name="Reading">How to read the field's <see cref="AvroField.DefaultData"/>.</param>
 internal sealed record AvroMissingField(AvroField Field, JsonEncodedText Name, AvroReading Reading);

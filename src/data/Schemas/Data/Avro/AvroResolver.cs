@@ -4,23 +4,25 @@ namespace Milena.Schemas;
 
 /// <summary>Finds how data of one schema is read with another.</summary>
 /// <remarks>
-/// What <see cref="AvroResolution"/> allows can be read, and the branch of a union is chosen by asking it. Where it refuses, such as for a symbol that one enum lacks,
-/// the data that does not need it is still readable.
+/// Everything that <see cref="AvroResolution"/> allows can be read, and that class also decides which branch of a union is used. If it finds a
+/// problem, such as a symbol that one enum lacks, data that does not touch the problem can still be read.
 /// </remarks>
 internal sealed class AvroResolver
 {
-    /// <summary>Fields and branches that are looked at. Recursive types can meet each other in as many pairs as the product of their numbers.</summary>
+    /// <summary>
+    /// Limits the fields and branches that are examined. With recursive types, every reader's type may be paired with every writer's type.
+    /// </summary>
     private const int MaxSteps = 1_000_000;
 
     private readonly AvroResolution _rules = new(new ReadingCheck());
     private readonly Dictionary<(AvroType Reader, AvroType Writer), AvroReading> _readings = [];
     private readonly Dictionary<AvroType, AvroSkipper> _skippers = [];
 
-    // Instead of recursion, because such pairs can be a long chain.
+    // A queue instead of recursion, because the pairs of types can form a long chain.
     private readonly Queue<AvroReading> _unfinished = [];
     private long _steps;
 
-    /// <exception cref="InvalidSchemaException">The schemas are too large for each other.</exception>
+    /// <exception cref="InvalidSchemaException">The schemas are too large to be resolved against each other.</exception>
     public static AvroReading Resolve(AvroType reader, AvroType writer)
     {
         var resolver = new AvroResolver();
@@ -54,8 +56,9 @@ internal sealed class AvroResolver
     private void Finish(AvroReading reading)
     {
         var (reader, writer) = (reading.Reader, reading.Writer);
-        // Each schema by itself is as large as its text allows; only pairs multiply.
-        if (reader != writer && (_steps += 1 + reader.Fields.Count + reader.Parts.Count + writer.Fields.Count + writer.Parts.Count + writer.Symbols.Count) > MaxSteps)
+        // Count only pairs of different types: the work for a single schema is already bounded by the length of its text.
+        if (reader != writer
+            && (_steps += 1 + reader.Fields.Count + reader.Parts.Count + writer.Fields.Count + writer.Parts.Count + writer.Symbols.Count) > MaxSteps)
         {
             throw new TimeoutException();
         }
@@ -116,7 +119,8 @@ internal sealed class AvroResolver
         foreach (var field in reader.Fields)
         {
             var name = JsonEncodedText.Encode(field.Name);
-            if (field.Aliases.Prepend(field.Name).Select(writer.FieldsByName.GetValueOrDefault).FirstOrDefault(source => source != null) is { } source)
+            if (field.Aliases.Prepend(field.Name).Select(writer.FieldsByName.GetValueOrDefault).FirstOrDefault(source => source != null)
+                is { } source)
             {
                 (targets[source.Position] ??= []).Add(new AvroFieldTarget(field, name, Read(field.Type, source.Type)));
             }
@@ -152,7 +156,10 @@ internal sealed class AvroResolver
         return reading;
     }
 
-    /// <summary>The branch that is the same type, then one of its kind, then one to which it is promoted; and each time first one that reads all of its data.</summary>
+    /// <summary>
+    /// Prefers the branch of the same type, then a branch of the same kind, then a branch that the type can be promoted to. Branches that can read
+    /// all of the writer's data come before all others.
+    /// </summary>
     private int FindBranch(AvroType union, AvroType writer)
     {
         var branches = Enumerable.Range(0, union.Parts.Count)

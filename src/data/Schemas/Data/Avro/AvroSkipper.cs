@@ -1,14 +1,14 @@
 namespace Milena.Schemas;
 
-/// <summary>Walks over data of a type without building anything, and tells whether it is that. Allocates nothing.</summary>
+/// <summary>Skips over data of a type and checks that it is valid. Builds no values and allocates nothing.</summary>
 internal sealed class AvroSkipper
 {
     private readonly AvroKind _kind;
 
-    /// <summary>The bytes that every value has; of an enum the number of its symbols.</summary>
+    /// <summary>The size in bytes for types of fixed size; for an enum, the number of symbols.</summary>
     private readonly int _size;
 
-    /// <summary>As in the type: fields, branches, or the items.</summary>
+    /// <summary>The skippers for the type's fields, branches or items.</summary>
     private readonly AvroSkipper[] _parts;
 
     private AvroSkipper(AvroType type)
@@ -28,10 +28,10 @@ internal sealed class AvroSkipper
 
     public static AvroSkipper Of(AvroType type) => Of(type, []);
 
-    /// <param name="skippers">Those of other types, which may have parts in common with this one.</param>
+    /// <param name="skippers">A cache that is shared with other types, which may have parts in common with this one.</param>
     public static AvroSkipper Of(AvroType type, Dictionary<AvroType, AvroSkipper> skippers)
     {
-        // Not by recursion: types that refer to each other can be a long chain.
+        // Use a queue instead of recursion, because types that refer to each other can form a long chain.
         var unfinished = new Queue<AvroType>();
         var first = For(type);
         while (unfinished.TryDequeue(out var next))
@@ -57,7 +57,7 @@ internal sealed class AvroSkipper
         }
     }
 
-    /// <returns>False where the bytes are no data of the type; how much was read of them then means nothing.</returns>
+    /// <returns>False if the bytes are not valid data of the type. The decoder's position is then undefined.</returns>
     public bool TrySkip(ref AvroDecoder data, int depth = 0)
     {
         switch (_kind)
@@ -80,7 +80,9 @@ internal sealed class AvroSkipper
                 return _size > 0 ? data.TryReadFixed(_size, out _) : data.TryReadNull();
             case AvroKind.Union:
                 return data.TryReadBranch(_parts.Length, out var branch)
-                    && (_parts[branch]._kind == AvroKind.Null ? data.TryReadNull() : depth < DataPlace.MaxDepth && _parts[branch].TrySkip(ref data, depth + 1));
+                    && (_parts[branch]._kind == AvroKind.Null
+                        ? data.TryReadNull()
+                        : depth < DataPlace.MaxDepth && _parts[branch].TrySkip(ref data, depth + 1));
             case AvroKind.Record:
                 return TrySkipFields(ref data, depth + 1);
             default:

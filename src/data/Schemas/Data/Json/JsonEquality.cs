@@ -3,7 +3,10 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Gives equal JSON values one text, so that many are compared at once: numbers by their value, objects without the order of their members.</summary>
+/// <summary>
+/// Maps equal JSON values to the same string, for use as keys in a set. Numbers are compared by value, and objects regardless of the
+/// order of their members.
+/// </summary>
 internal static class JsonEquality
 {
     public static string KeyOf(JsonElement value)
@@ -54,6 +57,6 @@ internal static class JsonEquality
         }
     }
 
-    // With its length, so that no text holds another.
+    // The length prefix keeps the characters of a string from being mistaken for the structure around it.
     private static void AppendText(StringBuilder key, string text) => key.Append('"').Append(text.Length).Append(':').Append(text);
 }

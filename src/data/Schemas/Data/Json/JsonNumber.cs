@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>A JSON number: exact where it has up to 28 digits, as prices and 64-bit numbers do, and else the nearest double.</summary>
+/// <summary>A JSON number. It is exact if it has up to 28 digits, as prices and 64-bit integers do; otherwise it is the nearest double.</summary>
 internal readonly record struct JsonNumber(double Double, decimal? Exact) : IComparable<JsonNumber>
 {
     private const NumberStyles Style = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
@@ -15,12 +15,14 @@ internal readonly record struct JsonNumber(double Double, decimal? Exact) : ICom
     public static JsonNumber Of(string json)
     {
         var number = double.Parse(json, Style, CultureInfo.InvariantCulture);
-        // A decimal would round smaller and longer numbers.
-        var isExact = json.Length <= 28 && (number == 0 || Math.Abs(number) >= 1e-9) && decimal.TryParse(json, Style, CultureInfo.InvariantCulture, out var exact) ? (decimal?)exact : null;
+        // The decimal type would round numbers that are longer or smaller than this.
+        var isExact = json.Length <= 28 && (number == 0 || Math.Abs(number) >= 1e-9)
+            && decimal.TryParse(json, Style, CultureInfo.InvariantCulture, out var exact) ? (decimal?)exact : null;
         return new JsonNumber(number, isExact);
     }
 
-    public int CompareTo(JsonNumber other) => Exact is { } exact && other.Exact is { } otherExact ? exact.CompareTo(otherExact) : Double.CompareTo(other.Double);
+    public int CompareTo(JsonNumber other) =>
+        Exact is { } exact && other.Exact is { } otherExact ? exact.CompareTo(otherExact) : Double.CompareTo(other.Double);
 
     public bool IsMultipleOf(JsonNumber divisor)
     {
@@ -33,7 +35,7 @@ internal readonly record struct JsonNumber(double Double, decimal? Exact) : ICom
         return double.IsInteger(quotient);
     }
 
-    /// <summary>One text for each value: 1, 1.0 and 10e-1 are the same.</summary>
+    /// <summary>Equal values have the same string, such as 1, 1.0 and 10e-1.</summary>
     public override string ToString() => Exact is { } exact
         ? exact.ToString("0.############################", CultureInfo.InvariantCulture)
         : Double.ToString("R", CultureInfo.InvariantCulture);

@@ -16,15 +16,15 @@ internal enum JsonTypes
     Object = 64,
 }
 
-/// <summary>One schema, with its keywords read. What is null or empty is not required.</summary>
+/// <summary>The parsed keywords of one schema. A keyword that is null or empty does not constrain the value.</summary>
 internal sealed class JsonRule
 {
-    /// <summary>The schema false.</summary>
+    /// <summary>Whether this is the schema <c>false</c>, which accepts no value.</summary>
     public bool IsNothing { get; set; }
 
     public JsonTypes Types { get; set; }
 
-    /// <summary>The values of <c>enum</c> and <c>const</c>, as <see cref="JsonEquality"/> tells them apart.</summary>
+    /// <summary>The values of <c>enum</c>, as keys from <see cref="JsonEquality"/>. <c>Const</c> holds such a key too.</summary>
     public HashSet<string>? Enum { get; set; }
 
     public string? Const { get; set; }
@@ -53,7 +53,7 @@ internal sealed class JsonRule
 
     public JsonRule[] FirstItems { get; set; } = [];
 
-    /// <summary>Of the items behind the first ones.</summary>
+    /// <summary>The rule for the items after the first items.</summary>
     public JsonRule? Items { get; set; }
 
     public JsonRule? Contains { get; set; }
@@ -80,12 +80,12 @@ internal sealed class JsonRule
 
     public JsonRule? UnevaluatedProperties { get; set; }
 
-    /// <summary>By a property what else the object needs when it has that one.</summary>
+    /// <summary>For each property, the other properties that an object must have if it has that property.</summary>
     public Dictionary<string, string[]> DependentRequired { get; set; } = [];
 
     public Dictionary<string, JsonRule> DependentSchemas { get; set; } = [];
 
-    /// <summary>Those of <c>allOf</c>, and what references lead to.</summary>
+    /// <summary>The schemas of <c>allOf</c>, and the targets of references.</summary>
     public JsonRule[] AllOf { get; set; } = [];
 
     public JsonRule[] AnyOf { get; set; } = [];
@@ -101,10 +101,10 @@ internal sealed class JsonRule
     public JsonRule? Else { get; set; }
 }
 
-/// <summary>A regular expression of ECMAScript, as JSON Schema has them.</summary>
+/// <summary>A regular expression in ECMAScript syntax, which JSON Schema uses.</summary>
 internal sealed class JsonPattern
 {
-    /// <summary>What ECMAScript calls by long names, and .NET by short ones alone.</summary>
+    /// <summary>Unicode categories: ECMAScript accepts long names, and .NET only short ones.</summary>
     private static readonly Dictionary<string, string> Categories = new()
     {
         ["\\p{Letter}"] = "\\p{L}",
@@ -122,7 +122,7 @@ internal sealed class JsonPattern
     private readonly string _text;
     private readonly Regex? _regex;
 
-    /// <summary>Whether it takes time in proportion to the text; others are stopped.</summary>
+    /// <summary>Whether matching takes time proportional to the length of the string. Other patterns have a timeout.</summary>
     public bool IsLinear => _regex?.Options.HasFlag(RegexOptions.NonBacktracking) != false;
 
     public JsonPattern(string text)
@@ -135,12 +135,12 @@ internal sealed class JsonPattern
         }
         catch (NotSupportedException)
         {
-            // Such as one that looks ahead.
+            // The pattern needs backtracking, for example for a lookahead.
             _regex = new Regex(translated, RegexOptions.CultureInvariant, Timeout);
         }
         catch (ArgumentException)
         {
-            // The schema was registered; its data cannot be checked.
+            // The schema is already registered, so do not fail here. IsMatch throws when data needs this pattern.
         }
     }
 
@@ -159,7 +159,10 @@ internal sealed class JsonPattern
 
     public override string ToString() => _text;
 
-    /// <summary>Where .NET means more by the same signs: digits and letters of every script, and an end before a last line feed.</summary>
+    /// <summary>
+    /// Rewrites the constructs that match more in .NET: <c>\d</c> and <c>\w</c> match every script there, and <c>$</c> also matches
+    /// before a final line feed.
+    /// </summary>
     private static string Translate(string pattern)
     {
         var text = new System.Text.StringBuilder();
@@ -186,7 +189,7 @@ internal sealed class JsonPattern
             text.Append((c, isInClass) switch
             {
                 ('$', false) => "\\z",
-                // Would begin a subtraction in .NET.
+                // In .NET, this bracket could begin a character class subtraction.
                 ('[', true) => "\\[",
                 _ => c.ToString(),
             });

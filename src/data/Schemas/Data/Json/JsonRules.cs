@@ -7,7 +7,7 @@ internal sealed class JsonRules(JsonSchemaDocument document)
 {
     private readonly Dictionary<JsonData, JsonRule> _rules = new(ReferenceEqualityComparer.Instance);
 
-    // Instead of recursion: definitions that refer to each other can be a long chain.
+    // A queue instead of recursion, because definitions that refer to each other can form a long chain.
     private readonly Queue<(JsonData Schema, JsonRule Rule)> _unread = [];
 
     public static JsonRule Read(JsonSchemaDocument document, JsonData root)
@@ -49,10 +49,11 @@ internal sealed class JsonRules(JsonSchemaDocument document)
         rule.Not = One(schema["not"]);
         (rule.If, rule.Then, rule.Else) = (One(schema["if"]), One(schema["then"]), One(schema["else"]));
         rule.Types = (schema["type"] is { Kind: JsonKind.Array } types ? types.Items : [schema["type"] ?? JsonData.Null])
-            .Aggregate(JsonTypes.None, (all, type) => all | (Enum.TryParse<JsonTypes>(type.Text, ignoreCase: true, out var one) && type.Kind == JsonKind.Text ? one : JsonTypes.None));
+            .Aggregate(JsonTypes.None, (all, type) =>
+                all | (Enum.TryParse<JsonTypes>(type.Text, ignoreCase: true, out var one) && type.Kind == JsonKind.Text ? one : JsonTypes.None));
         if (rule.Types == JsonTypes.Number && schema.TextOf("connect.type") == "bytes")
         {
-            // Connect's decimals: Confluent's converter calls them numbers, and writes their bytes in Base64 unless it is told otherwise.
+            // Confluent's converter declares Connect's decimals as numbers, but by default writes their bytes as Base64 strings.
             rule.Types |= JsonTypes.String;
         }
 
@@ -71,14 +72,14 @@ internal sealed class JsonRules(JsonSchemaDocument document)
         rule.Minimum = NumberOf(schema["minimum"]);
         rule.Maximum = NumberOf(schema["maximum"]);
         rule.MultipleOf = NumberOf(schema["multipleOf"]);
-        // Draft 4 says by true that the bound itself is excluded.
+        // In draft 4, these keywords are booleans that make the bound exclusive.
         rule.ExclusiveMinimum = schema["exclusiveMinimum"]?.IsTrue == true ? rule.Minimum : NumberOf(schema["exclusiveMinimum"]);
         rule.ExclusiveMaximum = schema["exclusiveMaximum"]?.IsTrue == true ? rule.Maximum : NumberOf(schema["exclusiveMaximum"]);
     }
 
     private void ReadItems(JsonData schema, JsonRule rule)
     {
-        // Up to 2019-09 a list under items is what prefixItems is later.
+        // Up to draft 2019-09, a list under "items" means what "prefixItems" means in later drafts.
         var isList = schema["items"] is { Kind: JsonKind.Array };
         rule.FirstItems = ListOf(isList ? schema["items"] : schema["prefixItems"]);
         rule.Items = One(isList ? schema["additionalItems"] : schema["items"]);
@@ -101,10 +102,12 @@ internal sealed class JsonRules(JsonSchemaDocument document)
         rule.MinProperties = CountOf(schema, "minProperties", 0);
         rule.MaxProperties = CountOf(schema, "maxProperties", double.PositiveInfinity);
         rule.Required = NamesOf(schema["required"]);
-        // Up to draft 7 both kinds of dependencies stand under one keyword.
+        // Up to draft 7, both kinds of dependencies share one keyword.
         var dependencies = MapOf(schema["dependencies"]).ToLookup(member => member.Value.Kind == JsonKind.Array);
-        rule.DependentRequired = MapOf(schema["dependentRequired"]).Concat(dependencies[true]).DistinctBy(member => member.Key).ToDictionary(member => member.Key, member => NamesOf(member.Value));
-        rule.DependentSchemas = MapOf(schema["dependentSchemas"]).Concat(dependencies[false]).DistinctBy(member => member.Key).ToDictionary(member => member.Key, member => Of(member.Value));
+        rule.DependentRequired = MapOf(schema["dependentRequired"]).Concat(dependencies[true])
+            .DistinctBy(member => member.Key).ToDictionary(member => member.Key, member => NamesOf(member.Value));
+        rule.DependentSchemas = MapOf(schema["dependentSchemas"]).Concat(dependencies[false])
+            .DistinctBy(member => member.Key).ToDictionary(member => member.Key, member => Of(member.Value));
     }
 
     private JsonRule? One(JsonData? schema) => schema == null ? null : Of(schema);
@@ -113,7 +116,9 @@ internal sealed class JsonRules(JsonSchemaDocument document)
 
     private static IEnumerable<KeyValuePair<string, JsonData>> MapOf(JsonData? map) => map?.Members ?? [];
 
-    private static string[] NamesOf(JsonData? names) => names is { Kind: JsonKind.Array } ? [.. names.Items.Where(name => name.Kind == JsonKind.Text).Select(name => name.Text).Distinct()] : [];
+    private static string[] NamesOf(JsonData? names) => names is { Kind: JsonKind.Array }
+        ? [.. names.Items.Where(name => name.Kind == JsonKind.Text).Select(name => name.Text).Distinct()]
+        : [];
 
     private static JsonNumber? NumberOf(JsonData? value) => value is { Kind: JsonKind.Number } ? JsonNumber.Of(value.Text) : null;
 

@@ -4,10 +4,10 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Data of a JSON Schema is the JSON document itself, in UTF-8; both ways it is checked.</summary>
+/// <summary>The data of a JSON Schema is the JSON document itself, in UTF-8. It is validated when it is written and when it is read.</summary>
 internal sealed class JsonSchemaCodec(JsonRule rule) : IJsonCodec
 {
-    // Escapes little more than JSON must, as the serializers of other languages do.
+    // Escapes little more than JSON requires, like the serializers of other languages.
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public void Write(JsonElement json, IBufferWriter<byte> destination)
@@ -59,7 +59,7 @@ internal sealed class JsonSchemaCodec(JsonRule rule) : IJsonCodec
         }
         catch (InvalidOperationException exception) when (exception is not ObjectDisposedException)
         {
-            // The error of System.Text.Json does not name the string.
+            // Find the invalid string and report its place, because the error from System.Text.Json does not.
             JsonValues.CheckTexts(json);
             throw new FormatException($"/: {exception.Message}", exception);
         }

@@ -6,21 +6,23 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Holds one JSON document against a schema.</summary>
-/// <param name="length">Of the document in bytes; it bounds the work.</param>
+/// <summary>Validates one JSON document against a schema.</summary>
+/// <param name="length">The size of the document in bytes. The limit on the work depends on it.</param>
 internal sealed class JsonValidation(long length)
 {
-    /// <summary>What a pattern that may take long pays for its time.</summary>
+    /// <summary>The steps that a backtracking pattern is charged for each microsecond that it runs.</summary>
     private const int StepsInMicrosecond = 10;
 
-    /// <summary>Rules that are held against values. Alternatives within alternatives multiply, so a schema of a few lines can ask for 2^100 of them.</summary>
+    /// <summary>
+    /// Limits the checks of a value against a rule. Nested alternatives multiply, so a schema of a few lines can require 2^100 checks.
+    /// </summary>
     private readonly long _maxSteps = 1_000_000 + (50 * length);
 
     private readonly DataPlace _place = new();
     private int _silent;
     private long _steps;
 
-    /// <summary>The first thing that is wrong, with its place; null where nothing is.</summary>
+    /// <summary>The first problem, with its place; null if there is none.</summary>
     public string? Problem { get; private set; }
 
     /// <exception cref="FormatException">The document cannot be checked.</exception>
@@ -36,7 +38,7 @@ internal sealed class JsonValidation(long length)
         }
     }
 
-    /// <param name="seen">Collects what was looked at, for a rule about all else; null where there is none.</param>
+    /// <param name="seen">Collects the evaluated items and properties for an "unevaluated…" keyword; null if no such keyword applies.</param>
     private bool Check(JsonRule rule, JsonElement value, JsonSeen? seen)
     {
         Spend(1);
@@ -132,10 +134,11 @@ internal sealed class JsonValidation(long length)
         }
 
         var text = JsonValues.TextOf(value);
-        // Characters beyond the first 65,536 are two here and one for the schema.
+        // JSON Schema counts code points, so a surrogate pair counts as one character.
         var length = text.Length - text.Count(char.IsLowSurrogate);
         return CheckCount(length, rule.MinLength, rule.MaxLength, "characters", "minLength", "maxLength")
-            && (rule.Pattern == null || Matches(rule.Pattern, text) || Fail($"{JsonValues.Describe(value)} does not match '{rule.Pattern}' (pattern)"));
+            && (rule.Pattern == null || Matches(rule.Pattern, text)
+                || Fail($"{JsonValues.Describe(value)} does not match '{rule.Pattern}' (pattern)"));
     }
 
     private bool CheckItems(JsonRule rule, JsonElement value, JsonSeen? seen)
@@ -175,7 +178,8 @@ internal sealed class JsonValidation(long length)
             index++;
         }
 
-        return rule.Contains == null || CheckCount(contained, rule.MinContains, rule.MaxContains, "items of the kind that it must contain", "contains", "maxContains");
+        return rule.Contains == null
+            || CheckCount(contained, rule.MinContains, rule.MaxContains, "items of the kind that it must contain", "contains", "maxContains");
     }
 
     private bool CheckProperties(JsonRule rule, JsonElement value, JsonSeen? seen)
@@ -357,7 +361,7 @@ internal sealed class JsonValidation(long length)
         return fitting;
     }
 
-    /// <summary>Holds a value against a rule that need not fit.</summary>
+    /// <summary>Checks a value against a rule without reporting a failure as a problem.</summary>
     private bool Tries(JsonRule rule, JsonElement value, JsonSeen? seen)
     {
         var depth = _place.Depth;
@@ -387,7 +391,7 @@ internal sealed class JsonValidation(long length)
         }
     }
 
-    /// <summary>Comparing takes as long as the value is.</summary>
+    /// <summary>Charges steps in proportion to the value's length, which is what comparing it costs.</summary>
     private string KeyOf(JsonElement value)
     {
         Spend(JsonMarshal.GetRawUtf8Value(value).Length / 16);
@@ -418,7 +422,7 @@ internal sealed class JsonValidation(long length)
         return false;
     }
 
-    /// <summary>A text that is only made where it will be read: alternatives fail all the time.</summary>
+    /// <summary>A message that is formatted only if it will be reported, because alternatives fail very often.</summary>
     [InterpolatedStringHandler]
     private ref struct ProblemText
     {
@@ -438,7 +442,9 @@ internal sealed class JsonValidation(long length)
     }
 }
 
-/// <summary>What the rules for the parts of a value looked at, so that another rule can speak of all else.</summary>
+/// <summary>
+/// The items and properties that rules have evaluated. <c>unevaluatedItems</c> and <c>unevaluatedProperties</c> apply to all others.
+/// </summary>
 internal sealed class JsonSeen
 {
     public HashSet<int> Items { get; } = [];

@@ -3,14 +3,14 @@ using System.Text;
 
 namespace Milena.Schemas;
 
-/// <summary>Accepts what other programs write into records as JSON, and Kafka's converter reads, though System.Text.Json does not.</summary>
+/// <summary>Repairs JSON that other programs write into records and that Kafka's converter reads, but System.Text.Json refuses.</summary>
 internal static class RecordJson
 {
     private const int EscapeLength = 6;
 
     /// <summary>
-    /// Returns the JSON in UTF-8, without a byte order mark before it and zero bytes after it. An escape of half a surrogate pair, which
-    /// is left where a program cut a string within an emoji, becomes U+FFFD: no UTF-8 and no database can hold it.
+    /// Returns the JSON in UTF-8, without a leading byte order mark and trailing zero bytes. An escaped half of a surrogate pair, which remains if a
+    /// program cut a string inside an emoji, becomes U+FFFD, because neither UTF-8 nor a database can hold it.
     /// </summary>
     /// <returns>A part of <paramref name="json"/>, unless characters had to be replaced.</returns>
     public static ReadOnlySpan<byte> Repair(ReadOnlySpan<byte> json)

@@ -38,6 +38,6 @@ internal static class ProtoAny
         return url;
     }
 
-    /// <summary>The type behind the last slash; null where the schema does not know it.</summary>
+    /// <summary>Finds the type that is named after the last slash of the URL; null if the schema does not know it.</summary>
     public static ProtoShape? Find(ProtoShapes shapes, string url) => shapes.Find(url[(url.LastIndexOf('/') + 1)..]);
 }

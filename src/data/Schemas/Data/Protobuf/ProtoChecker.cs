@@ -2,10 +2,10 @@ using System.Text.Unicode;
 
 namespace Milena.Schemas;
 
-/// <summary>Tells whether bytes are data of a message, without building anything.</summary>
+/// <summary>Checks whether bytes are valid data of a message, without building values.</summary>
 internal static class ProtoChecker
 {
-    /// <summary>As many required fields are remembered without an allocation.</summary>
+    /// <summary>Up to this many required fields are tracked without an allocation.</summary>
     private const int MaxOnStack = 256;
 
     public static ProtoVerdict Check(ProtoShape shape, ReadOnlySpan<byte> data, int depth = 0)
@@ -100,7 +100,9 @@ internal enum ProtoVerdict
 {
     Complete,
 
-    /// <summary>A required field is missing where it was looked for. A message that stands several times is one, so that another part may still have it.</summary>
+    /// <summary>
+    /// A required field seems to be missing. Several occurrences of a message are merged, so another occurrence may still have the field.
+    /// </summary>
     Incomplete,
     Damaged,
 }

@@ -5,7 +5,7 @@ namespace Milena.Schemas;
 /// <summary>Reads Protobuf's binary encoding in place. Methods return false for damaged data.</summary>
 internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
 {
-    /// <summary>Messages within messages, as other libraries accept them.</summary>
+    /// <summary>The maximum nesting of messages, the same as in other libraries.</summary>
     public const int MaxDepth = 100;
 
     private readonly ReadOnlySpan<byte> _data = data;
@@ -37,7 +37,7 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
         return false;
     }
 
-    /// <summary>A value of one of the encodings of scalars.</summary>
+    /// <summary>Reads a scalar: a varint, or 32 or 64 fixed bits.</summary>
     public bool TryReadBits(ProtoWire wire, out ulong bits)
     {
         bits = 0;
@@ -57,8 +57,8 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
         return true;
     }
 
-    /// <summary>What is behind a length, or between the tags of a group.</summary>
-    /// <param name="depth">Of the message that holds it.</param>
+    /// <summary>Reads the content of a length-delimited field, or the content between the tags of a group.</summary>
+    /// <param name="depth">The depth of the message that holds the field.</param>
     public bool TryReadContent(int number, ProtoWire wire, int depth, out ReadOnlySpan<byte> content)
     {
         content = [];
@@ -86,7 +86,9 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
 
     /// <inheritdoc cref="TryReadContent"/>
     public bool TrySkip(int number, ProtoWire wire, int depth) =>
-        wire is ProtoWire.Length or ProtoWire.StartGroup ? TryReadContent(number, wire, depth, out _) : wire != ProtoWire.EndGroup && TryReadBits(wire, out _);
+        wire is ProtoWire.Length or ProtoWire.StartGroup
+            ? TryReadContent(number, wire, depth, out _)
+            : wire != ProtoWire.EndGroup && TryReadBits(wire, out _);
 
     private bool TrySkipGroup(int number, int depth, out int end)
     {

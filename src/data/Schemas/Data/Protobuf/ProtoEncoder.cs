@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 
 namespace Milena.Schemas;
 
-/// <summary>Writes Protobuf's binary encoding into memory of its own, because the length of a message stands before it.</summary>
+/// <summary>Writes Protobuf's binary encoding into its own buffer, because the length of a message must be filled in before its content.</summary>
 internal sealed class ProtoEncoder : IDisposable
 {
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(1024);
@@ -57,8 +57,8 @@ internal sealed class ProtoEncoder : IDisposable
         _length += content.Length;
     }
 
-    /// <summary>Starts what has its length before it.</summary>
-    /// <returns>For <see cref="End"/>.</returns>
+    /// <summary>Starts a length-delimited value.</summary>
+    /// <returns>The position to pass to <see cref="End"/>.</returns>
     public int Begin()
     {
         // Most lengths take one byte.
@@ -86,7 +86,7 @@ internal sealed class ProtoEncoder : IDisposable
         _length += length;
     }
 
-    /// <summary>Forgets what was written after a length.</summary>
+    /// <summary>Keeps the first bytes, up to this length, and discards the rest.</summary>
     public void Truncate(int length) => _length = length;
 
     public void Dispose() => ArrayPool<byte>.Shared.Return(_buffer);

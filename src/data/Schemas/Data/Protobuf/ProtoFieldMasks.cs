@@ -2,10 +2,13 @@ using System.Text;
 
 namespace Milena.Schemas;
 
-/// <summary>The text of google.protobuf.FieldMask: <c>user.displayName,photo</c> for the paths <c>user.display_name</c> and <c>photo</c>, which are its field 1.</summary>
+/// <summary>
+/// The JSON string of google.protobuf.FieldMask: <c>user.displayName,photo</c> for the paths <c>user.display_name</c> and
+/// <c>photo</c> in its field 1.
+/// </summary>
 internal static class ProtoFieldMasks
 {
-    /// <exception cref="FormatException">A path has no such text.</exception>
+    /// <exception cref="FormatException">A path cannot be written in this form.</exception>
     public static string TextOf(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
     {
         using var found = ProtoOccurrences.Find(shape, data, depth);
@@ -17,7 +20,7 @@ internal static class ProtoFieldMasks
             decoder.TryReadContent(number, wire, depth, out var content);
             var path = Encoding.UTF8.GetString(content);
             var name = ProtoDescriptors.JsonNameOf(path);
-            // Only what can be read again: other paths would come back as different ones.
+            // Refuse a path that would be read back as a different path.
             text.Append(i > 0 ? "," : "").Append(PathOf(name) == path && !path.Contains(',', StringComparison.Ordinal)
                 ? name
                 : throw new FormatException($"The path '{path}' has no form in JSON."));
@@ -41,5 +44,6 @@ internal static class ProtoFieldMasks
         }
     }
 
-    private static string PathOf(string name) => string.Concat(name.Select(c => char.IsAsciiLetterUpper(c) ? $"_{char.ToLowerInvariant(c)}" : c.ToString()));
+    private static string PathOf(string name) =>
+        string.Concat(name.Select(c => char.IsAsciiLetterUpper(c) ? $"_{char.ToLowerInvariant(c)}" : c.ToString()));
 }

@@ -3,7 +3,9 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Protobuf's JSON mapping. Fields are written in the order of their numbers, so that equal JSON is equal data, also as a key.</summary>
+/// <summary>
+/// Protobuf's JSON mapping. Fields are written in the order of their numbers, so that equal JSON gives equal bytes, as record keys need.
+/// </summary>
 internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : ProtoJsonReader(shapes, shape), IJsonCodec
 {
     private readonly ProtoShapes _shapes = shapes;
@@ -115,12 +117,14 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             }
         }
 
-        /// <summary>A message whose JSON is no object, or one of an unknown type as its bytes in base64.</summary>
+        /// <summary>Writes the "value" member: a message with a special JSON form, or the base64 bytes of a message whose type is unknown.</summary>
         private void WriteAnyValue(ProtoShape? type, string url, JsonElement json, int depth)
         {
             if (!JsonValues.TryGetMember(json, "value", out var value) || json.GetPropertyCount() != 2)
             {
-                throw new FormatException($"A message of the type '{url}' has '@type' and 'value' alone{(type == null ? ", because the schema does not know its fields" : "")}.");
+                throw new FormatException(
+                    $"A message of the type '{url}' has '@type' and 'value' alone"
+                    + $"{(type == null ? ", because the schema does not know its fields" : "")}.");
             }
 
             place.Enter("value");
@@ -150,7 +154,7 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
                 var field = shape.Fields[members.PositionOf(i)];
                 if (members[i].ValueKind == JsonValueKind.Null && (field.IsRepeated || !field.TakesNull))
                 {
-                    // As if it were not there.
+                    // Null means that the field is not set.
                     continue;
                 }
 
@@ -167,7 +171,9 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
 
             if (required < shape.Required.Length)
             {
-                throw new FormatException($"A required field of '{shape.Name}' is missing: it needs {string.Join(", ", shape.Required.Take(20).Select(field => field.Name))}.");
+                throw new FormatException(
+                    $"A required field of '{shape.Name}' is missing: "
+                    + $"it needs {string.Join(", ", shape.Required.Take(20).Select(field => field.Name))}.");
             }
         }
 

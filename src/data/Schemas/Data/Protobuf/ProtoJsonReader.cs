@@ -3,8 +3,10 @@ using System.Text.Unicode;
 
 namespace Milena.Schemas;
 
-/// <summary>Writes data of a message in Protobuf's JSON mapping, as Confluent's REST proxy does: with the fields that have their default.</summary>
-/// <param name="showsDefaults">False for the fields alone that the data has.</param>
+/// <summary>
+/// Writes data of a message in Protobuf's JSON mapping. Like Confluent's REST proxy, it includes fields that have their default value.
+/// </summary>
+/// <param name="showsDefaults">False to write only the fields that are in the data.</param>
 internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsDefaults = true) : IJsonReader
 {
     public void Read(ReadOnlySpan<byte> data, Utf8JsonWriter json)
@@ -62,7 +64,7 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             }
         }
 
-        /// <summary>A message whose JSON is that of its field, or of the one of its fields that is set.</summary>
+        /// <summary>Reads a message whose JSON is the JSON of its only field, or of the one field that is set.</summary>
         private void ReadOne(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
         {
             using var found = ProtoOccurrences.Find(shape, data, depth);
@@ -80,7 +82,7 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             }
         }
 
-        /// <summary>A message with the name of its type. Without the type its bytes stand in base64.</summary>
+        /// <summary>Reads a google.protobuf.Any. If its type is unknown, its bytes are written in base64.</summary>
         private void ReadAny(ReadOnlySpan<byte> data, int depth)
         {
             var url = ProtoAny.Read(data, out var value);
@@ -113,7 +115,7 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             var always = (showsDefaults ? shape.Always : shape.Required).AsSpan();
             for (var next = 0; next < found.Count || always.Length > 0;)
             {
-                // Both are in the order of the fields.
+                // Merge the fields in the data with the fields that are always written. Both lists are sorted by position.
                 var position = found.FieldAt(next);
                 if (always.Length > 0 && always[0].Position <= position)
                 {
@@ -171,7 +173,7 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             }
         }
 
-        /// <param name="from">The occurrences of this field.</param>
+        /// <param name="from">The index of the field's first occurrence.</param>
         private void ReadField(ProtoFieldShape field, ReadOnlySpan<byte> data, ProtoOccurrences found, int from, int to, int depth)
         {
             if (field.IsMap)
@@ -184,7 +186,7 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             }
             else if (field.IsMessage && to - from > 1)
             {
-                // The message is all of them merged, and data merges by standing one behind the other.
+                // Several occurrences of a message are merged. In Protobuf, concatenating their bytes does that.
                 var merged = new List<byte>();
                 for (; from < to; from++)
                 {
@@ -229,7 +231,8 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             var items = new ProtoDecoder(content);
             while (!items.IsAtEnd)
             {
-                ProtoScalars.Write(json, field, items.TryReadBits(field.Wire, out var bits) ? bits : throw new FormatException("The packed numbers are damaged."));
+                ProtoScalars.Write(
+                    json, field, items.TryReadBits(field.Wire, out var bits) ? bits : throw new FormatException("The packed numbers are damaged."));
             }
         }
 
@@ -240,7 +243,7 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
                 throw new FormatException($"Messages are nested more than {ProtoDecoder.MaxDepth} levels deep.");
             }
 
-            // Of equal keys the last counts.
+            // If a key occurs more than once, the last entry is used.
             var (keyField, valueField) = (field.Message!.Fields[0], field.Message.Fields[1]);
             var last = new Dictionary<string, int>();
             for (var i = from; i < to; i++)

@@ -2,10 +2,10 @@ using System.Buffers;
 
 namespace Milena.Schemas;
 
-/// <summary>Where the known fields of a message stand in its data: fields may come in any order, and more than once.</summary>
+/// <summary>The places at which the known fields of a message occur in its data. Fields may come in any order, and more than once.</summary>
 internal readonly struct ProtoOccurrences : IDisposable
 {
-    // The field's position in the upper half, and where its tag starts in the lower one, so that sorting the numbers sorts both.
+    // Each number has the field's position in its upper half and the start of its tag in the lower half, so one sort orders by both.
     private readonly long[] _found;
 
     private ProtoOccurrences(long[] found, int count) => (_found, Count) = (found, count);
@@ -53,15 +53,17 @@ internal readonly struct ProtoOccurrences : IDisposable
         return new ProtoOccurrences(found, count);
     }
 
-    /// <summary>The position of the field; <see cref="int.MaxValue"/> behind the last.</summary>
+    /// <summary>The field position of an occurrence; <see cref="int.MaxValue"/> after the last occurrence.</summary>
     public int FieldAt(int index) => index < Count ? (int)(_found[index] >> 32) : int.MaxValue;
 
-    /// <summary>Where the tag starts.</summary>
+    /// <summary>The place in the data at which the tag of an occurrence starts.</summary>
     public int StartOf(int index) => (int)_found[index];
 
     public void Dispose() => ArrayPool<long>.Shared.Return(_found);
 
-    /// <summary>A member of a oneof clears the others, also when it is set again afterwards.</summary>
+    /// <summary>
+    /// Setting a member of a oneof clears the other members. A member that is set again later does not get its earlier content back.
+    /// </summary>
     private static int KeepLastOfOneOfs(ProtoShape shape, long[] found, int count)
     {
         const int closed = -1;

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Numbers, booleans and enums, between JSON and the 64 bits that the wire has for them.</summary>
+/// <summary>Converts numbers, booleans and enums between JSON and their up to 64 bits on the wire.</summary>
 internal static class ProtoScalars
 {
     private const NumberStyles Decimal = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
@@ -28,7 +28,7 @@ internal static class ProtoScalars
                 json.WriteStringValue(name);
                 break;
             case ProtoKind.Int64 or ProtoKind.SInt64 or ProtoKind.SFixed64 or ProtoKind.UInt64 or ProtoKind.Fixed64:
-                // Programs that read every number as a double would change them.
+                // Write 64-bit integers as strings, because programs that read every number as a double would change them.
                 json.WriteStringValue(TextOf(field, bits));
                 break;
             case ProtoKind.UInt32 or ProtoKind.Fixed32:
@@ -40,7 +40,7 @@ internal static class ProtoScalars
         }
     }
 
-    /// <summary>As the key of a map.</summary>
+    /// <summary>Formats an integer or a boolean as a string, as for the key of a map.</summary>
     public static string TextOf(ProtoFieldShape field, ulong bits) => field.Kind switch
     {
         ProtoKind.Bool => bits != 0 ? "true" : "false",
@@ -52,19 +52,21 @@ internal static class ProtoScalars
         _ => bits.ToString(CultureInfo.InvariantCulture),
     };
 
-    /// <exception cref="FormatException">The value is none of the field's type.</exception>
+    /// <exception cref="FormatException">The value does not fit the field's type.</exception>
     public static ulong Parse(ProtoFieldShape field, JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.True or JsonValueKind.False when field.Kind == ProtoKind.Bool => json.ValueKind == JsonValueKind.True ? 1UL : 0,
         JsonValueKind.Null when field.Enum?.IsNull == true => 0,
         JsonValueKind.Number when field.Kind != ProtoKind.Bool && TryParse(field, json.GetRawText(), out var bits) => bits,
         JsonValueKind.String when field.Kind == ProtoKind.Enum && field.Enum!.TryFind(JsonValues.TextOf(json), out var number) => (ulong)number,
-        JsonValueKind.String when field.Kind is not (ProtoKind.Bool or ProtoKind.Enum) && TryParse(field, JsonValues.TextOf(json), out var bits) => bits,
-        _ => throw new FormatException($"{JsonValues.Describe(json)} is no value of the type '{field.Enum?.Name ?? field.Kind.ToString().ToLowerInvariant()}'."),
+        JsonValueKind.String when field.Kind is not (ProtoKind.Bool or ProtoKind.Enum)
+            && TryParse(field, JsonValues.TextOf(json), out var bits) => bits,
+        _ => throw new FormatException(
+            $"{JsonValues.Describe(json)} is no value of the type '{field.Enum?.Name ?? field.Kind.ToString().ToLowerInvariant()}'."),
     };
 
-    /// <summary>The key of a map.</summary>
-    /// <exception cref="FormatException">The text is none of the field's type.</exception>
+    /// <summary>Parses the key of a map.</summary>
+    /// <exception cref="FormatException">The text does not fit the field's type.</exception>
     public static ulong ParseKey(ProtoFieldShape field, string text) => text switch
     {
         "true" when field.Kind == ProtoKind.Bool => 1,
@@ -73,7 +75,7 @@ internal static class ProtoScalars
         _ => throw new FormatException($"The key '{text}' is none of the type '{field.Kind.ToString().ToLowerInvariant()}'."),
     };
 
-    /// <summary>A default as the schema writes it; 0 for what is none, as schemas that are registered already are not checked again.</summary>
+    /// <summary>Parses a default from the schema. Returns 0 for an invalid default, because registered schemas are not checked again.</summary>
     public static ulong DefaultOf(ProtoFieldShape field, string word) => word switch
     {
         "true" => 1,
@@ -91,8 +93,9 @@ internal static class ProtoScalars
             return TryParseFloating(field.Kind, text, out bits);
         }
 
-        // JSON also writes whole numbers as 1.0 and 1e3. A decimal has 28 digits, more than any number here.
-        if (!decimal.TryParse(text, Decimal, CultureInfo.InvariantCulture, out var number) || number != decimal.Truncate(number) || !IsWithin(field.Kind, number))
+        // JSON may write whole numbers as 1.0 or 1e3, so parse a decimal. Its 28 digits are enough for every integer type.
+        if (!decimal.TryParse(text, Decimal, CultureInfo.InvariantCulture, out var number) || number != decimal.Truncate(number)
+            || !IsWithin(field.Kind, number))
         {
             return false;
         }
@@ -117,7 +120,8 @@ internal static class ProtoScalars
     private static bool TryParseFloating(ProtoKind kind, string text, out ulong bits)
     {
         var isNamed = text is "NaN" or "Infinity" or "-Infinity";
-        var isNumber = double.TryParse(text, Decimal, CultureInfo.InvariantCulture, out var number) && (isNamed || (double.IsFinite(number) && char.IsAsciiDigit(text[^1])));
+        var isNumber = double.TryParse(text, Decimal, CultureInfo.InvariantCulture, out var number)
+            && (isNamed || (double.IsFinite(number) && char.IsAsciiDigit(text[^1])));
         if (kind == ProtoKind.Double)
         {
             bits = BitConverter.DoubleToUInt64Bits(number);

@@ -23,11 +23,11 @@ internal enum ProtoKind
     Bytes,
     Message,
 
-    /// <summary>A message between two tags instead of behind its length.</summary>
+    /// <summary>A message that is enclosed by two tags instead of having a length prefix.</summary>
     Group,
 }
 
-/// <summary>The last three bits of a tag.</summary>
+/// <summary>The wire type: the lowest three bits of a tag.</summary>
 internal enum ProtoWire
 {
     Varint = 0,
@@ -38,7 +38,7 @@ internal enum ProtoWire
     Fixed32 = 5,
 }
 
-/// <summary>Messages whose JSON is not an object of their fields.</summary>
+/// <summary>The JSON form of a message. Some well-known types are not written as an object of their fields.</summary>
 internal enum ProtoForm
 {
     Fields,
@@ -54,15 +54,15 @@ internal enum ProtoForm
     FieldMask,
 }
 
-/// <summary>What a codec needs of a field.</summary>
+/// <summary>What a codec needs to know about a field.</summary>
 internal sealed record ProtoFieldShape(string Name, JsonEncodedText JsonName, int Number, ProtoKind Kind)
 {
-    /// <summary>Of a message or group, and of a map its entry; null where the type is not known.</summary>
+    /// <summary>The shape of a message or group, or of a map's entry; null if the type is unknown.</summary>
     public ProtoShape? Message { get; init; }
 
     public ProtoEnumShape? Enum { get; init; }
 
-    /// <summary>Also of a map.</summary>
+    /// <summary>True for maps too.</summary>
     public bool IsRepeated { get; init; }
 
     public bool IsMap { get; init; }
@@ -71,34 +71,36 @@ internal sealed record ProtoFieldShape(string Name, JsonEncodedText JsonName, in
 
     public bool IsRequired { get; init; }
 
-    /// <summary>Whether 0 and the empty string are written: the field tells them from a missing value.</summary>
+    /// <summary>Whether the field distinguishes 0 and the empty string from a missing value. If so, these values are written.</summary>
     public bool HasPresence { get; init; }
 
-    /// <summary>Whether JSON has the field where the data does not.</summary>
+    /// <summary>Whether JSON shows the field's default if the data lacks the field.</summary>
     public bool ShowsDefault { get; init; }
 
     /// <summary>Which oneof of its message the field belongs to; -1 for none.</summary>
     public int OneOf { get; init; } = -1;
 
-    /// <summary>What stands in JSON where the data has no such field, in the encoding of scalars; or as text.</summary>
+    /// <summary>
+    /// The default of a number, boolean or enum, as its bits on the wire. Strings and bytes have their default in <c>DefaultText</c>.
+    /// </summary>
     public ulong Default { get; init; }
 
     public string DefaultText { get; init; } = "";
 
-    /// <summary>What the schema says of the field with <c>(confluent.field_meta).tags</c>.</summary>
+    /// <summary>The tags that the schema gives the field with <c>(confluent.field_meta).tags</c>.</summary>
     public IReadOnlyList<string> Tags { get; init; } = [];
 
-    /// <summary>Among the fields of its message in the order of their numbers.</summary>
+    /// <summary>The index among the fields of the message, sorted by number.</summary>
     public int Position { get; init; }
 
-    /// <summary>Among the required ones; -1 for others.</summary>
+    /// <summary>The index among the required fields; -1 for other fields.</summary>
     public int RequiredIndex { get; set; } = -1;
 
     public bool IsMessage => Kind >= ProtoKind.Message;
 
     public bool IsScalar => Kind <= ProtoKind.Enum;
 
-    /// <summary>JSON has null as a value of the field, and not for its absence.</summary>
+    /// <summary>Whether null in JSON is a value of the field, rather than meaning that the field is absent.</summary>
     public bool TakesNull => Enum?.IsNull == true || Message?.Form == ProtoForm.AnyJson;
 
     public ProtoWire Wire => Kind switch
@@ -110,14 +112,16 @@ internal sealed record ProtoFieldShape(string Name, JsonEncodedText JsonName, in
         _ => ProtoWire.Varint,
     };
 
-    /// <summary>Whether data of that encoding is the field's. Other data counts as that of an unknown field.</summary>
+    /// <summary>Whether the field can have this wire type. Data with another wire type is treated as an unknown field.</summary>
     public bool Accepts(ProtoWire wire) => wire == Wire || (wire == ProtoWire.Length && IsRepeated && IsScalar);
 }
 
 internal sealed class ProtoEnumShape(string name, ProtoEnum type)
 {
-    private readonly Dictionary<int, string> _names = type.Constants.DistinctBy(constant => constant.Number).ToDictionary(constant => constant.Number, constant => constant.Name);
-    private readonly Dictionary<string, int> _numbers = type.Constants.DistinctBy(constant => constant.Name).ToDictionary(constant => constant.Name, constant => constant.Number);
+    private readonly Dictionary<int, string> _names =
+        type.Constants.DistinctBy(constant => constant.Number).ToDictionary(constant => constant.Number, constant => constant.Name);
+    private readonly Dictionary<string, int> _numbers =
+        type.Constants.DistinctBy(constant => constant.Name).ToDictionary(constant => constant.Name, constant => constant.Number);
 
     public string Name { get; } = name;
 
@@ -134,10 +138,10 @@ internal sealed class ProtoEnumShape(string name, ProtoEnum type)
     public bool TryFind(string constant, out int number) => _numbers.TryGetValue(constant, out number);
 }
 
-/// <summary>What a codec needs of a message. The fields are found when they are needed: a message may hold itself.</summary>
+/// <summary>What a codec needs to know about a message. The fields are resolved lazily, because a message may contain itself.</summary>
 internal sealed class ProtoShape
 {
-    /// <summary>Fields with lower numbers are found in an array.</summary>
+    /// <summary>Fields with numbers below this are looked up in an array.</summary>
     private const int Near = 128;
 
     private readonly Lazy<Content> _content;
@@ -145,17 +149,18 @@ internal sealed class ProtoShape
     public ProtoShape(string name, ProtoForm form, Func<IEnumerable<ProtoFieldShape>> fields)
     {
         (Name, Form) = (name, form);
-        _content = new Lazy<Content>(() => new Content([.. fields().OrderBy(field => field.Number).Select((field, i) => field with { Position = i })]));
+        _content = new Lazy<Content>(
+            () => new Content([.. fields().OrderBy(field => field.Number).Select((field, i) => field with { Position = i })]));
     }
 
     public string Name { get; }
 
     public ProtoForm Form { get; }
 
-    /// <summary>In the order of their numbers, in which they are written.</summary>
+    /// <summary>The fields sorted by number, which is the order in which they are written.</summary>
     public ProtoFieldShape[] Fields => _content.Value.Fields;
 
-    /// <summary>Those that JSON always has, and the required ones.</summary>
+    /// <summary>The fields that JSON always shows, and the required fields.</summary>
     public ProtoFieldShape[] Always => _content.Value.Always;
 
     public ProtoFieldShape[] Required => _content.Value.Required;
@@ -168,7 +173,7 @@ internal sealed class ProtoShape
         return number < Near ? content.Near[number] : content.Far.GetValueOrDefault(number);
     }
 
-    /// <summary>The position of a field by its name in JSON or in the schema; -1 where there is none.</summary>
+    /// <summary>The position of a field by its name in JSON or in the schema; -1 if there is no such field.</summary>
     public int Find(string name) => _content.Value.ByName.GetValueOrDefault(name, -1);
 
     private sealed class Content

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>The shapes of the messages that a schema can name. Safe for several threads.</summary>
+/// <summary>The shapes of the messages that a schema can refer to. Thread-safe.</summary>
 internal sealed class ProtoShapes(ProtoTypes types)
 {
     private static readonly Dictionary<string, ProtoForm> Forms = new()
@@ -28,15 +28,16 @@ internal sealed class ProtoShapes(ProtoTypes types)
 
     private readonly ConcurrentDictionary<ProtoMessage, ProtoShape> _shapes = new(ReferenceEqualityComparer.Instance);
 
-    /// <param name="message">Of the schema's own file.</param>
+    /// <param name="message">A message of the schema's own file.</param>
     public ProtoShape Of(ProtoMessage message) => _shapes.TryGetValue(message, out var shape) ? shape : Of(types.TypeOf(message));
 
-    /// <param name="name">With its package.</param>
+    /// <param name="name">The full name, including the package.</param>
     public ProtoShape? Find(string name) => FindType(name, null) is { Message: not null } type ? Of(type) : null;
 
-    private ProtoShape Of(ProtoType type) => _shapes.GetOrAdd(type.Message!, (_, type) => new ProtoShape(type.FullName, FormOf(type), () => FieldsOf(type)), type);
+    private ProtoShape Of(ProtoType type) =>
+        _shapes.GetOrAdd(type.Message!, (_, type) => new ProtoShape(type.FullName, FormOf(type), () => FieldsOf(type)), type);
 
-    /// <remarks>Protobuf's own files use types of each other that the schema need not import.</remarks>
+    /// <remarks>Also finds well-known types that the schema does not import, because Protobuf's own files use each other's types.</remarks>
     public ProtoType? FindType(string name, string? scope) => types.Find(name, scope) switch
     {
         null => ProtoDescriptors.WellKnownTypes.Find(name, null),
@@ -44,12 +45,18 @@ internal sealed class ProtoShapes(ProtoTypes types)
         var known => known,
     };
 
-    /// <remarks>A schema may bring files of its own under Protobuf's names. Their messages have a form of their own only where they have the same fields.</remarks>
+    /// <remarks>
+    /// A schema may bring its own files with the names of Protobuf's well-known types. Their messages get a special JSON form only if
+    /// they have the same fields.
+    /// </remarks>
     private static ProtoForm FormOf(ProtoType type) => Forms.TryGetValue(type.FullName, out var form)
-        && ProtoDescriptors.WellKnownTypes.Find(type.FullName, null)?.Message is { } known && Signature(known).SequenceEqual(Signature(type.Message!)) ? form : ProtoForm.Fields;
+        && ProtoDescriptors.WellKnownTypes.Find(type.FullName, null)?.Message is { } known
+        && Signature(known).SequenceEqual(Signature(type.Message!)) ? form : ProtoForm.Fields;
 
     private static IEnumerable<(int, string?, string?, string?)> Signature(ProtoMessage message) => message.AllFields.OrderBy(field => field.Number)
-        .Select(field => (field.Number, field.Label == "repeated" ? field.Label : null, field.KeyType, ProtoTypes.Scalars.Contains(field.Type) ? field.Type : null));
+        .Select(field => (
+            field.Number, field.Label == "repeated" ? field.Label : null, field.KeyType,
+            ProtoTypes.Scalars.Contains(field.Type) ? field.Type : null));
 
     private IEnumerable<ProtoFieldShape> FieldsOf(ProtoType type) => type.Message!.Fields.Select(field => FieldOf(type, field, -1))
         .Concat(type.Message.OneOfs.SelectMany((oneOf, i) => oneOf.Fields.Select(field => FieldOf(type, field, i))));
@@ -58,14 +65,21 @@ internal sealed class ProtoShapes(ProtoTypes types)
     {
         if (field.KeyType is { } keyType)
         {
-            // On the wire a map is a repeated message of keys and values, which both count where they are missing.
+            // On the wire, a map is a repeated message with a key and a value. If either is missing, it has its default.
             var entry = new ProtoShape($"{owner.FullName}.{field.Name}", ProtoForm.Fields, () =>
             {
                 var value = FieldOf(owner, new ProtoField("optional", field.Type, "value", 2, []), -1);
-                // A missing message is an empty one, which may lack required fields: the check has to leave it to the reader.
+                // A missing message value counts as an empty message, which may lack required fields. Mark the value as required, so that the checker
+                // leaves such an entry to the reader.
                 return [FieldOf(owner, new ProtoField("optional", keyType, "key", 1, []), -1), value with { IsRequired = value.IsMessage }];
             });
-            return new ProtoFieldShape(field.Name, JsonNameOf(field), field.Number, ProtoKind.Message) { Message = entry, IsRepeated = true, IsMap = true, ShowsDefault = true };
+            return new ProtoFieldShape(field.Name, JsonNameOf(field), field.Number, ProtoKind.Message)
+            {
+                Message = entry,
+                IsRepeated = true,
+                IsMap = true,
+                ShowsDefault = true
+            };
         }
 
         var (kind, message, constants) = TypeOf(owner, field);
@@ -80,12 +94,13 @@ internal sealed class ProtoShapes(ProtoTypes types)
             IsPacked = isRepeated && kind <= ProtoKind.Enum && IsPacked(owner.File, field),
             IsRequired = field.Label == "required" || presence == "LEGACY_REQUIRED",
             HasPresence = hasPresence,
-            // As Confluent's: JSON has a field of proto2 with its default, and lacks an optional one of proto3.
+            // As in Confluent's output, JSON shows the default of an absent proto2 field, but omits an absent optional proto3 field.
             ShowsDefault = isRepeated || (kind < ProtoKind.Message && oneOf < 0 && (!hasPresence || owner.File?.Syntax is null or "proto2")),
             OneOf = oneOf,
             Tags = TagsOf(field.Options),
         };
-        return field.Options.FirstOrDefault(option => option.Name == "default")?.Value is not { } value ? shape with { Default = (ulong)(constants?.First ?? 0) }
+        return field.Options.FirstOrDefault(option => option.Name == "default")?.Value is not { } value
+            ? shape with { Default = (ulong)(constants?.First ?? 0) }
             : kind is ProtoKind.String or ProtoKind.Bytes ? shape with { DefaultText = value.Text ?? "" }
             : shape with { Default = ProtoScalars.DefaultOf(shape, value.Word ?? "") };
     }
@@ -125,13 +140,14 @@ internal sealed class ProtoShapes(ProtoTypes types)
     }
 
     private static JsonEncodedText JsonNameOf(ProtoField field) =>
-        JsonEncodedText.Encode(field.Options.FirstOrDefault(option => option.Name == "json_name")?.Value.Text ?? ProtoDescriptors.JsonNameOf(field.Name));
+        JsonEncodedText.Encode(
+            field.Options.FirstOrDefault(option => option.Name == "json_name")?.Value.Text ?? ProtoDescriptors.JsonNameOf(field.Name));
 
     private static bool IsPacked(ProtoFile? file, ProtoField field) => field.Options.FirstOrDefault(option => option.Name == "packed") is { } option
         ? option.Value.Word == "true"
         : file is { Syntax: "proto3" } || (file is { IsEdition: true } && FeatureOf(file, field, "repeated_field_encoding") != "EXPANDED");
 
-    /// <summary>What an edition's file or one of its fields says about a feature; null for the edition's default.</summary>
+    /// <summary>The value of an edition's feature, from the field or else from the file; null for the edition's default.</summary>
     private static string? FeatureOf(ProtoFile? file, ProtoField field, string feature) =>
         file is not { IsEdition: true } ? null : ValueOf(field.Options, feature) ?? ValueOf(file.Content.Options, feature);
 

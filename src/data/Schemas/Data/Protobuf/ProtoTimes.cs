@@ -14,7 +14,7 @@ internal static class ProtoTimes
 
     private const int SecondLength = 19;
 
-    /// <exception cref="FormatException">The time has no text.</exception>
+    /// <exception cref="FormatException">The value is out of range.</exception>
     public static string TimestampOf(ReadOnlySpan<byte> data)
     {
         var (seconds, nanos) = Read(data);
@@ -27,7 +27,9 @@ internal static class ProtoTimes
     public static string DurationOf(ReadOnlySpan<byte> data)
     {
         var (seconds, nanos) = Read(data);
-        if (Math.Abs(Math.Clamp(seconds, -long.MaxValue, long.MaxValue)) > MaxDuration || nanos is <= -1_000_000_000 or >= 1_000_000_000 || (long)Math.Sign(seconds) * Math.Sign(nanos) < 0)
+        if (Math.Abs(Math.Clamp(seconds, -long.MaxValue, long.MaxValue)) > MaxDuration
+            || nanos is <= -1_000_000_000 or >= 1_000_000_000
+            || (long)Math.Sign(seconds) * Math.Sign(nanos) < 0)
         {
             throw new FormatException($"The duration of {seconds} seconds and {nanos} nanoseconds is too long, or has two signs.");
         }
@@ -36,7 +38,7 @@ internal static class ProtoTimes
         return string.Create(CultureInfo.InvariantCulture, $"{sign}{Math.Abs(seconds)}{FractionOf(Math.Abs(nanos))}s");
     }
 
-    /// <exception cref="FormatException">The text is no time.</exception>
+    /// <exception cref="FormatException">The text is not a valid value.</exception>
     public static void WriteTimestamp(ProtoEncoder to, string text)
     {
         var zoneAt = text.AsSpan().LastIndexOfAny('Z', '+', '-');
@@ -44,7 +46,8 @@ internal static class ProtoTimes
             || !DateTime.TryParseExact(text[..SecondLength], "yyyy-MM-dd'T'HH:mm:ss", CultureInfo.InvariantCulture, DateTimeStyles.None, out var time)
             || !TryReadFraction(text[SecondLength..zoneAt], out var nanos)
             || !TryReadZone(text[zoneAt..], out var offset)
-            || ((time.Ticks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerSecond) - offset is not (>= MinTimestamp and <= MaxTimestamp and var seconds))
+            || ((time.Ticks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerSecond) - offset
+                is not (>= MinTimestamp and <= MaxTimestamp and var seconds))
         {
             throw new FormatException($"'{text}' is no time like 2024-02-29T12:00:00Z.");
         }
@@ -108,7 +111,7 @@ internal static class ProtoTimes
         }
     }
 
-    /// <summary>With 3, 6 or 9 digits; none where there is no fraction.</summary>
+    /// <summary>The fraction of a second with 3, 6 or 9 digits; empty if it is zero.</summary>
     private static string FractionOf(int nanos) => nanos switch
     {
         0 => "",

@@ -13,7 +13,7 @@ internal static class AvroNames
     public const string Key = "key";
     public const string Value = "value";
 
-    /// <summary>A struct with one field for each branch of a union, of which one has a value.</summary>
+    /// <summary>A struct with one field for each branch of a union, of which only one has a value.</summary>
     public const string Union = $"{Space}.Union";
 
     /// <summary>The schema parameter with the name of the enum that a string came from. Also the prefix of one parameter per symbol.</summary>

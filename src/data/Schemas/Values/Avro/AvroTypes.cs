@@ -19,7 +19,8 @@ internal sealed class AvroTypes(ValueForm form)
 
     private static bool IsMapEntry(AvroType type) =>
         type.Kind == AvroKind.Record && type.Fields.Count == 2 && type.FindField(AvroNames.Key) >= 0 && type.FindField(AvroNames.Value) >= 0
-            && (type.Name is { Name: AvroNames.MapEntry, Space: AvroNames.Space } || type.TextOf(AvroNames.ConnectInternalType) == AvroNames.MapEntry);
+            && (type.Name is { Name: AvroNames.MapEntry, Space: AvroNames.Space }
+                || type.TextOf(AvroNames.ConnectInternalType) == AvroNames.MapEntry);
 
     private DataType Make(AvroType type) => type.Kind switch
     {
@@ -42,7 +43,10 @@ internal sealed class AvroTypes(ValueForm form)
         _ => throw new FormatException($"{_rules.User} has no type for Avro's null alone."),
     };
 
-    /// <summary>The name of the Connect type, where the schema has one and it decides. Old converters wrote no logical types.</summary>
+    /// <summary>
+    /// The name of the Connect type, if the schema has one and Connect's rules apply. It takes precedence because old converters
+    /// wrote no logical types.
+    /// </summary>
     private string? ConnectNameOf(AvroType type) => _rules.IsConnect ? type.TextOf(AvroNames.ConnectName) : null;
 
     private DataKind KindOfNumber(AvroType type) => (type.Kind, ConnectNameOf(type) ?? type.LogicalType) switch
@@ -56,7 +60,7 @@ internal sealed class AvroTypes(ValueForm form)
         _ => DataKind.Int32,
     };
 
-    /// <summary>A decimal whose scale is negative or exceeds its precision has no logical type, and only Connect's name.</summary>
+    /// <summary>A decimal whose scale is negative or exceeds its precision has no logical type. Only its Connect name identifies it.</summary>
     private DataType OfBytes(AvroType type)
     {
         var name = ConnectNameOf(type);
@@ -64,7 +68,9 @@ internal sealed class AvroTypes(ValueForm form)
             : type.LogicalType == AvroNames.DecimalType ? type.NumberOf(AvroNames.Scale) ?? 0
             : name is null ? null
             : int.TryParse(
-                type.Properties.GetValueOrDefault(AvroNames.ConnectParameters)?.TextOf(ConnectNames.Scale), CultureInfo.InvariantCulture, out var given)
+                type.Properties.GetValueOrDefault(AvroNames.ConnectParameters)?.TextOf(ConnectNames.Scale),
+                CultureInfo.InvariantCulture,
+                out var given)
                 ? (int?)given
                 : throw new FormatException($"A decimal of the schema has no parameter '{ConnectNames.Scale}'.");
         return scale is null
@@ -101,7 +107,8 @@ internal sealed class AvroTypes(ValueForm form)
     {
         Name = AvroNames.Union,
         IsOptional = union.FindBranch("null") >= 0,
-        Fields = [.. union.Parts.Where(branch => branch.Kind != AvroKind.Null).Select(branch => new DataField(NameOf(branch), Of(branch).Optional()))],
+        Fields = [.. union.Parts.Where(branch => branch.Kind != AvroKind.Null)
+            .Select(branch => new DataField(NameOf(branch), Of(branch).Optional()))],
     };
 
     private string NameOf(AvroType branch) => branch.Name is null || _rules.UsesFullNames || (branch.Kind == AvroKind.Fixed && _rules.IsConnect)

@@ -3,7 +3,9 @@ using System.Globalization;
 
 namespace Milena.Schemas;
 
-/// <summary>Writes values in Avro's binary encoding. A value may have a narrower type than the schema, and a struct may lack fields with defaults.</summary>
+/// <summary>
+/// Writes values in Avro's binary encoding. A value may have a narrower type than the schema, and a struct may lack fields with defaults.
+/// </summary>
 internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm form)
 {
     private const long NanosecondsPerMillisecond = 1_000_000;
@@ -75,7 +77,7 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
         }
     }
 
-    /// <summary>An integer, or a date or time in the unit of the logical type. Null if the schema has no place for the value.</summary>
+    /// <summary>An integer, or a date or time in the unit of the logical type. Null if the value does not fit the schema.</summary>
     private readonly long? FindNumber(AvroType schema, DataType type, object value)
     {
         var number = value switch

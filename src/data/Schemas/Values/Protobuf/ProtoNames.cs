@@ -1,6 +1,6 @@
 namespace Milena.Schemas;
 
-/// <summary>What Confluent's converter writes into Protobuf schemas, and into Connect's.</summary>
+/// <summary>The names that Confluent's converter writes into Protobuf schemas and Connect schemas.</summary>
 internal static class ProtoNames
 {
     private const string Space = "io.confluent.connect.protobuf";
@@ -19,7 +19,9 @@ internal static class ProtoNames
     /// <summary>The name of an unnamed struct, to which a number is appended.</summary>
     public const string Default = "ConnectDefault";
 
-    /// <summary>The end of the names of ksqlDB's map entries. It writes them because Protobuf's own maps cannot hold lists or null.</summary>
+    /// <summary>
+    /// The suffix of the names of ksqlDB's map entries. ksqlDB uses such messages because Protobuf's own maps cannot hold lists or null.
+    /// </summary>
     public const string Entry = "Entry";
 
     public const string Decimal = "confluent.type.Decimal";

@@ -20,7 +20,7 @@ internal sealed record ProtoFieldPlan(ProtoFieldShape Shape, DataType Type)
     public bool IsWrapper => Message is not null && Type.Kind is not (DataKind.Struct or DataKind.Map);
 }
 
-/// <param name="Fields">In the order of their numbers.</param>
+/// <param name="Fields">The fields, sorted by number.</param>
 internal sealed record ProtoMessagePlan(DataType Type, ProtoFieldPlan[] Fields)
 {
     private readonly Dictionary<int, ProtoFieldPlan> _byNumber = Fields.ToDictionary(field => field.Shape.Number);

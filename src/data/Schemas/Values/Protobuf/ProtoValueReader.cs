@@ -147,7 +147,9 @@ internal sealed class ProtoValueReader(ValueForm form)
             }
             else
             {
-                Check(number == 1 && wire == ProtoWire.Length ? decoder.TryReadContent(number, wire, 0, out unscaled) : decoder.TrySkip(number, wire, 0));
+                Check(number == 1 && wire == ProtoWire.Length
+                    ? decoder.TryReadContent(number, wire, 0, out unscaled)
+                    : decoder.TrySkip(number, wire, 0));
             }
         }
 

@@ -176,7 +176,7 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
             return;
         }
 
-        // Nanoseconds count forward, also before 1970.
+        // The nanoseconds are never negative, even before 1970.
         var (seconds, rest) = Math.DivRem(number, TimeSpan.MillisecondsPerSecond);
         (seconds, rest) = rest < 0 ? (seconds - 1, rest + TimeSpan.MillisecondsPerSecond) : (seconds, rest);
         var nanos = ((rest * TimeSpan.TicksPerMillisecond) + ticks) * TimeSpan.NanosecondsPerTick;
