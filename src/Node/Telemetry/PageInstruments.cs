@@ -55,7 +55,7 @@ internal sealed class PageInstruments : IDisposable
         {
             if (_page is { } page && Stopwatch.GetElapsedTime(_madeAt) > Lifetime)
             {
-                // On the thread of OpenTelemetry's reader, which has nothing else to do.
+                // Blocking is safe here: this runs on the thread of OpenTelemetry's reader, which has nothing else to do.
                 Take(page.ListAsync(CancellationToken.None).GetAwaiter().GetResult());
             }
 

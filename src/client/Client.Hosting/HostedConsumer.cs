@@ -46,7 +46,7 @@ internal sealed partial class HostedConsumer<TKey, TValue>(ConsumerRegistration<
             }
             catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
             {
-                // Not processed: the group reads it again. The consumer commits those before it.
+                // This record was not processed, so the group will read it again. The consumer commits only the records before it.
                 return;
             }
             catch (Exception e)

@@ -149,7 +149,10 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
 
     private string OwnAddress() => ((ExtendedActorSystem)Context.System).Provider.DefaultAddress.ToString();
 
-    /// <summary>Tries one address at a time, because the node would close a connection that was made under another name.</summary>
+    /// <summary>
+    /// Tries one address at a time. The addresses may be different host names of one node, and a node keeps only one connection from each
+    /// actor system: a connection to a second host name would make it close the other.
+    /// </summary>
     private void Ask()
     {
         List<Address> left = [.. _candidates.Where(candidate => !_failed.Contains(candidate))];

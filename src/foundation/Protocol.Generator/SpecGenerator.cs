@@ -102,7 +102,8 @@ public sealed class SpecGenerator : IIncrementalGenerator
         public override int GetHashCode() => Path.GetHashCode() ^ (_text?.GetHashCode() ?? 0);
     }
 
-    /// <summary>Messages of several files that share a name or an API key: mostly none, and equal when nothing about them changed.</summary>
+    /// <summary>The errors for messages in different files that share a name or an API key. Usually there are none.</summary>
+    /// <remarks>Compared by value, so that the incremental generator can skip this step while the clashes stay the same.</remarks>
     private sealed class Clashes : IEquatable<Clashes>
     {
         private readonly List<(string Path, int Line, string Message)> _clashes = [];

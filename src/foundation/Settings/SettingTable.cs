@@ -19,7 +19,7 @@ public sealed class SettingTable
 
     public IEnumerable<SettingDefinition> All => _byName.Values;
 
-    /// <param name="name">For a broker also one of <see cref="ListenerSettings"/>.</param>
+    /// <param name="name">The name of a setting. The broker table also finds the per-listener names of <see cref="ListenerSettings"/>.</param>
     public SettingDefinition? Find(string name) => _byName.GetValueOrDefault(name) ?? (_isOfBrokers ? ListenerSettings.Find(name, _byName) : null);
 
     /// <summary>The known name with the fewest edits from <paramref name="name"/>, for "did you mean".</summary>

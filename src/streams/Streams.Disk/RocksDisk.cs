@@ -143,7 +143,7 @@ public sealed partial class RocksDisk : IStateDisk
             }
             catch (DirectoryNotFoundException)
             {
-                // Keep has moved the folder, or a starting process has deleted it as abandoned.
+                // The method Keep() has moved the folder, or a starting process has deleted it as abandoned.
             }
         }
 

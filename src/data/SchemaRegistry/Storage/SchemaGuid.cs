@@ -43,7 +43,7 @@ internal sealed class SchemaGuid : IDisposable
 
     public void Dispose() => _hash.Dispose();
 
-    /// <param name="rulesFollow">Marks where the rules begin also without metadata.</param>
+    /// <param name="rulesFollow">Whether to hash a byte 0 before the rules, which marks their start even if there is no metadata.</param>
     private Guid Of(JsonElement? metadata, JsonElement? rules, bool rulesFollow)
     {
         if (metadata is { ValueKind: JsonValueKind.Object } notes)

@@ -6,7 +6,7 @@ namespace Milena.Coordinators.Groups.Classic;
 /// <summary>Classic groups as records of <c>__consumer_offsets</c>, in Kafka's schemas, so that its tools can read them.</summary>
 internal static class ClassicRecords
 {
-    /// <summary>A group's members and generation.</summary>
+    /// <summary>The key type of the record that holds a group's members and generation.</summary>
     public const short KeyType = GroupMetadataKey.ApiKey;
 
     private const short ValueVersion = 3;
