@@ -108,6 +108,7 @@ public sealed class Expressions_of_rules
     [InlineData("$reduce([1..300000], function($all, $one) {$all ~> $trim}, $trim)('a')", "levels deep")]
     [InlineData("$string($ ~> |$|{'self': $}|) ~> $length() > 150", "true")]
     [InlineData("name + 1", "'+' takes numbers")]
+    [InlineData("$sum([{'a': 1, 'n': 1}, {'n': 10}, {'a': 2, 'n': 100}]^(>a)[-1].n)", "10")]
     public void Jsonata(string expression, string expected)
     {
         RuleBudget.Begin();

@@ -399,7 +399,7 @@ internal sealed class JsonataEvaluator
                 var order = Compare(left.Keys[i], right.Keys[i]);
                 if (order != 0)
                 {
-                    return node.Descending[i] ? -order : order;
+                    return node.Descending[i] && left.Keys[i] != Nothing && right.Keys[i] != Nothing ? -order : order;
                 }
             }
 
@@ -407,7 +407,7 @@ internal sealed class JsonataEvaluator
         }).Select(item => item.Item));
         return sorted;
 
-        // A missing key compares as greater than any value.
+        // Items without the key come last, in both directions.
         static int Compare(object? a, object? b) => a == Nothing || b == Nothing ? (a == Nothing ? 1 : 0) - (b == Nothing ? 1 : 0)
             : (a, b) is (string, string) || (ValueOrder.IsNumber(a) && ValueOrder.IsNumber(b)) ? ValueOrder.Compare(a, b) ?? 0
             : throw new JsonataException("Only numbers can be sorted among numbers, and strings among strings.");
