@@ -45,6 +45,11 @@ public sealed class Values_for_people
     }
 
     [Fact]
+    public void A_field_number_with_a_leading_zero_is_octal() => Assert.Equal(
+        [8 << 3, 1],
+        Write(ParsedSchema.Parse(SchemaFormat.Protobuf, "syntax = 'proto3'; message M { int32 a = 010; }").CreateJsonCodec(), """{"a":1}"""));
+
+    [Fact]
     public void Half_an_emoji_is_refused_with_its_place()
     {
         var codec = ParsedSchema.Parse(SchemaFormat.Json, "{}").CreateJsonCodec();

@@ -418,6 +418,12 @@ internal sealed class ProtoParser
         var isHex = digits.StartsWith("0x", StringComparison.OrdinalIgnoreCase);
         var read = long.TryParse(
             isHex ? digits[2..] : digits, isHex ? NumberStyles.AllowHexSpecifier : NumberStyles.None, CultureInfo.InvariantCulture, out var number);
+        if (read && digits is ['0', _, ..] && !digits.AsSpan().ContainsAnyExceptInRange('0', '7'))
+        {
+            // As in C, a leading zero means octal.
+            number = Convert.ToInt64(digits.TrimStart('0').PadLeft(1, '0'), 8);
+        }
+
         if (_tokens.Kind != ProtoToken.Word || !read || number < 0 || sign * number is < int.MinValue or > int.MaxValue)
         {
             throw _tokens.Invalid($"a whole number is expected instead of '{_tokens.Value}'");
