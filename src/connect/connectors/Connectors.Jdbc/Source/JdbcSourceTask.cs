@@ -105,14 +105,22 @@ internal sealed class JdbcSourceTask : SourceTask
     private async Task<DbConnection> ConnectAsync(CancellationToken cancellation)
     {
         var connection = await _database.OpenAsync(cancellation);
-        foreach (var statement in new[] { _session, _database.Dialect.BeforeReading }.OfType<string>())
+        try
         {
-            await using var command = connection.CreateCommand();
-            command.CommandText = statement;
-            await command.ExecuteNonQueryAsync(cancellation);
-        }
+            foreach (var statement in new[] { _session, _database.Dialect.BeforeReading }.OfType<string>())
+            {
+                await using var command = connection.CreateCommand();
+                command.CommandText = statement;
+                await command.ExecuteNonQueryAsync(cancellation);
+            }
 
-        return connection;
+            return connection;
+        }
+        catch
+        {
+            await connection.DisposeAsync();
+            throw;
+        }
     }
 
     private async Task WaitForDatabaseAsync(Exception cause, CancellationToken cancellation)
