@@ -7,7 +7,6 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>Packs the packages and uses them as a stranger does: outside of the repository, with a package cache of its own, so that no older package is taken for the new one.</summary>
-[Trait("Set", "Full")]
 public sealed partial class PackagesTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(8);
@@ -16,8 +15,22 @@ public sealed partial class PackagesTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    /// <remarks>One test, since packing takes longest. What the packages depend on comes from this machine's cache, which building the repository has filled.</remarks>
     [Fact]
+    public async Task The_package_of_the_client_holds_the_rooms_that_it_uses()
+    {
+        await RunAsync("dotnet", "pack", Checkout.InProject("Client", "Client.csproj"), "-c", Checkout.Configuration, "--no-build", "-o", _folder);
+
+        var package = Assert.Single(Directory.GetFiles(_folder, "*.nupkg"));
+        Assert.Equal(
+            ["Milena.Client", "Milena.Model", "Milena.Protocol", "Milena.Remoting", "Milena.Wire"],
+            FilesIn(package, ".dll").Order(StringComparer.Ordinal));
+    }
+
+    /// <remarks>
+    /// One test, since packing takes longest. What the packages depend on comes from this machine's cache, which building the repository has filled.
+    /// </remarks>
+    [Fact]
+    [Trait("Set", "Full")]
     public async Task The_packages_work_as_their_pages_say()
     {
         var packages = Path.Combine(_folder, "packages");
