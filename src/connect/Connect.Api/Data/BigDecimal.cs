@@ -35,7 +35,7 @@ public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
         var exponent = 0;
         if (exponentAt >= 0
             && !(int.TryParse(text.AsSpan(exponentAt + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent)
-            && Math.Abs(exponent) <= MaxScale))
+            && exponent is >= -MaxScale and <= MaxScale))
         {
             return false;
         }
@@ -44,6 +44,7 @@ public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
         var point = digits.IndexOf('.');
         var decimals = point < 0 ? 0 : digits.Length - point - 1;
         if (decimals > MaxScale
+            || digits.AsSpan().LastIndexOfAny('+', '-') > 0
             || !BigInteger.TryParse(
                 point < 0 ? digits : digits.Remove(point, 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled))
         {
