@@ -1,11 +1,13 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
 /// <summary>Reads the values of a JSON file one by one.</summary>
 /// <param name="make">Makes the record with that number.</param>
-internal sealed class JsonRecordReader(OpenedFile file, Encoding encoding, LeftOut leftOut, Func<long, ReadOnlyMemory<byte>, FileRecord> make) : RecordReader
+internal sealed partial class JsonRecordReader(
+    OpenedFile file, Encoding encoding, LeftOut leftOut, Func<long, ReadOnlyMemory<byte>, FileRecord> make) : RecordReader
 {
     private readonly JsonSplitter _values = new(Charsets.OpenText(file, encoding));
     private long _number;
@@ -42,11 +44,19 @@ internal sealed class JsonRecordReader(OpenedFile file, Encoding encoding, LeftO
 
     public override void Dispose() => _values.Dispose();
 
+    /// <summary>Programs that cut a text within an emoji write half of it, which .NET does not read. It becomes the replacement character.</summary>
+    private static ReadOnlyMemory<byte> WithoutHalfCharacters(ReadOnlyMemory<byte> json) => json.Span.IndexOf("\\u"u8) < 0
+        ? json
+        : Encoding.Latin1.GetBytes(Escape().Replace(Encoding.Latin1.GetString(json.Span), one => one.Groups["half"].Success ? @"\ufffd" : one.Value));
+
+    [GeneratedRegex(@"\\u[dD][89abAB]..\\u[dD][c-fC-F]..|(?<half>\\u[dD][89a-fA-F]..)|\\.")]
+    private static partial Regex Escape();
+
     private FileRecord Make(ReadOnlyMemory<byte> json)
     {
         try
         {
-            return make(_number, json);
+            return make(_number, WithoutHalfCharacters(json));
         }
         catch (DataException e)
         {
