@@ -71,6 +71,12 @@ internal static class ProduceCommand
                 foreach (var text in session.Get(delete) ? [null] : session.Get(value) is { } one ? [one] : LinesOf(session, session.Get(file)))
                 {
                     line++;
+                    if (!session.Has(value) && text?.Contains(NoText, StringComparison.Ordinal) == true)
+                    {
+                        throw new FormatException(
+                            "It has bytes that are no text. Write them as hex or base64, and name that with --value-format or --key-format.");
+                    }
+
                     var (ownKey, content) = Split(text, session.Get(separator));
                     var (keyBytes, valueBytes) =
                         ((ownKey ?? session.Get(key)) is { } given ? keys(given) : null, content is null ? null : values(content));
@@ -167,15 +173,9 @@ internal static class ProduceCommand
         : throw new CommandException($"NAME=VALUE is expected, such as source=import, not '{text}'.");
 
     /// <returns>The key and the value in the line.</returns>
-    /// <exception cref="FormatException">The line has no separator, or is not valid text.</exception>
+    /// <exception cref="FormatException">The line has no separator.</exception>
     private static (string? Key, string? Value) Split(string? line, string? separator)
     {
-        if (line?.Contains(NoText, StringComparison.Ordinal) == true)
-        {
-            throw new FormatException(
-                "It has bytes that are no text. Write them as hex or base64, and name that with --value-format or --key-format.");
-        }
-
         if (line is null || string.IsNullOrEmpty(separator))
         {
             return (null, line);
