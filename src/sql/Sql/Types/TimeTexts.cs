@@ -1,12 +1,38 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace Milena.Sql.Types;
 
 /// <summary>Dates and times as statements write them, whole or in part: 2026, 2026-05, 2026-05-01T12:30, with a zone or without.</summary>
-internal static class TimeTexts
+internal static partial class TimeTexts
 {
+    /// <summary>The calendar repeats after 400 years, so a year that .NET lacks is moved by whole eras.</summary>
+    private const int EraYears = 400;
+    private const int EraDays = 146_097;
+
     private static readonly string[] Dates = ["yyyy-MM-dd", "yyyy-MM", "yyyy"];
-    private static readonly string[] Times = ["HH:mm:ss.FFFFFFF", "HH:mm:ss", "HH:mm", "H:mm:ss", "H:mm", "HH", "H"];
+    private static readonly string[] Times = ["HH:mm:ss.FFFFFFF", "HH:mm:ss", "HH:mm", "H:mm:ss", "H:mm", "HH"];
+
+    /// <summary>As in ISO 8601, a year before 0 or after 9999 has a sign.</summary>
+    public static string OfDate(long days)
+    {
+        var (eras, rest) = Math.DivRem(days, EraDays);
+        var date = Values.DateOf((int)rest);
+        var year = date.Year + (eras * EraYears);
+        return string.Create(CultureInfo.InvariantCulture, $"{(year > 9999 ? "+" : "")}{year:0000}-{date:MM-dd}");
+    }
+
+    /// <summary>Seconds are left out where they are 0, and milliseconds always. The end of the day is 24:00.</summary>
+    public static string OfTime(int ms)
+    {
+        var seconds = Math.Abs(ms / 1000);
+        var text = string.Create(CultureInfo.InvariantCulture, $"{(ms < 0 ? "-" : "")}{seconds / 3600:00}:{seconds / 60 % 60:00}:{seconds % 60:00}");
+        return seconds % 60 == 0 ? text[..^3] : text;
+    }
+
+    public static string OfTimestamp(long ms) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{OfDate((ms / Values.MsPerDay) - (ms % Values.MsPerDay < 0 ? 1 : 0))}T{Values.TimeOf(Values.TimeOfDay(ms)):HH:mm:ss.fff}");
 
     /// <returns>Days since 1970.</returns>
     /// <exception cref="FormatException">The string is not a valid date.</exception>
@@ -40,12 +66,23 @@ internal static class TimeTexts
             rest = rest[..sign];
         }
 
-        if (!DateTime.TryParseExact(
-            dateText, Dates, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var date))
+        var eras = 0;
+        if (FarYear().Match(dateText) is { Success: true } far)
+        {
+            (eras, var year) = Math.DivRem(int.Parse(far.ValueSpan, CultureInfo.InvariantCulture) - 2000, EraYears);
+            dateText = string.Create(CultureInfo.InvariantCulture, $"{2000 + year}{dateText[far.Length..]}");
+        }
+
+        if (!DateOnly.TryParseExact(dateText, Dates, CultureInfo.InvariantCulture, DateTimeStyles.None, out var date))
         {
             throw new FormatException($"'{text}' is no timestamp such as 2026-05-01T12:30:15.");
         }
 
-        return (long)(date - DateTime.UnixEpoch - offset).TotalMilliseconds + (rest.Length > 0 ? ParseTime(rest) : 0);
+        var days = ((Int128)eras * EraDays) + date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
+        var ms = (days * Values.MsPerDay) - (long)offset.TotalMilliseconds + (rest.Length > 0 ? ParseTime(rest) : 0);
+        return ms >= long.MinValue && ms <= long.MaxValue ? (long)ms : throw new FormatException($"'{text}' is beyond the range of a TIMESTAMP.");
     }
+
+    [GeneratedRegex("^([+-][0-9]{4,9}|0000)(?=-)")]
+    private static partial Regex FarYear();
 }

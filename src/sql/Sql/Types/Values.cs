@@ -6,16 +6,16 @@ namespace Milena.Sql.Types;
 /// <summary>Formats, orders and compares values as ksqlDB does.</summary>
 internal static class Values
 {
-    private const long MsPerDay = 86_400_000;
+    public const long MsPerDay = 86_400_000;
 
     /// <summary>As CAST to STRING writes it.</summary>
     public static string TextOf(object value, SqlType type) => type switch
     {
         _ when type == SqlType.Boolean => (bool)value ? "true" : "false",
         _ when type == SqlType.Double => TextOf((double)value),
-        _ when type == SqlType.Date => DateOf((int)value).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
-        _ when type == SqlType.Time => TimeText((int)value),
-        _ when type == SqlType.Timestamp => TimeOf((long)value).ToString("yyyy-MM-dd'T'HH:mm:ss.fff", CultureInfo.InvariantCulture),
+        _ when type == SqlType.Date => TimeTexts.OfDate((int)value),
+        _ when type == SqlType.Time => TimeTexts.OfTime((int)value),
+        _ when type == SqlType.Timestamp => TimeTexts.OfTimestamp((long)value),
         _ when type == SqlType.Bytes => Convert.ToBase64String((byte[])value),
         ArrayType array => $"[{string.Join(", ", ((IList)value).Cast<object?>().Select(item => TextWithNull(item, array.Item)))}]",
         MapType map => $"{{{string.Join(
@@ -67,7 +67,8 @@ internal static class Values
 
     public static DateTime TimeOf(long ms) => DateTime.UnixEpoch.AddMilliseconds(ms);
 
-    public static int DaysOf(long ms) => (int)Math.Floor((double)ms / MsPerDay);
+    /// <exception cref="OverflowException">The day is more than five million years away.</exception>
+    public static int DaysOf(long ms) => checked((int)((ms / MsPerDay) - (ms % MsPerDay < 0 ? 1 : 0)));
 
     public static int TimeOfDay(long ms) => (int)(((ms % MsPerDay) + MsPerDay) % MsPerDay);
 
@@ -105,8 +106,4 @@ internal static class Values
     };
 
     private static string TextWithNull(object? value, SqlType type) => value is null ? "null" : TextOf(value, type);
-
-    /// <summary>Seconds are left out where they are 0, and milliseconds always.</summary>
-    private static string TimeText(int ms) =>
-        TimeSpan.FromMilliseconds(ms).ToString(ms / 1000 % 60 == 0 ? "hh':'mm" : "hh':'mm':'ss", CultureInfo.InvariantCulture);
 }
