@@ -26,6 +26,11 @@ public static class JsonWords
 
         var path = problem.Path is { Length: > 1 } found ? found : "$";
         var place = path == "$" ? "it" : $"'{path[(path[1] == '.' ? 2 : 1)..]}'";
+        if (problem.InnerException?.Message.Contains("surrogate", StringComparison.Ordinal) == true)
+        {
+            return $"{place} holds half a surrogate pair, which is no character";
+        }
+
         return Find(type, path) is { } expected ? $"{place} must be {Describe(expected)}" : $"{place} is not allowed";
     }
 
