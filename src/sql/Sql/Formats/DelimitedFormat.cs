@@ -49,6 +49,8 @@ internal sealed class DelimitedFormat : RowFormat
         _ when type == SqlType.Date || type == SqlType.Time => text => int.Parse((string)text, CultureInfo.InvariantCulture),
         _ when type == SqlType.Timestamp => text => long.Parse((string)text, CultureInfo.InvariantCulture),
         _ when type == SqlType.Boolean => text => "true".Equals((string)text, StringComparison.OrdinalIgnoreCase),
+        // Unlike CAST, this takes NaN and the infinities, which the format writes.
+        _ when type == SqlType.Double => text => double.Parse((string)text, NumberStyles.Float, CultureInfo.InvariantCulture),
         _ => Casts.Find(SqlType.String, type)!,
     };
 
