@@ -14,22 +14,15 @@ public sealed class Values_of_other_programs
     [Theory]
     [InlineData("79228162514264337593543950335", "792281625142643375935439503.35")]
     [InlineData("-123456789012345678901234567890", "-1234567890123456789012345678.9")]
-    [InlineData("123456789012345678901234567891", null)]
-    [InlineData("-79228162514264337593543950337", null)]
-    public void A_long_decimal_is_read_with_all_its_digits_or_refused(string unscaled, string? expected)
+    [InlineData("123456789012345678901234567891", "1234567890123456789012345678.91")]
+    [InlineData("-79228162514264337593543950337", "-792281625142643375935439503.37")]
+    public void A_long_decimal_is_read_with_all_its_digits(string unscaled, string expected)
     {
         var digits = BigInteger.Parse(unscaled, CultureInfo.InvariantCulture).ToByteArray(isBigEndian: true);
         byte[] data = [(byte)(2 * digits.Length), .. digits];
         var codec = SchemaCodec.Create(ParsedSchema.Parse(SchemaFormat.Avro, """{"type":"bytes","logicalType":"decimal","precision":38,"scale":2}"""), []);
 
-        if (expected is null)
-        {
-            Assert.Contains(unscaled, Assert.Throws<FormatException>(() => codec.Read(data)).Message, StringComparison.Ordinal);
-        }
-        else
-        {
-            Assert.Equal(expected, ((decimal)codec.Read(data)!).ToString(CultureInfo.InvariantCulture));
-        }
+        Assert.Equal(expected, Convert.ToString(codec.Read(data), CultureInfo.InvariantCulture));
     }
 
     [Theory]

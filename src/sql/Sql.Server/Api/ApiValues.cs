@@ -1,5 +1,4 @@
 using System.Collections;
-using System.Globalization;
 using System.Text.Json;
 using Milena.Sql.Formats;
 using Milena.Sql.Types;
@@ -15,7 +14,7 @@ internal static class ApiValues
     {
         switch (value, type)
         {
-            case (not null, _) when type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp:
+            case (not null, _) when IsTime(type):
                 writer.WriteStringValue(Values.TextOf(value, type));
                 break;
             case (IList items, ArrayType array):
@@ -52,60 +51,38 @@ internal static class ApiValues
                 break;
         }
     }
+
     /// <summary>Reads a value that a client inserts.</summary>
     /// <exception cref="ApiException">The value does not fit the column's type.</exception>
     public static object? Read(JsonElement json, Column column)
     {
         try
         {
-            CheckNumbers(json, column.Type);
-            var isTime = column.Type == SqlType.Date || column.Type == SqlType.Time || column.Type == SqlType.Timestamp;
-            return isTime && json.ValueKind == JsonValueKind.String
-                ? Casts.Find(SqlType.String, column.Type)!(json.GetString()!)
-                : JsonValues.Read(json, column.Type);
+            return Read(json, column.Type);
         }
-        catch (Exception e) when (e is FormatException or OverflowException or ArithmeticException or InvalidCastException or ArgumentException)
+        catch (Exception e)
+            when (e is FormatException or ArithmeticException or InvalidCastException or ArgumentException or InvalidOperationException)
         {
             throw new ApiException(
                 ApiException.BadRequest, $"Can't coerce the value {json.GetRawText()} of column `{column.Name}` to {column.Type}: {e.Message}", e);
         }
     }
 
-    /// <summary>
-    /// Refuses numbers that do not fit their type. Record formats truncate them, as ksqlDB does, but a client that inserts must get an error.
-    /// </summary>
-    private static void CheckNumbers(JsonElement json, SqlType type)
+    private static object? Read(JsonElement json, SqlType type) => (type, json.ValueKind) switch
     {
-        switch (type)
-        {
-            case StructType row when json.ValueKind == JsonValueKind.Object:
-                foreach (var field in row.Fields)
-                {
-                    if (JsonValues.Find(json, field.Name) is { } value)
-                    {
-                        CheckNumbers(value, field.Type);
-                    }
-                }
+        (StructType row, JsonValueKind.Object) =>
+            row.Fields.Select(field => JsonValues.Find(json, field.Name) is { } value ? Read(value, field.Type) : null).ToArray(),
+        (ArrayType array, JsonValueKind.Array) => json.EnumerateArray().Select(item => Read(item, array.Item)).ToList(),
+        (MapType map, JsonValueKind.Object) =>
+            json.EnumerateObject().ToDictionary(entry => Casts.Find(SqlType.String, map.Key)!(entry.Name)!, entry => Read(entry.Value, map.Value)),
+        (_, JsonValueKind.String) when IsTime(type) => Casts.Find(SqlType.String, type)!(JsonValues.Read(json, SqlType.String)!),
+        // Record formats cut a number that does not fit, as ksqlDB does, but a client that inserts must get an error.
+        (_, JsonValueKind.Number) when (type.IsNumber && type != SqlType.Double) || IsTime(type) => Exactly(
+            Decimals.Parse(json.GetRawText()), type == SqlType.Timestamp ? SqlType.Bigint : IsTime(type) ? SqlType.Integer : type),
+        _ => JsonValues.Read(json, type),
+    };
 
-                break;
-            case ArrayType array when json.ValueKind == JsonValueKind.Array:
-                foreach (var item in json.EnumerateArray())
-                {
-                    CheckNumbers(item, array.Item);
-                }
+    private static object? Exactly(object number, SqlType type) => Casts.Find(Decimals.TypeOf(number), type, isExact: true)!(number);
 
-                break;
-            case MapType map when json.ValueKind == JsonValueKind.Object:
-                foreach (var entry in json.EnumerateObject())
-                {
-                    CheckNumbers(entry.Value, map.Value);
-                }
-
-                break;
-            case var _ when json.ValueKind == JsonValueKind.Number && (type == SqlType.Integer || type == SqlType.Bigint || type is DecimalType):
-                var number = decimal.Parse(json.GetRawText(), NumberStyles.Float, CultureInfo.InvariantCulture);
-                Casts.Find(new DecimalType(28, number.Scale), type, isExact: true)!(number);
-                break;
-        }
-    }
+    private static bool IsTime(SqlType type) => type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp;
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Milena.Sql.Execution;
@@ -18,7 +19,8 @@ namespace Milena.Sql.Server.Commands;
 /// <param name="Change">
 /// source, alter, query, replace, drop, terminate, pause, resume, type, drop-type or setting. "replace" is a query with
 /// <see cref="AddQuery.KeepsColumns"/>. It is a separate kind so that a node of an earlier version refuses it and keeps running the replaced query.
-/// On such a node, the new query would have different columns.
+/// On such a node, the new query would have different columns. For the same reason, both kinds end with <see cref="ExactLiterals"/> if the query has
+/// a literal to which earlier versions gave another type.
 /// </param>
 /// <param name="Sink">The source that the statement creates, or that its query writes to.</param>
 /// <param name="Begins">For topics that a query reads from their end: the end offset of each partition when the statement was accepted.</param>
@@ -28,6 +30,7 @@ namespace Milena.Sql.Server.Commands;
 /// Whether joins repartition streams to match tables. In plans of the first version, they repartition tables to match streams.
 /// </param>
 /// <param name="BindsAll">As <see cref="AddQuery.BindsAll"/>.</param>
+/// <param name="ExactNumbers">False in plans of earlier versions, whose queries keep their numbers: see <see cref="AsEarlier"/>.</param>
 internal sealed record SavedPlan(
     [property: JsonRequired] string Change,
     string? Id = null,
@@ -44,10 +47,13 @@ internal sealed record SavedPlan(
     IReadOnlyDictionary<string, Guid>? Topics = null,
     IReadOnlyDictionary<string, string>? Expected = null,
     bool MovesStreams = false,
-    bool BindsAll = false)
+    bool BindsAll = false,
+    bool ExactNumbers = false)
 {
     /// <summary>The name of the record header that holds the plan.</summary>
     public const string Header = "milena.plan";
+
+    private const string ExactLiterals = "-with-exact-literals";
 
     public static byte[] Write(Change change) => JsonSerializer.SerializeToUtf8Bytes(Of(change), SavedPlanJson.Default.SavedPlan);
 
@@ -60,8 +66,9 @@ internal sealed record SavedPlan(
         return (plan.Change, statement) switch
         {
             ("source", _) => new AddSource(plan.Sink!.ToSource(statement.Text), plan.OrReplace),
-            ("query" or "replace", CreateAs create) => plan.QueryOf(create.Query, statement.Text),
-            ("query", InsertInto insert) => plan.QueryOf(insert.Query, statement.Text),
+            ("query" or "replace" or $"query{ExactLiterals}" or $"replace{ExactLiterals}", CreateAs create) =>
+                plan.QueryOf(create.Query, statement.Text),
+            ("query" or $"query{ExactLiterals}", InsertInto insert) => plan.QueryOf(insert.Query, statement.Text),
             ("alter", _) => new AlterColumns(plan.Sink!.ToSource(statement.Text)),
             ("pause" or "resume", _) => new PauseOrResume(plan.Id, plan.Change == "pause"),
             ("setting", _) => new ChangeSetting(plan.Name!, plan.Value!),
@@ -90,11 +97,12 @@ internal sealed record SavedPlan(
             add.Settings.All,
             add.Begins?.ToDictionary(topic => topic.Key, topic => topic.Value.Offsets))
         {
-            Change = add.KeepsColumns ? "replace" : "query",
+            Change = (add.KeepsColumns ? "replace" : "query") + (HasExactLiterals(add.Query) ? ExactLiterals : ""),
             Topics = add.Begins?.Where(topic => topic.Value.Id is not null).ToDictionary(topic => topic.Key, topic => topic.Value.Id!.Value),
             Expected = add.Expected,
             MovesStreams = add.MovesStreams,
             BindsAll = true,
+            ExactNumbers = true,
         },
         RemoveSource remove => new SavedPlan("drop", Name: remove.Name, IsTable: remove.IsTable, DeletesTopic: remove.DeletesTopic)
         {
@@ -109,8 +117,35 @@ internal sealed record SavedPlan(
         _ => throw new InvalidOperationException($"A {change.GetType().Name} cannot be saved."),
     };
 
+    /// <summary>An expression as earlier versions ran it: -2147483648 was a BIGINT, and decimals were rounded to 28 digits.</summary>
+    /// <remarks>The state of a query has these types, and the queries that read its results may still run on nodes of those versions.</remarks>
+    private static Expression? AsEarlier(Expression part) => part switch
+    {
+        Binary binary => new Binary(binary.Operator, binary.Left.Replace(AsEarlier), binary.Right.Replace(AsEarlier)) { IsRounded = true },
+        Literal { Value: int.MinValue } => new Literal((long)int.MinValue),
+        Literal { Value: WideDecimal wide } => new Literal(decimal.Parse(wide.ToString(), CultureInfo.InvariantCulture)),
+        _ => null,
+    };
+
+    private static bool HasExactLiterals(Query query)
+    {
+        var has = false;
+        query.Replace(part =>
+        {
+            has |= part is Literal { Value: int.MinValue or long.MinValue or WideDecimal };
+            return null;
+        });
+        return has;
+    }
+
     private AddQuery QueryOf(Query query, string text) =>
-        new(Id, query, Sink!.ToSource(CreatesSink ? text : ""), CreatesSink, OrReplace, new SqlSettings(Settings ?? new Dictionary<string, string>()))
+        new(
+            Id,
+            ExactNumbers ? query : query.Replace(AsEarlier),
+            Sink!.ToSource(CreatesSink ? text : ""),
+            CreatesSink,
+            OrReplace,
+            new SqlSettings(Settings ?? new Dictionary<string, string>()))
         {
             Begins = Begins?.ToDictionary(
                 topic => topic.Key,
@@ -118,7 +153,7 @@ internal sealed record SavedPlan(
             Expected = Expected,
             MovesStreams = MovesStreams,
             BindsAll = BindsAll,
-            KeepsColumns = Change == "replace",
+            KeepsColumns = Change.StartsWith("replace", StringComparison.Ordinal),
         };
 }
 

@@ -91,7 +91,8 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
                 AppendList(text, '[', items.Cast<object?>(), ']', space, item => Append(text, item, of.Item, space));
                 break;
             default:
-                text.Append(Scalar(value));
+                // JSON has no such numbers.
+                text.Append(Scalar(value, type) is var scalar && scalar is "NaN" or "Infinity" or "-Infinity" ? Quoted(scalar) : scalar);
                 break;
         }
     }
@@ -155,18 +156,18 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
         }
         else
         {
-            text.Append(": ").Append(value is null ? "null" : Scalar(value)).Append(' ');
+            text.Append(": ").Append(value is null ? "null" : Scalar(value, type)).Append(' ');
         }
     }
 
-    private static string Scalar(object value) => value switch
+    private static string Scalar(object value, SqlType type) => value switch
     {
+        _ when type is DecimalType => Values.TextOf(value, type),
         string text => Quoted(text),
         byte[] bytes => Quoted(Convert.ToBase64String(bytes)),
         bool flag => flag ? "true" : "false",
         double number => Values.TextOf(number),
-        float number => Values.TextOf(
-            (double)decimal.Parse(number.ToString("R", CultureInfo.InvariantCulture), NumberStyles.Float, CultureInfo.InvariantCulture)),
+        float number => JsonValues.TextOf(number),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };
 

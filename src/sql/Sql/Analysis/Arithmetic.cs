@@ -5,8 +5,9 @@ namespace Milena.Sql.Analysis;
 internal static class Arithmetic
 {
     /// <param name="refusesNull">Whether a null operand throws; otherwise the result is null.</param>
+    /// <param name="isRounded">As <see cref="Parsing.Binary.IsRounded"/>.</param>
     /// <exception cref="SqlException">The types have no such operation.</exception>
-    public static Compiled Compile(string sign, Compiled left, Compiled right, bool refusesNull = false)
+    public static Compiled Compile(string sign, Compiled left, Compiled right, bool refusesNull = false, bool isRounded = false)
     {
         if (left.Type == SqlType.String && right.Type == SqlType.String && sign == "+")
         {
@@ -23,7 +24,7 @@ internal static class Arithmetic
         var (one, other) = type is DecimalType ? (AsDecimal(left), AsDecimal(right)) : (left.As(type), right.As(type));
         Func<object, object, object?> calculate = type switch
         {
-            DecimalType fit => (x, y) => Casts.Fit(Calculate(sign, (decimal)x, (decimal)y), fit),
+            DecimalType fit => (x, y) => Decimals.Calculate(sign, x, y, fit, isRounded),
             _ when type == SqlType.Double => (x, y) => Calculate(sign, (double)x, (double)y),
             _ when type == SqlType.Bigint => (x, y) => Calculate(sign, (long)x, (long)y),
             _ => (x, y) => Calculate(sign, (int)x, (int)y),

@@ -90,10 +90,7 @@ internal static class Comparisons
         };
     }
 
-    private static object Digits(object value) => value is not double number ? value
-        : number >= (double)decimal.MaxValue ? decimal.MaxValue
-        : number <= (double)decimal.MinValue ? decimal.MinValue
-        : Casts.DigitsOf(number);
+    private static object Digits(object value) => value is double number ? Decimals.Of(Math.Clamp(number, double.MinValue, double.MaxValue)) : value;
 
     /// <summary>The type in which both operands are compared; null if they cannot be compared.</summary>
     private static SqlType? TypeFor(SqlType left, SqlType right)

@@ -25,7 +25,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         Binary { Operator: "AND" or "OR" } both => Logic(both),
         Binary { Operator: "||" } texts => Call(new Call("CONCAT", [texts.Left, texts.Right])),
         Binary { Operator: "+" or "-" or "*" or "/" or "%" } arithmetic =>
-            Arithmetic.Compile(arithmetic.Operator, Compile(arithmetic.Left), Compile(arithmetic.Right), isLambda),
+            Arithmetic.Compile(arithmetic.Operator, Compile(arithmetic.Left), Compile(arithmetic.Right), isLambda, arithmetic.IsRounded),
         Binary comparison when Comparisons.WithTimes(comparison) is var (sign, left, right) =>
             Comparisons.Compile(sign, Compile(left), Compile(right)),
         Between between => Compile(new Binary("AND", new Binary(">=", between.Value, between.Low), new Binary("<=", between.Value, between.High))),
@@ -64,15 +64,9 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         long => SqlType.Bigint,
         double => SqlType.Double,
         bool => SqlType.Boolean,
-        decimal number => DecimalOf(number),
+        decimal or WideDecimal => Decimals.TypeOf(literal),
         _ => throw new SqlException($"A literal of {literal.GetType().Name} has no type."),
     };
-
-    private static DecimalType DecimalOf(decimal number)
-    {
-        var digits = decimal.Truncate(Math.Abs(number)).ToString(System.Globalization.CultureInfo.InvariantCulture).TrimStart('0').Length;
-        return new DecimalType(Math.Max(1, digits == 0 ? number.Scale + 1 : digits + number.Scale), number.Scale);
-    }
 
     private static Compiled IsNull(Compiled value) => new(SqlType.Boolean, row => value.Evaluate(row) is null);
 
@@ -85,7 +79,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
                 int number => -number,
                 long number => -number,
                 double number => -number,
-                var number => -(decimal)number
+                var number => Decimals.Negate(number)
             })
         : throw new SqlException($"- needs a number, and not {value.Type?.ToString() ?? "NULL"}.");
 

@@ -131,7 +131,8 @@ internal sealed class Planner(
     {
         var columns = into?.Keys.Concat(into.Values).ToList() ?? [];
         return [.. items.Select((item, index) =>
-            index < columns.Count && columns[index].Type is DecimalType digits && item.Value is Literal { Value: int or long or decimal }
+            index < columns.Count && columns[index].Type is DecimalType digits
+                && item.Value is Literal { Value: int or long or decimal or WideDecimal }
                 ? item with { Value = new Cast(item.Value, digits) }
                 : item)];
     }

@@ -8,9 +8,12 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Serializes rows for state stores and internal topics. Each value is preceded by a byte that is 0 for null and 1 otherwise.</summary>
+/// <summary>Serializes rows for state stores and internal topics. Each value is preceded by a byte that is 0 for null.</summary>
+/// <remarks>That byte is 2 for a <see cref="WideDecimal"/>, whose text follows, and 1 for all other values.</remarks>
 internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
 {
+    private const byte Wide = 2;
+
     public void Write(object?[] value, IBufferWriter<byte> destination)
     {
         for (var i = 0; i < types.Count; i++)
@@ -32,7 +35,7 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
 
     private static void Write(object? value, SqlType type, IBufferWriter<byte> to)
     {
-        to.Write([value is null ? (byte)0 : (byte)1]);
+        to.Write<byte>([value switch { null => 0, WideDecimal => Wide, _ => 1 }]);
         switch (value)
         {
             case null:
@@ -58,8 +61,8 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
                 }
 
                 break;
-            case string text:
-                var bytes = Encoding.UTF8.GetBytes(text);
+            case string or WideDecimal:
+                var bytes = Encoding.UTF8.GetBytes(value.ToString()!);
                 WriteInt(bytes.Length, to);
                 to.Write(bytes);
                 break;
@@ -98,13 +101,16 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
 
     private static object? Read(ref ReadOnlySpan<byte> from, SqlType type)
     {
-        if (Take(ref from, 1)[0] == 0)
+        var mark = Take(ref from, 1)[0];
+        if (mark == 0)
         {
             return null;
         }
 
         switch (type)
         {
+            case DecimalType when mark == Wide:
+                return Decimals.Parse(Encoding.UTF8.GetString(Take(ref from, ReadInt(ref from))));
             case DecimalType:
                 return new decimal([ReadInt(ref from), ReadInt(ref from), ReadInt(ref from), ReadInt(ref from)]);
             case ArrayType array:

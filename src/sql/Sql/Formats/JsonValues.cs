@@ -39,8 +39,11 @@ internal static class JsonValues
                 }
 
                 break;
-            case decimal number:
+            case decimal number when type is not DecimalType digits || number.Scale >= digits.Scale:
                 writer.WriteNumberValue(number);
+                break;
+            case decimal or WideDecimal:
+                writer.WriteRawValue(Values.TextOf(value, type), skipInputValidation: true);
                 break;
             case string text:
                 writer.WriteStringValue(text);

@@ -46,7 +46,7 @@ internal static class JsonTexts
             Fields(map.Select(entry => (Values.TextOf(entry.Key, of.Key), TextOf(entry.Value, of.Value)))),
         (object?[] fields, StructType of) => Fields(of.Fields.Select((field, index) => (field.Name, TextOf(fields[index], field.Type)))),
         (bool or int or long, _) when type == SqlType.Boolean || type.IsNumber => Values.TextOf(value, type),
-        (decimal number, _) => number.ToString(CultureInfo.InvariantCulture),
+        (_, DecimalType) => Values.TextOf(value, type),
         (double number, _) when double.IsFinite(number) => Values.TextOf(number),
         _ => Quote(Values.TextOf(value, type)),
     };

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.Functions;
@@ -37,7 +36,7 @@ internal static class NumberAggregates
             new[] { Zero(sum), 0L },
             Change(1),
             Change(-1),
-            state => Field(state, 1) is 0L ? 0.0 : ToDouble(Field(state, 0)) / (long)Field(state, 1),
+            state => Field(state, 1) is 0L ? 0.0 : Decimals.ToDouble(Field(state, 0)) / (long)Field(state, 1),
             (one, other) => new[] { Plus(Field(one, 0), Field(other, 0), 1, sum), (long)Field(one, 1) + (long)Field(other, 1) });
     }
 
@@ -59,7 +58,7 @@ internal static class NumberAggregates
                     return state;
                 }
 
-                var (value, count) = (ToDouble(row[0]!), (long)Field(state, 1) + 1);
+                var (value, count) = (Decimals.ToDouble(row[0]!), (long)Field(state, 1) + 1);
                 return new object[]
                 {
                     (double)Field(state, 0) + value,
@@ -74,7 +73,7 @@ internal static class NumberAggregates
                     return state;
                 }
 
-                var (value, count) = (ToDouble(row[0]!), (long)Field(state, 1) - 1);
+                var (value, count) = (Decimals.ToDouble(row[0]!), (long)Field(state, 1) - 1);
                 var without = new object[] { (double)Field(state, 0) - value, count, 0.0 };
                 without[2] = count > 1 ? (double)Field(state, 2) - (Distance(without, value, count + 1) / ((double)count * (count + 1))) : 0.0;
                 return without;
@@ -92,7 +91,7 @@ internal static class NumberAggregates
                 return state;
             }
 
-            var (x, y) = (ToDouble(row[0]!), ToDouble(row[1]!));
+            var (x, y) = (Decimals.ToDouble(row[0]!), Decimals.ToDouble(row[1]!));
             var sums = new[] { x, y, x * x, y * y, x * y }.Select((one, index) => (object?)((double)Field(state, index) + (sign * one)));
             return (object?[])[.. sums, (long)Field(state, 5) + sign];
         };
@@ -136,16 +135,14 @@ internal static class NumberAggregates
 
     private static object Field(object? state, int index) => ((object?[])state!)[index]!;
 
-    private static double ToDouble(object value) => Convert.ToDouble(value, CultureInfo.InvariantCulture);
-
     private static object Zero(SqlType type) =>
-        type is DecimalType digits ? Casts.Fit(0, digits) : type == SqlType.Double ? 0.0 : type == SqlType.Bigint ? 0L : (object)0;
+        type is DecimalType digits ? Decimals.Fit(0, digits) : type == SqlType.Double ? 0.0 : type == SqlType.Bigint ? 0L : (object)0;
 
     private static object Plus(object state, object value, int sign, SqlType type) => state switch
     {
         int sum => unchecked(sum + (sign * (int)value)),
         long sum => unchecked(sum + (sign * (long)value)),
         double sum => sum + (sign * (double)value),
-        _ => Casts.Fit((decimal)state + (sign * (decimal)value), (DecimalType)type),
+        _ => Decimals.Calculate(sign < 0 ? "-" : "+", state, value, (DecimalType)type),
     };
 }

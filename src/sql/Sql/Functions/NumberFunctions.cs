@@ -40,9 +40,9 @@ internal static class NumberFunctions
             .Form("value INTEGER -> INTEGER", arguments => (int)arguments[0]! is < 0 and var value ? unchecked(-value) : arguments[0])
             .Form("value BIGINT -> BIGINT", arguments => (long)arguments[0]! is < 0 and var value ? unchecked(-value) : arguments[0])
             .Form("value DOUBLE -> DOUBLE", arguments => Math.Abs((double)arguments[0]!))
-            .Form("value DECIMAL -> DECIMAL", arguments => Math.Abs((decimal)arguments[0]!));
-        AddWhole(catalog, "CEIL", "The smallest whole number that is not below a number.", Math.Ceiling, Math.Ceiling);
-        AddWhole(catalog, "FLOOR", "The largest whole number that is not above a number.", Math.Floor, Math.Floor);
+            .Form("value DECIMAL -> DECIMAL", arguments => Decimals.Compare(arguments[0]!, 0m) < 0 ? Decimals.Negate(arguments[0]!) : arguments[0]);
+        AddWhole(catalog, "CEIL", "The smallest whole number that is not below a number.", Math.Ceiling, Rounding.Ceiling);
+        AddWhole(catalog, "FLOOR", "The largest whole number that is not above a number.", Math.Floor, Rounding.Floor);
         catalog.Define("SIGN", "1 for a positive number, -1 for a negative one, 0 for zero.")
             .Form("value INTEGER -> INTEGER", arguments => Math.Sign((int)arguments[0]!))
             .Form("value BIGINT -> INTEGER", arguments => Math.Sign((long)arguments[0]!))
@@ -51,12 +51,12 @@ internal static class NumberFunctions
             catalog,
             "ROUND",
             "Rounds to a number of decimal places, 0 unless given; a negative number rounds before the point. Halves are rounded up.",
-            RoundUp);
+            Rounding.HalfUp);
         AddRounding(
             catalog,
             "TRUNC",
             "Cuts off all but a number of decimal places, 0 unless given; a negative number cuts before the point.",
-            (value, places) => Scale(value, places, decimal.Truncate));
+            Rounding.TowardZero);
         catalog.Define("POWER", "A number raised to a power.")
             .Form("base DOUBLE, exponent DOUBLE -> DOUBLE", arguments => Math.Pow((double)arguments[0]!, (double)arguments[1]!));
         catalog.Define("ATAN2", "The angle of the point (x, y), in radians.")
@@ -107,57 +107,41 @@ internal static class NumberFunctions
     private static double CubeRoot(double value) =>
         Math.Cbrt(value) is var root && Math.Round(root) is var whole && whole * whole * whole == value ? whole : root;
 
-    private static void AddWhole(
-        FunctionCatalog catalog, string name, string description, Func<double, double> ofDouble, Func<decimal, decimal> ofDecimal) =>
+    private static void AddWhole(FunctionCatalog catalog, string name, string description, Func<double, double> ofDouble, Rounding rounding) =>
         catalog.Define(name, description)
             .Form("value INTEGER -> INTEGER", arguments => arguments[0])
             .Form("value BIGINT -> BIGINT", arguments => arguments[0])
             .Form("value DOUBLE -> DOUBLE", arguments => ofDouble((double)arguments[0]!))
-            .FormOfResult("value DECIMAL -> DECIMAL", (arguments, type) => Casts.Fit(ofDecimal((decimal)arguments[0]!), (DecimalType)type));
+            .FormOfResult("value DECIMAL -> DECIMAL", (arguments, type) => Round(arguments[0]!, 0, rounding, type));
 
-    /// <param name="round">Takes a number and the count of decimal places to keep.</param>
-    private static void AddRounding(FunctionCatalog catalog, string name, string description, Func<decimal, int, decimal> round) =>
+    private static void AddRounding(FunctionCatalog catalog, string name, string description, Rounding rounding) =>
         catalog.Define(name, description)
             .Form("value INTEGER -> BIGINT", arguments => (long)(int)arguments[0]!)
             .Form("value BIGINT -> BIGINT", arguments => arguments[0])
             .Form(
                 "value DOUBLE -> BIGINT",
                 arguments => Casts.Find(SqlType.Double, SqlType.Bigint)!(name == "ROUND" ? RoundUp((double)arguments[0]!) : arguments[0]!))
-            .Form("value DOUBLE, places INTEGER -> DOUBLE", arguments => RoundDouble((double)arguments[0]!, (int)arguments[1]!, round))
+            .Form("value DOUBLE, places INTEGER -> DOUBLE", arguments => RoundDouble((double)arguments[0]!, (int)arguments[1]!, rounding))
             .FormOfResult(
                 "value DECIMAL -> DECIMAL",
-                (arguments, type) => Casts.Fit(round((decimal)arguments[0]!, 0), (DecimalType)type),
+                (arguments, type) => Round(arguments[0]!, 0, rounding, type),
                 resultOf: types =>
                     types[0] is DecimalType type ? new DecimalType(Math.Max(1, type.Precision - type.Scale), 0) : new DecimalType(1, 0))
             .FormOfResult(
                 "value DECIMAL, places INTEGER -> DECIMAL",
-                (arguments, type) => Casts.Fit(round((decimal)arguments[0]!, (int)arguments[1]!), (DecimalType)type));
+                (arguments, type) => Round(arguments[0]!, (int)arguments[1]!, rounding, type));
+
+    private static object Round(object value, int places, Rounding rounding, SqlType type) =>
+        Decimals.Fit(Decimals.Round(value, places, rounding), (DecimalType)type);
 
     /// <summary>Rounds the decimal representation, so that 1.005 is not treated as 1.00499.</summary>
-    private static double RoundDouble(double value, int places, Func<decimal, int, decimal> round) =>
+    private static double RoundDouble(double value, int places, Rounding rounding) =>
         double.IsNaN(value) || double.IsInfinity(value) ? throw new ArithmeticException($"{Values.TextOf(value)} cannot be rounded.")
-        : Math.Abs(value) >= 1e28 ? value
         // Adding 0.0 turns a negative zero into a positive one.
-        : (double)round(Casts.DigitsOf(value), places) + 0.0;
+        : Decimals.ToDouble(Decimals.Round(Decimals.Of(value), places, rounding)) + 0.0;
 
     /// <summary>Rounds half up. It does not add 0.5 first, because that would change large numbers.</summary>
     private static double RoundUp(double value) => Math.Floor(value) is var floor && value - floor >= 0.5 ? floor + 1 : floor;
-
-    private static decimal RoundUp(decimal value, int places) =>
-        Scale(value, places, scaled => decimal.Floor(scaled) is var floor && scaled - floor >= 0.5m ? floor + 1 : floor);
-
-    private static decimal Scale(decimal value, int places, Func<decimal, decimal> toWhole)
-    {
-        if (places >= value.Scale)
-        {
-            return value;
-        }
-
-        var factor = Enumerable.Repeat(10m, Math.Min(Math.Abs(places), 28)).Aggregate(1m, (product, ten) => product * ten);
-        // Scale only the fraction, so that many decimal places do not overflow.
-        var whole = decimal.Truncate(value);
-        return places >= 0 ? whole + (toWhole((value - whole) * factor) / factor) : toWhole(value / factor) * factor;
-    }
 
     private static object? Best(object?[] values, int sign) =>
         values.OfType<object>().Aggregate((object?)null, (best, one) => best is null || Values.Compare(one, best) * sign > 0 ? one : best);

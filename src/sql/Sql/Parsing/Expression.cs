@@ -28,6 +28,9 @@ internal sealed record Unary(string Operator, Expression Operand) : Expression
 /// <summary>Arithmetic, comparison, AND, OR, and string concatenation.</summary>
 internal sealed record Binary(string Operator, Expression Left, Expression Right) : Expression
 {
+    /// <summary>Whether a decimal result is rounded to the 28 digits of <see cref="decimal"/>, as in queries that earlier versions made.</summary>
+    public bool IsRounded { get; init; }
+
     public override IEnumerable<Expression> Parts => [Left, Right];
 }
 

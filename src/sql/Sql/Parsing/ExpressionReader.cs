@@ -153,12 +153,12 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
     {
         if (TryTake("-"))
         {
-            return Nested(Sign) switch
+            // The sign is part of a whole number, because the smallest ones have no positive counterpart.
+            return Current.Kind == TokenKind.Integer ? WholeLiteral($"-{Take().Text}") : Nested(Sign) switch
             {
                 Literal { Value: int number } => new Literal(-number),
-                // The smallest numbers have no positive counterpart.
-                Literal { Value: long number } => new Literal(-number is >= int.MinValue and var small ? (int)small : -number),
-                Literal { Value: decimal number } => new Literal(-number),
+                Literal { Value: long number } => new Literal(-number),
+                Literal { Value: (decimal or WideDecimal) and var number } => new Literal(Decimals.Negate(number)),
                 Literal { Value: double number } => new Literal(-number),
                 var operand => new Unary("-", operand),
             };
@@ -166,6 +166,10 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
 
         return TryTake("+") ? Nested(Sign) : Suffixed();
     }
+
+    private Literal WholeLiteral(string text) => int.TryParse(text, CultureInfo.InvariantCulture, out var small) ? new Literal(small)
+        : long.TryParse(text, CultureInfo.InvariantCulture, out var large) ? new Literal(large)
+        : throw Wrong($"invalid numeric literal: {text} is no BIGINT, and needs a point to be a DECIMAL");
 
     private Expression Suffixed()
     {
@@ -199,15 +203,11 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             case TokenKind.Text:
                 return new Literal(Take().Text);
             case TokenKind.Integer:
-                Take();
-                return int.TryParse(token.Text, CultureInfo.InvariantCulture, out var small) ? new Literal(small)
-                    : long.TryParse(token.Text, CultureInfo.InvariantCulture, out var large) ? new Literal(large)
-                    : throw Wrong($"invalid numeric literal: {token.Text} is no BIGINT, and needs a point to be a DECIMAL");
+                return WholeLiteral(Take().Text);
             case TokenKind.Decimal:
-                Take();
-                return decimal.TryParse(token.Text, CultureInfo.InvariantCulture, out var exact)
-                    ? new Literal(exact)
-                    : throw Wrong($"the number {token.Text} has too many digits");
+                return Take().Text.Length <= Decimals.MaxDigits
+                    ? new Literal(Decimals.Parse(token.Text))
+                    : throw Wrong($"a number has at most {Decimals.MaxDigits} digits");
             case TokenKind.Double:
                 Take();
                 return double.Parse(token.Text, CultureInfo.InvariantCulture) is var real && double.IsFinite(real)

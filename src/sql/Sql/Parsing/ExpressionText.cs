@@ -1,5 +1,6 @@
 using System.Globalization;
 using Milena.Sql.Analysis;
+using Milena.Sql.Types;
 
 namespace Milena.Sql.Parsing;
 
@@ -44,7 +45,7 @@ internal static class ExpressionText
         {
             bool => text.ToUpperInvariant(),
             long and >= int.MinValue and <= int.MaxValue => $"CAST({text} AS BIGINT)",
-            decimal { Scale: 0 } => text + ".",
+            decimal { Scale: 0 } or WideDecimal { Scale: 0 } => text + ".",
             double when !text.Contains('E', StringComparison.Ordinal) => text + "E0",
             _ => text,
         };

@@ -5,6 +5,17 @@ namespace Milena.Sql.Parsing;
 /// <summary>Replaces parts of an expression.</summary>
 internal static class Replacing
 {
+    /// <summary>Replaces parts of all expressions of a persistent query.</summary>
+    public static Query Replace(this Query query, Func<Expression, Expression?> replace) => query with
+    {
+        Items = [.. query.Items.Select(item => item with { Value = item.Value?.Replace(replace) })],
+        Joins = [.. query.Joins.Select(join => join with { On = join.On.Replace(replace) })],
+        Where = query.Where?.Replace(replace),
+        GroupBy = [.. query.GroupBy.Select(group => group.Replace(replace))],
+        PartitionBy = [.. query.PartitionBy.Select(key => key.Replace(replace))],
+        Having = query.Having?.Replace(replace),
+    };
+
     /// <param name="replace">Returns the replacement for an expression, or null to continue with its parts.</param>
     public static Expression Replace(this Expression expression, Func<Expression, Expression?> replace)
     {

@@ -1,6 +1,5 @@
 using System.Collections;
 using System.Globalization;
-using System.Numerics;
 
 namespace Milena.Sql.Types;
 
@@ -28,22 +27,22 @@ internal static class Casts
     private static bool IsSame(object value, object? result) => (value, result) switch
     {
         (string text, bool) => IsBoolean(text.Trim()),
-        (double number, decimal digits) => DigitsOf(number) == digits,
+        (double number, decimal or WideDecimal) => Decimals.Compare(Decimals.Of(number), result) == 0,
         (double number, _) => number == Convert.ToDouble(result, CultureInfo.InvariantCulture),
-        _ => ToDecimal(value) == Convert.ToDecimal(result, CultureInfo.InvariantCulture),
+        _ => Decimals.Compare(value is string text ? Decimals.Parse(text) : value, result!) == 0,
     };
 
     private static Func<object, object?>? FindAny(SqlType from, SqlType to, bool isExact)
     {
         return (from, to) switch
         {
-            (_, DecimalType type) when from == SqlType.Double => value => Fit(DigitsOf((double)value, type.Precision), type),
-            (_, DecimalType type) when from == SqlType.String => value => Read(((string)value).Trim(), type),
-            (_, DecimalType type) when from.IsNumber => value => Fit(ToDecimal(value), type),
+            (_, DecimalType type) when from == SqlType.Double => value => Decimals.Fit(Decimals.Of((double)value, type.Precision), type),
+            (_, DecimalType type) when from == SqlType.String => value => Read((string)value, type),
+            (_, DecimalType type) when from.IsNumber => value => Decimals.Fit(value, type),
             _ when to == SqlType.String && from != SqlType.Bytes => value => Values.TextOf(value, from),
             _ when to == SqlType.Integer && from.IsNumber => ToInteger,
             _ when to == SqlType.Bigint && from.IsNumber => ToBigint,
-            _ when to == SqlType.Double && from.IsNumber => value => Convert.ToDouble(value, CultureInfo.InvariantCulture),
+            _ when to == SqlType.Double && from.IsNumber => value => Decimals.ToDouble(value),
             _ when from == SqlType.String => FromText(to),
             _ when from == SqlType.Timestamp && to == SqlType.Time => value => Values.TimeOfDay((long)value),
             _ when from == SqlType.Timestamp && to == SqlType.Date => value => Values.DaysOf((long)value),
@@ -129,68 +128,27 @@ internal static class Casts
     public static DecimalType AsDecimal(SqlType type) =>
         type as DecimalType ?? (type == SqlType.Integer ? new DecimalType(10, 0) : new DecimalType(19, 0));
 
-    /// <summary>Converts a DOUBLE to a DECIMAL. .NET's own conversion would keep only 15 digits.</summary>
-    /// <param name="count">How many significant digits of the exact value to keep; null for the shortest form that round-trips.</param>
-    /// <exception cref="ArithmeticException">The value is too large, or is not a number.</exception>
-    public static decimal DigitsOf(double value, int? count = null) =>
-        decimal.Parse(
-            value.ToString(count is { } digits ? $"E{Math.Clamp(digits, 1, 29) - 1}" : "R", CultureInfo.InvariantCulture),
-            NumberStyles.Float,
-            CultureInfo.InvariantCulture);
-
-    /// <summary>Parses a decimal. It checks for lost digits, because .NET silently rounds after the 28th digit.</summary>
-    /// <exception cref="ArithmeticException">The number has more digits than the type allows, or than .NET's decimal can hold.</exception>
-    public static decimal Read(string text, DecimalType type)
-    {
-        var number = decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
-        return text.Length > 28 && number.Scale < type.Scale && DigitsIn(text) != DigitsIn(number.ToString(CultureInfo.InvariantCulture))
-            ? throw new ArithmeticException($"{text} has more than 28 digits.") : Fit(number, type);
-
-        static string DigitsIn(string number) => number.Split('e', 'E')[0].Replace(".", "", StringComparison.Ordinal).Trim('+', '-', '0');
-    }
-
-    /// <exception cref="ArithmeticException">The number has more digits than the type.</exception>
-    public static decimal Fit(decimal value, DecimalType type)
-    {
-        var limit = 1m;
-        for (var i = 0; i < Math.Min(type.Precision - type.Scale, 28); i++)
-        {
-            limit *= 10;
-        }
-
-        var rounded = Math.Round(value, Math.Min(type.Scale, 28), MidpointRounding.AwayFromZero);
-        if (Math.Abs(rounded) >= limit && type.Precision - type.Scale <= 28)
-        {
-            throw new ArithmeticException($"{value} does not fit into {type}.");
-        }
-
-        // Adding a zero with this scale pads the number with trailing zeros.
-        return rounded + new decimal(0, 0, 0, false, (byte)Math.Min(type.Scale, 28));
-    }
-
-    private static decimal ToDecimal(object value) => value switch
-    {
-        string text => decimal.Parse(text.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture),
-        _ => Convert.ToDecimal(value, CultureInfo.InvariantCulture),
-    };
+    /// <exception cref="ArithmeticException">The number has more digits before the point than the type.</exception>
+    public static object Read(string text, DecimalType type) => Decimals.Fit(Decimals.Parse(text), type);
 
     /// <summary>Narrows a number as Java does.</summary>
     private static object ToInteger(object value) => value switch
     {
         long number => unchecked((int)number),
         double number => double.IsNaN(number) ? 0 : (int)Math.Clamp(number, int.MinValue, int.MaxValue),
-        _ => unchecked((int)LowBits((decimal)value)),
+        _ => unchecked((int)LowBits(value)),
     };
 
     private static object ToBigint(object value) => value switch
     {
         int number => (long)number,
         double number => double.IsNaN(number) ? 0L : number >= long.MaxValue ? long.MaxValue : number <= long.MinValue ? long.MinValue : (long)number,
-        _ => LowBits((decimal)value),
+        _ => LowBits(value),
     };
 
     /// <summary>The low 64 bits, which is what Java keeps of a number that is too large.</summary>
-    private static long LowBits(decimal value) => unchecked((long)(ulong)((BigInteger)decimal.Truncate(value) & ulong.MaxValue));
+    private static long LowBits(object value) =>
+        unchecked((long)(ulong)(Decimals.Unscaled(Decimals.Round(value, 0, Rounding.TowardZero), 0) & ulong.MaxValue));
 
     private static Func<object, object?>? FromText(SqlType to) => to switch
     {

@@ -2,8 +2,8 @@ namespace Milena.Sql.Types;
 
 /// <summary>The type of a column or value. Its text is its SQL notation.</summary>
 /// <remarks>
-/// Values are bool, int, long, double, decimal, string or byte[]. A DATE is an int of days, a TIME an int of milliseconds, and a TIMESTAMP a long of
-/// milliseconds. An ARRAY is a list, a MAP a dictionary, and a STRUCT an array of its fields.
+/// Values are bool, int, long, double, string, byte[], or those of <see cref="Decimals"/>. A DATE is an int of days, a TIME an int of milliseconds,
+/// and a TIMESTAMP a long of milliseconds. An ARRAY is a list, a MAP a dictionary, and a STRUCT an array of its fields.
 /// </remarks>
 internal abstract record SqlType
 {

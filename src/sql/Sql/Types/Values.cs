@@ -17,6 +17,7 @@ internal static class Values
         _ when type == SqlType.Time => TimeTexts.OfTime((int)value),
         _ when type == SqlType.Timestamp => TimeTexts.OfTimestamp((long)value),
         _ when type == SqlType.Bytes => Convert.ToBase64String((byte[])value),
+        DecimalType digits => Decimals.TextOf(value, digits.Scale),
         ArrayType array => $"[{string.Join(", ", ((IList)value).Cast<object?>().Select(item => TextWithNull(item, array.Item)))}]",
         MapType map => $"{{{string.Join(
             ", ",
@@ -102,6 +103,7 @@ internal static class Values
     {
         (string one, string other) => string.CompareOrdinal(one, other),
         (byte[] one, byte[] other) => one.AsSpan().SequenceCompareTo(other),
+        (WideDecimal, _) or (_, WideDecimal) => Decimals.Compare(left, right),
         _ => Comparer.Default.Compare(left, right),
     };
 

@@ -3,6 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Milena.Sql.Execution;
+using Milena.Sql.Parsing;
 using Milena.Sql.Server.Commands;
 using Milena.Sql.Testing;
 
@@ -15,7 +16,7 @@ namespace Milena.Sql.Server.Tests.Plans;
 /// </remarks>
 public sealed class Saved_plans
 {
-    private const string Newest = "3.jsonl";
+    private const string Newest = "4.jsonl";
 
     private static readonly Guid OrdersTopic = new("0e2fd1f5-3c0f-4e0a-9d57-1a4a3ad3c8f1");
 
@@ -107,6 +108,44 @@ public sealed class Saved_plans
         var skipped = engine.Parse("CREATE STREAM doubled AS SELECT TWICE(n) AS n FROM orders;").Single();
         Assert.Throws<SqlException>(() => engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(saved.ToJsonString()), skipped), 1, skipped.Text));
         engine.Execute(later);
+    }
+
+    [Theory]
+    [InlineData("-2147483648", "INTEGER", "-2147483648", "query-with-exact-literals")]
+    [InlineData("0.12345678901234567890123456789012", "DECIMAL(33, 32)", "0.12345678901234567890123456789012", "query-with-exact-literals")]
+    [InlineData("n / 3.00000000000000000000", "DECIMAL(52, 22)", "33333333.3333333333333333333333", "query")]
+    public void A_new_query_has_exact_numbers_and_earlier_nodes_wait_at_its_literals(string value, string type, string result, string kind)
+    {
+        var (plan, schema, record) = Run(value, value, isEarlier: false);
+        Assert.Equal((kind, $"`N` INTEGER KEY, `V` {type}", $"{{\"V\":{result}}}"), ((string?)plan["change"], schema, record));
+    }
+
+    [Theory]
+    [InlineData("-2147483648", "-(2147483648)", "BIGINT", "-2147483648")]
+    [InlineData("0.12345678901234567890123456789012", "0.1234567890123456789012345679", "DECIMAL(29, 28)", "0.1234567890123456789012345679")]
+    [InlineData("n / 3.00000000000000000000", "n / 3.00000000000000000000", "DECIMAL(52, 22)", "33333333.3333333333333333333330")]
+    public void A_query_of_an_earlier_version_keeps_its_numbers(string value, string readEarlierAs, string type, string result)
+    {
+        var (_, schema, record) = Run(value, readEarlierAs, isEarlier: true);
+        Assert.Equal(($"`N` INTEGER KEY, `V` {type}", $"{{\"V\":{result}}}"), (schema, record));
+    }
+
+    /// <summary>Runs a query that has a value in its state, with the plan that was made for another value.</summary>
+    private static (JsonObject Plan, string Schema, string Record) Run(string value, string planned, bool isEarlier)
+    {
+        using var host = HostWithTopics();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        engine.Execute(engine.Parse("CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');").Single());
+        Statement Query(string one) => engine.Parse($"CREATE TABLE t AS SELECT n, MAX({one}) AS v FROM orders GROUP BY n;").Single();
+        var plan = JsonNode.Parse(SavedPlan.Write(engine.Prepare(Query(planned), engine.Settings)!))!.AsObject();
+        Assert.True(!isEarlier || plan.Remove("exactNumbers"));
+        var change = (AddQuery)SavedPlan.Read(Encoding.UTF8.GetBytes(plan.ToJsonString()), Query(value));
+        engine.Apply(change, 1, Query(value).Text);
+        host.Write("orders", null, """{"N":100000000}"""u8.ToArray(), 1000);
+        // The types that the query calculates with decide how its state is stored.
+        var planner = new Planner(name => engine.Catalog.Sources[name], engine.Settings.Functions);
+        Assert.Equal(change.Sink.Values, planner.Plan(change.Query, null).Values);
+        return (plan, change.Sink.Schema, Encoding.UTF8.GetString(host.Records[^1].Value!));
     }
 
     private static TestHost HostWithTopics()

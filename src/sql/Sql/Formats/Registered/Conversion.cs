@@ -12,7 +12,7 @@ internal static class Conversion
         (StructType source, StructType target) => OfStructs(source, target),
         (ArrayType source, ArrayType target) => OfArrays(Find(source.Item, target.Item)),
         (MapType source, MapType target) => OfMaps(Find(source.Key, target.Key), Find(source.Value, target.Value)),
-        (DecimalType, DecimalType digits) => value => Casts.Fit((decimal)value, digits),
+        (DecimalType, DecimalType digits) => value => Decimals.Fit(value, digits),
         (FloatType, _) when to == SqlType.Double => value => (double)(float)value,
         (_, FloatType) when from == SqlType.Double => value => (float)(double)value,
         _ when from == to || (IsInt(from) && IsInt(to)) || (IsLong(from) && IsLong(to)) => value => value,

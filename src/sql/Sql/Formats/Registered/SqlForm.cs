@@ -8,11 +8,8 @@ namespace Milena.Sql.Formats;
 /// <summary>SQL's values for the codecs: a struct is the array of its fields, and dates and times are their numbers.</summary>
 internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 {
-    private const int MaxBytes = 64;
-    private const int MaxScale = 200;
-    private const int MaxOwnScale = 28;
-
-    private static readonly BigInteger MaxUnscaled = (BigInteger.One << 96) - 1;
+    /// <summary>A byte holds more than two digits.</summary>
+    private const int MaxBytes = Decimals.MaxDigits;
 
     public static SqlForm Instance { get; } = new();
 
@@ -24,7 +21,7 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
         type.Kind == DataKind.Timestamp ? number : (object)checked((int)number);
 
     public override object OfDecimal(DataType type, ReadOnlySpan<byte> unscaled, int? scale) =>
-        scale is { } own ? Casts.Fit(DecimalOf(unscaled, own), new DecimalType(type.Precision, type.Scale)) : DecimalOf(unscaled, type.Scale);
+        scale is { } own ? Decimals.Fit(DecimalOf(unscaled, own), new DecimalType(type.Precision, type.Scale)) : DecimalOf(unscaled, type.Scale);
 
     public override bool IsStruct(object value) => value is object?[];
 
@@ -56,21 +53,9 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
         return value is int or long && type.Kind is DataKind.Date or DataKind.Time or DataKind.Timestamp ? type.Kind : null;
     }
 
-    public override bool IsDecimal(object value) => value is decimal;
+    public override bool IsDecimal(object value) => value is decimal or WideDecimal;
 
-    public override BigInteger? FindUnscaled(object value, int scale)
-    {
-        if (value is not decimal number)
-        {
-            return null;
-        }
-
-        var rounded = Math.Round(number, Math.Min(scale, MaxOwnScale), MidpointRounding.AwayFromZero);
-        var bits = decimal.GetBits(rounded);
-        var unscaled = (new BigInteger((uint)bits[2]) << 64) + (new BigInteger((uint)bits[1]) << 32) + (uint)bits[0];
-        unscaled *= BigInteger.Pow(10, scale - rounded.Scale);
-        return rounded < 0 ? -unscaled : unscaled;
-    }
+    public override BigInteger? FindUnscaled(object value, int scale) => IsDecimal(value) ? Decimals.Unscaled(value, scale) : null;
 
     public override string Describe(object value) => Convert.ToString(value, CultureInfo.InvariantCulture)!;
 
@@ -96,29 +81,8 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
     };
 
     /// <exception cref="FormatException">The number has more digits than a DECIMAL holds here.</exception>
-    private static decimal DecimalOf(ReadOnlySpan<byte> bytes, int scale)
-    {
-        if (bytes.Length > MaxBytes || scale is < -MaxScale or > MaxScale)
-        {
-            throw new FormatException($"A decimal of {bytes.Length} bytes with {scale} decimals has too many digits.");
-        }
-
-        var number = new BigInteger(bytes, isBigEndian: true);
-        var (unscaled, places) = scale < 0 ? (BigInteger.Abs(number) * BigInteger.Pow(10, -scale), 0) : (BigInteger.Abs(number), scale);
-
-        // Zeros at the end make room for the other digits.
-        while (places > 0 && (places > MaxOwnScale || unscaled > MaxUnscaled) && (unscaled % 10).IsZero)
-        {
-            (unscaled, places) = (unscaled / 10, places - 1);
-        }
-
-        return places <= MaxOwnScale && unscaled <= MaxUnscaled
-            ? new decimal(
-                (int)(uint)(unscaled & uint.MaxValue),
-                (int)(uint)((unscaled >> 32) & uint.MaxValue),
-                (int)(uint)(unscaled >> 64),
-                number.Sign < 0,
-                (byte)places)
-            : throw new FormatException($"The decimal {number}E{-scale} has more than the 28 digits that SQL calculates with.");
-    }
+    private static object DecimalOf(ReadOnlySpan<byte> bytes, int scale) =>
+        bytes.Length < MaxBytes && scale is >= -Decimals.MaxDigits and <= Decimals.MaxDigits
+            ? Decimals.Of(new BigInteger(bytes, isBigEndian: true), scale)
+            : throw new FormatException($"A decimal of {bytes.Length} bytes with {scale} decimals has too many digits.");
 }

@@ -68,7 +68,12 @@ internal static class NetTypes
                 : OrNull(value => DateTimeOffset.FromUnixTimeMilliseconds((long)value));
         }
 
-        if (Simple.ContainsKey(type) || type == typeof(decimal))
+        if (type == typeof(decimal))
+        {
+            return OrNull(value => value as decimal? ?? throw new OverflowException($"{value} has more digits than the function's decimal holds."));
+        }
+
+        if (Simple.ContainsKey(type))
         {
             return value => value;
         }
@@ -120,7 +125,7 @@ internal static class NetTypes
         DateOnly date => date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber,
         TimeOnly time => (int)(time.Ticks / TimeSpan.TicksPerMillisecond),
         DateTimeOffset time => time.ToUnixTimeMilliseconds(),
-        decimal number when type is DecimalType digits => Casts.Fit(number, digits),
+        decimal number when type is DecimalType digits => Decimals.Fit(number, digits),
         _ when type is ArrayType array => ((IEnumerable)value).Cast<object?>().Select(item => ToSql(item, array.Item)).ToList(),
         _ when type is MapType map =>
             ((IDictionary)value).Keys.Cast<object>().ToDictionary(key => ToSql(key, map.Key)!, key => ToSql(((IDictionary)value)[key], map.Value)),

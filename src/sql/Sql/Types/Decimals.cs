@@ -1,0 +1,241 @@
+using System.Globalization;
+using System.Numerics;
+
+namespace Milena.Sql.Types;
+
+/// <summary>A DECIMAL with more significant digits than a <see cref="decimal"/> holds. Its fraction does not end with a zero.</summary>
+internal sealed record WideDecimal(BigInteger Unscaled, int Scale)
+{
+    public override string ToString() => Decimals.TextOf(this, Scale);
+}
+
+/// <summary>Calculates with the values of DECIMAL, which have as many digits as their types say.</summary>
+/// <remarks>
+/// A value is a <see cref="decimal"/> whenever that holds it exactly, and otherwise a <see cref="WideDecimal"/>. So common numbers are fast, and each
+/// number has one form, in which it is compared and stored. Methods also take ints and longs.
+/// </remarks>
+internal static class Decimals
+{
+    /// <summary>Bounds the work for one number, before and behind the point.</summary>
+    public const int MaxDigits = 1000;
+
+    /// <summary>A <see cref="decimal"/> holds every number with so many digits.</summary>
+    private const int NarrowDigits = 28;
+
+    private static readonly BigInteger MaxNarrow = (BigInteger)decimal.MaxValue;
+    private static readonly decimal[] NarrowPowers = [.. Enumerable.Range(0, NarrowDigits + 1).Select(digits => (decimal)BigInteger.Pow(10, digits))];
+    private static readonly BigInteger[] Powers = [.. Enumerable.Range(0, 80).Select(digits => BigInteger.Pow(10, digits))];
+
+    /// <summary>The number <paramref name="unscaled"/> divided by ten to the power of <paramref name="scale"/>.</summary>
+    /// <exception cref="OverflowException">The scale is beyond <see cref="MaxDigits"/>.</exception>
+    public static object Of(BigInteger unscaled, int scale)
+    {
+        if (scale is < -MaxDigits or > MaxDigits || unscaled.GetBitLength() > 8 * MaxDigits)
+        {
+            throw new OverflowException($"A DECIMAL has at most {MaxDigits} digits before and behind the point.");
+        }
+
+        var (size, places) = scale < 0 ? (BigInteger.Abs(unscaled) * Power(-scale), 0) : (BigInteger.Abs(unscaled), scale);
+        while (places > NarrowDigits || size > MaxNarrow)
+        {
+            // Zeros at the end make room for the other digits.
+            if (places == 0 || BigInteger.DivRem(size, 10) is not (var tenth, { IsZero: true }))
+            {
+                return new WideDecimal(size * unscaled.Sign, places);
+            }
+
+            (size, places) = (tenth, places - 1);
+        }
+
+        var bits = (UInt128)size;
+        return new decimal((int)bits, (int)(bits >> 32), (int)(bits >> 64), unscaled.Sign < 0, (byte)places);
+    }
+
+    /// <summary>Reads a number such as -12.50 or 1.2E3 with all its digits.</summary>
+    /// <exception cref="FormatException">The text is no number.</exception>
+    /// <exception cref="OverflowException">It has more than <see cref="MaxDigits"/> digits.</exception>
+    public static object Parse(string text)
+    {
+        var at = text.AsSpan().IndexOfAny('e', 'E');
+        if (at < 0 && text.Length <= NarrowDigits)
+        {
+            return decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
+        }
+
+        var digits = (at < 0 ? text : text[..at]).Trim();
+        var point = digits.IndexOf('.', StringComparison.Ordinal);
+        var exponent = 0;
+        if (digits.Length > 2 * MaxDigits)
+        {
+            throw new OverflowException($"{digits[..NarrowDigits]}… has more than {MaxDigits} digits.");
+        }
+
+        var whole = point < 0 ? digits : digits.Remove(point, 1);
+        if (!BigInteger.TryParse(whole, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled)
+            || digits.AsSpan().LastIndexOfAny('+', '-') > 0
+            || (at >= 0 && !int.TryParse(text.AsSpan(at + 1).TrimEnd(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent)))
+        {
+            throw new FormatException($"'{text}' is no number.");
+        }
+
+        return (point < 0 ? 0L : digits.Length - point - 1) - exponent is >= -MaxDigits and <= MaxDigits and var scale
+            ? Of(unscaled, (int)scale)
+            : throw new OverflowException($"{text} has more than {MaxDigits} digits.");
+    }
+
+    /// <summary>Converts a DOUBLE. .NET's own conversion would keep only 15 digits.</summary>
+    /// <param name="count">How many significant digits of the exact value to keep, up to 29; null for the shortest form that round-trips.</param>
+    /// <exception cref="FormatException">The value is infinite, or is not a number.</exception>
+    public static object Of(double value, int? count = null)
+    {
+        var text = value.ToString(count is { } digits ? $"E{Math.Clamp(digits, 1, NarrowDigits + 1) - 1}" : "R", CultureInfo.InvariantCulture);
+        // In this range a decimal has room for all the digits that tell one DOUBLE from another.
+        return Math.Abs(value) is 0 or (> 1e-10 and < 7.9e28) ? decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture) : Parse(text);
+    }
+
+    public static double ToDouble(object value) => Convert.ToDouble(value is WideDecimal ? value.ToString() : value, CultureInfo.InvariantCulture);
+
+    /// <summary>The digits of a number at a scale. Halves are rounded away from zero.</summary>
+    public static BigInteger Unscaled(object value, int scale) => Unscaled(value, scale, Rounding.HalfAway);
+
+    /// <summary>The digits without an exponent, and at least <paramref name="scale"/> of them behind the point.</summary>
+    public static string TextOf(object value, int scale)
+    {
+        if (value is decimal narrow && narrow.Scale >= scale)
+        {
+            return narrow.ToString(CultureInfo.InvariantCulture);
+        }
+
+        var places = Math.Max(Math.Min(scale, MaxDigits), PartsOf(value).Scale);
+        var unscaled = Unscaled(value, places);
+        var digits = BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture).PadLeft(places + 1, '0');
+        return $"{(unscaled.Sign < 0 ? "-" : "")}{digits[..^places]}{(places > 0 ? "." : "")}{digits[^places..]}";
+    }
+
+    /// <summary>The type of a literal.</summary>
+    public static DecimalType TypeOf(object value)
+    {
+        var (unscaled, scale) = PartsOf(value);
+        return new DecimalType(Math.Max(scale + 1, BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture).Length), scale);
+    }
+
+    /// <summary>Rounds a number to the scale of a type.</summary>
+    /// <exception cref="ArithmeticException">The number has more digits before the point than the type.</exception>
+    public static object Fit(object value, DecimalType type)
+    {
+        var (whole, scale) = (Math.Min(type.Precision - type.Scale, MaxDigits), Math.Min(type.Scale, MaxDigits));
+        if (value is not WideDecimal)
+        {
+            var places = (byte)Math.Min(scale, NarrowDigits);
+            var rounded = Math.Round(Convert.ToDecimal(value, null), places, MidpointRounding.AwayFromZero);
+            // Adding a zero with this scale pads the number with trailing zeros.
+            return whole > NarrowDigits || Math.Abs(rounded) < NarrowPowers[Math.Max(whole, 0)]
+                ? rounded + new decimal(0, 0, 0, false, places)
+                : throw TooLarge(value, type);
+        }
+
+        var unscaled = Unscaled(value, scale);
+        return BigInteger.Abs(unscaled) < Power(whole + scale) ? Of(unscaled, scale) : throw TooLarge(value, type);
+    }
+
+    /// <param name="places">How many digits stay behind the point; a negative number rounds before it.</param>
+    public static object Round(object value, int places, Rounding rounding) =>
+        places >= PartsOf(value).Scale ? value : Of(Unscaled(value, Math.Max(places, -MaxDigits), rounding), Math.Max(places, -MaxDigits));
+
+    public static object Negate(object value) => value is WideDecimal wide ? wide with { Unscaled = -wide.Unscaled } : -(decimal)value;
+
+    public static int Compare(object left, object right)
+    {
+        if (left is decimal one && right is decimal other)
+        {
+            return one.CompareTo(other);
+        }
+
+        var scale = Math.Max(PartsOf(left).Scale, PartsOf(right).Scale);
+        return Unscaled(left, scale).CompareTo(Unscaled(right, scale));
+    }
+
+    /// <param name="sign">+, -, *, / or %.</param>
+    /// <param name="type">The type of the result. A quotient is rounded to its scale.</param>
+    /// <param name="isRounded">Whether operands that are <see cref="decimal"/> give one, with 28 digits.</param>
+    /// <exception cref="ArithmeticException">The result does not fit the type, or the divisor is zero.</exception>
+    public static object Calculate(string sign, object left, object right, DecimalType type, bool isRounded = false)
+    {
+        if (left is decimal x && right is decimal y && (isRounded || IsExact(sign, x, y, type)))
+        {
+            return Fit(sign switch { "+" => x + y, "-" => x - y, "*" => x * y, "/" => x / y, _ => x % y }, type);
+        }
+
+        var (one, other) = (PartsOf(left), PartsOf(right));
+        var (common, own) = (Math.Max(one.Scale, other.Scale), Math.Min(type.Scale, MaxDigits));
+        var (first, second) = (one.Unscaled * Power(common - one.Scale), other.Unscaled * Power(common - other.Scale));
+        return Fit(
+            sign switch
+            {
+                "+" => Of(first + second, common),
+                "-" => Of(first - second, common),
+                "*" => Of(one.Unscaled * other.Unscaled, one.Scale + other.Scale),
+                "/" => Of(Divide(first * Power(own) * second.Sign, BigInteger.Abs(second), Rounding.HalfAway), own),
+                _ => Of(first % second, common),
+            },
+            type);
+    }
+
+    /// <summary>Whether a <see cref="decimal"/> has room for the result. Where it has none, its operators round in silence.</summary>
+    private static bool IsExact(string sign, decimal left, decimal right, DecimalType type) => type.Precision <= NarrowDigits
+        || (sign != "/" && type.Scale < NarrowDigits && NarrowPowers[(NarrowDigits - 1 - type.Scale) / (sign == "*" ? 2 : 1)] is var limit
+            && Math.Abs(left) < limit && Math.Abs(right) < limit);
+
+    private static (BigInteger Unscaled, int Scale) PartsOf(object value)
+    {
+        if (value is WideDecimal wide)
+        {
+            return (wide.Unscaled, wide.Scale);
+        }
+
+        var narrow = Convert.ToDecimal(value, null);
+        Span<int> bits = stackalloc int[4];
+        decimal.GetBits(narrow, bits);
+        var size = ((Int128)(uint)bits[2] << 64) | ((Int128)(uint)bits[1] << 32) | (uint)bits[0];
+        return (bits[3] < 0 ? -size : size, narrow.Scale);
+    }
+
+    private static BigInteger Unscaled(object value, int scale, Rounding rounding)
+    {
+        var (unscaled, own) = PartsOf(value);
+        return scale >= own ? unscaled * Power(scale - own) : Divide(unscaled, Power(own - scale), rounding);
+    }
+
+    /// <param name="divisor">Not negative.</param>
+    private static BigInteger Divide(BigInteger number, BigInteger divisor, Rounding rounding)
+    {
+        var (quotient, rest) = BigInteger.DivRem(number, divisor);
+        var half = (BigInteger.Abs(rest) * 2).CompareTo(divisor);
+        var goesOutward = rounding switch
+        {
+            Rounding.Floor => rest.Sign < 0,
+            Rounding.Ceiling => rest.Sign > 0,
+            Rounding.HalfUp => half > 0 || (half == 0 && rest.Sign > 0),
+            Rounding.HalfAway => half >= 0,
+            _ => false,
+        };
+        return goesOutward ? quotient + rest.Sign : quotient;
+    }
+
+    private static BigInteger Power(int digits) => digits < Powers.Length ? Powers[Math.Max(digits, 0)] : BigInteger.Pow(10, digits);
+
+    private static ArithmeticException TooLarge(object value, DecimalType type) => new($"{TextOf(value, 0)} does not fit into {type}.");
+}
+
+internal enum Rounding
+{
+    TowardZero,
+    Floor,
+    Ceiling,
+
+    /// <summary>To the nearest number, and a half to the larger one.</summary>
+    HalfUp,
+
+    /// <summary>To the nearest number, and a half away from zero.</summary>
+    HalfAway,
+}
