@@ -46,7 +46,8 @@ internal static class InsertsEndpoint
         {
             while (await NextLineAsync(lines, context.RequestAborted) is { } line && await sent.Writer.WaitToWriteAsync(context.RequestAborted))
             {
-                sent.Writer.TryWrite(SendAsync(node, sink, rights, line, context.RequestAborted));
+                sent.Writer.TryWrite(
+                    await RowWriters.StartAsync(sink, () => SendAsync(node, sink, rights, line, context.RequestAborted), context.RequestAborted));
             }
         }
         finally

@@ -58,7 +58,7 @@ internal static class StatementsEndpoint
                 {
                     if (statement is InsertValues insert)
                     {
-                        rows.Add((insert, InsertAsync(insert, node, session, context.Rights(), context.RequestAborted)));
+                        rows.Add((insert, await StartInsertAsync(insert, node, session, context.Rights(), context.RequestAborted)));
                     }
                     else if (await ExecuteAsync(statement, node, session, context.Rights(), context.RequestAborted) is { } entity)
                     {
@@ -96,12 +96,16 @@ internal static class StatementsEndpoint
         }
     }
 
-    /// <returns>Completes when the row is written. A row that does not fit its columns is refused at once.</returns>
-    private static Task InsertAsync(InsertValues insert, SqlNode node, Session session, UserRights rights, CancellationToken cancellation)
+    /// <returns>A task that completes when the row is written. A row that does not fit its columns is refused at once.</returns>
+    private static ValueTask<Task> StartInsertAsync(
+        InsertValues insert, SqlNode node, Session session, UserRights rights, CancellationToken cancellation)
     {
         var sink = node.Engine.Find(insert.Name);
         rights.Require(Operation.Write, sink.Topic);
-        return node.InsertAsync(RowInsertion.RecordOf(insert, sink, node.Engine.Settings.With(session.Settings)), cancellation);
+        return RowWriters.StartAsync(
+            sink,
+            () => node.InsertAsync(RowInsertion.RecordOf(insert, sink, node.Engine.Settings.With(session.Settings)), cancellation),
+            cancellation);
     }
 
     /// <summary>
