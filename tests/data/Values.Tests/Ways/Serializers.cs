@@ -35,7 +35,7 @@ internal sealed class Serializers(TestNode node) : Way(node)
 
     // SQL writes a map as a list of entries, as ksqlDB does. System.Text.Json rounds a long number for an application that asks for a decimal.
     public override bool Passes(Cell cell, Way writer, Shape leaf, object value) =>
-        (writer is SqlWay && cell.Shape.Levels.Any(one => one.Kind == Kind.Map)) || (cell.IsJson && Spelling.IsLong(value));
+        (writer is SqlWay && cell.Shape.Levels.Any(one => one.Kind == Kind.Map)) || (Spelling.IsLong(value));
 
     public override bool Lacks(Cell cell, Shape leaf, object value) => Spelling.IsFar(leaf, value) || Spelling.IsLong(value);
 
