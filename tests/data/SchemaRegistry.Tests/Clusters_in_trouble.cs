@@ -47,9 +47,9 @@ public sealed class Clusters_in_trouble(MilenaFixture milena) : IClassFixture<Mi
     }
 
     /// <summary>The registry has asked for the end of the topic, and is about to write.</summary>
-    private static Change<bool> ChangeAfterTheEndOf(MilenaTestBroker broker, RegistryState state)
+    private static WriteDecision<bool> ChangeAfterTheEndOf(MilenaTestBroker broker, RegistryState state)
     {
         broker.KillAsync().GetAwaiter().GetResult();
-        return new Change<bool>(true, [KeyValuePair.Create(RecordKey.UsedIds, state.ValueOf(RecordKey.UsedIds))]);
+        return new WriteDecision<bool>(true, [KeyValuePair.Create(RecordKey.UsedIds, state.ValueOf(RecordKey.UsedIds))]);
     }
 }

@@ -74,7 +74,7 @@ public sealed class Losing_a_place : IDisposable
         await closing;
         await Assert.ThrowsAnyAsync<Exception>(() => next);
         // Where the machine stood still for so long, the consumer was right to give up.
-        Assert.True(Volatile.Read(ref _goodbyes) == 1 || began.Elapsed >= GroupCoordinator.AnswerWithin, $"{_goodbyes} goodbyes");
+        Assert.True(Volatile.Read(ref _goodbyes) == 1 || began.Elapsed >= CoordinatorConnection.AnswerWithin, $"{_goodbyes} goodbyes");
     }
 
     [Fact]

@@ -60,7 +60,7 @@ public sealed class Reading_data
     {
         var bytes = new ArrayBufferWriter<byte>();
         await using var json = new Utf8JsonWriter(bytes, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
-        await _codecs.WriteJsonAsync(json, format, RecordPart.Value, data, headers);
+        await _codecs.WriteJsonAsync(json, format, KeyOrValue.Value, data, headers);
         await json.FlushAsync();
         return Encoding.UTF8.GetString(bytes.WrittenSpan);
     }

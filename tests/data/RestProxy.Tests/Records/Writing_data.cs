@@ -35,7 +35,7 @@ public sealed class Writing_data
             ]}
             """);
         var schema = new RegisteredSchema(1, null, "users-value", 1, ParsedSchema.Parse(SchemaFormat.Avro, User)) { Rules = SchemaRules.Of(metadata: null, rules.RootElement) };
-        var writer = new DataWriter(schema, schema.Schema.CreateJsonCodec(), RecordPart.Value);
+        var writer = new DataWriter(schema, schema.Schema.CreateJsonCodec(), KeyOrValue.Value);
         using var users = JsonDocument.Parse("""[{"name": " A "}, {"name": ""}]""");
         var bytes = new ArrayBufferWriter<byte>();
         Assert.True(writer.Write(users.RootElement[0], bytes));
@@ -78,7 +78,7 @@ public sealed class Writing_data
         var choice = new SchemaChoice { Format = EmbeddedFormat.Avro, Text = User };
         Assert.Equal("\0\0\0\0\u0001\u0006Ann", await WriteTextAsync(choice, """{"name":"Ann"}"""));
         Assert.Equal(1, (await _registry.GetVersionAsync("users-value")).Id);
-        Assert.Same(await _codecs.FindWriterAsync("users", RecordPart.Value, choice), await _codecs.FindWriterAsync("users", RecordPart.Value, choice));
+        Assert.Same(await _codecs.FindWriterAsync("users", KeyOrValue.Value, choice), await _codecs.FindWriterAsync("users", KeyOrValue.Value, choice));
     }
 
     [Fact]
@@ -88,12 +88,12 @@ public sealed class Writing_data
         var user = await _registry.RegisterAsync("users-value", new SchemaDefinition(SchemaFormat.Avro, User));
         foreach (var choice in new SchemaChoice[] { new() { Id = user.Id }, new() { Version = 2 }, new(), new() { Subject = "users-value" }, new() { Format = EmbeddedFormat.Avro, Id = user.Id } })
         {
-            var writer = await _codecs.FindWriterAsync("users", RecordPart.Value, choice);
+            var writer = await _codecs.FindWriterAsync("users", KeyOrValue.Value, choice);
             Assert.Equal((EmbeddedFormat.Avro, user.Id, "users-value"), (writer.Format, writer.Schema!.Id, writer.Schema.Subject));
         }
 
         await _registry.RegisterAsync("users-value", new SchemaDefinition(SchemaFormat.Avro, "\"string\""));
-        Assert.Equal(3, (await _codecs.FindWriterAsync("users", RecordPart.Value, new SchemaChoice())).Schema!.Version);
+        Assert.Equal(3, (await _codecs.FindWriterAsync("users", KeyOrValue.Value, new SchemaChoice())).Schema!.Version);
     }
 
     [Theory]
@@ -101,9 +101,9 @@ public sealed class Writing_data
     [InlineData(SubjectNameStrategy.TopicRecordName, "users-User")]
     internal async Task A_subject_may_be_named_after_the_schema(SubjectNameStrategy strategy, string subject)
     {
-        var writer = await _codecs.FindWriterAsync("users", RecordPart.Key, new SchemaChoice { Format = EmbeddedFormat.Avro, Text = User, Strategy = strategy });
+        var writer = await _codecs.FindWriterAsync("users", KeyOrValue.Key, new SchemaChoice { Format = EmbeddedFormat.Avro, Text = User, Strategy = strategy });
         Assert.Equal(subject, writer.Schema!.Subject);
-        Assert.Equal(subject, (await _codecs.FindWriterAsync("users", RecordPart.Key, new SchemaChoice { Id = 1, Strategy = strategy })).Schema!.Subject);
+        Assert.Equal(subject, (await _codecs.FindWriterAsync("users", KeyOrValue.Key, new SchemaChoice { Id = 1, Strategy = strategy })).Schema!.Subject);
         await AssertRefusedAsync(400, new SchemaChoice { Strategy = strategy });
     }
 
@@ -126,14 +126,14 @@ public sealed class Writing_data
     }
 
     private async Task AssertRefusedAsync(int code, SchemaChoice choice) =>
-        Assert.Equal(code, (await Assert.ThrowsAsync<RefusedException>(async () => await _codecs.FindWriterAsync("users", RecordPart.Value, choice))).ErrorCode);
+        Assert.Equal(code, (await Assert.ThrowsAsync<RefusedException>(async () => await _codecs.FindWriterAsync("users", KeyOrValue.Value, choice))).ErrorCode);
 
     private async Task<string?> WriteTextAsync(SchemaChoice choice, string json) => Encoding.UTF8.GetString((await WriteAsync(choice, json))!);
 
     private async Task<byte[]?> WriteAsync(SchemaChoice choice, string json)
     {
         var bytes = new ArrayBufferWriter<byte>();
-        var writer = await _codecs.FindWriterAsync("users", RecordPart.Value, choice);
+        var writer = await _codecs.FindWriterAsync("users", KeyOrValue.Value, choice);
         return writer.Write(JsonDocument.Parse(json).RootElement, bytes) ? bytes.WrittenSpan.ToArray() : null;
     }
 }
