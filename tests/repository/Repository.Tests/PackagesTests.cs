@@ -44,7 +44,7 @@ public sealed partial class PackagesTests : IDisposable
         Assert.Equal(assemblies.Distinct(), assemblies);
         Assert.Superset(new HashSet<string> { "Milena.Client", "Milena.Model", "Milena.Wire", "Milena.Testing" }, libraries.SelectMany(file => FilesIn(file.Value, ".xml")).ToHashSet());
         Assert.All(libraries, library => Assert.DoesNotContain(DependenciesOf(library.Value), id => assemblies.Contains(id) && !files.ContainsKey(id)));
-        Assert.Equal(["Akka", "Akka.Remote", "Google.Protobuf", "K4os.Compression.LZ4.Streams", "Microsoft.Extensions.Logging.Abstractions", "Snappier", "System.IO.Hashing", "ZstdSharp.Port"], DependenciesOf(files["Milena.Client"]).Order(StringComparer.Ordinal));
+        Assert.Equal(["Akka", "Akka.Remote", "Google.Protobuf", "K4os.Compression.LZ4.Streams", "Microsoft.Extensions.Logging.Abstractions", "Milena.TextFiles", "Snappier", "System.IO.Hashing", "ZstdSharp.Port"], DependenciesOf(files["Milena.Client"]).Order(StringComparer.Ordinal));
         Assert.Equal(["Milena.Schemas", "Milena.Schemas.Rules", "Milena.Schemas.Serdes"], FilesIn(files["Milena.Schemas"], ".dll").Order(StringComparer.Ordinal));
 
         var cache = (await RunAsync("dotnet", "nuget", "locals", "global-packages", "--list")).Split(": ")[^1].Trim();

@@ -1,0 +1,32 @@
+using System.Text.RegularExpressions;
+
+namespace Milena.TextFiles;
+
+/// <summary>Where the comments of a syntax are.</summary>
+public sealed partial class Comments
+{
+    private readonly Regex _parts;
+
+    /// <param name="parts">Matches comments as the group <c>comment</c>, and quoted texts, in which no comment begins.</param>
+    private Comments(Regex parts) => _parts = parts;
+
+    public static Comments Sql { get; } = new(SqlParts());
+
+    /// <summary>Those of JSON and Protobuf.</summary>
+    public static Comments Json { get; } = new(JsonParts());
+
+    public static Comments Properties { get; } = new(PropertiesParts());
+
+    /// <summary>The text with blanks in place of its comments. All else keeps its position, line and column.</summary>
+    public string Blank(string text) => _parts.Replace(
+        text, part => part.Groups["comment"].Success ? string.Concat(part.Value.Select(one => one is '\r' or '\n' ? one : ' ')) : part.Value);
+
+    [GeneratedRegex("""'[^']*'|"[^"]*"|`[^`]*`|(?<comment>--.*|/\*[\s\S]*?(\*/|\z))""")]
+    private static partial Regex SqlParts();
+
+    [GeneratedRegex("""["](?>[^"\\\n]+|\\.)*"?|(?<comment>//.*|/\*[\s\S]*?(\*/|\z))""")]
+    private static partial Regex JsonParts();
+
+    [GeneratedRegex(@"(?<!\\\r?\n)^[ \t]*(?<comment>[#!][^\r\n]*)", RegexOptions.Multiline)]
+    private static partial Regex PropertiesParts();
+}

@@ -1,0 +1,79 @@
+using System.Globalization;
+using System.Text;
+
+namespace Milena.TextFiles;
+
+/// <summary>Finds encodings without guessing: by their name, or by the marks of UTF-16 and UTF-32.</summary>
+public static class Encodings
+{
+    /// <summary>How many bytes at the start of a text <see cref="FindWide"/> looks at.</summary>
+    public const int HeadBytes = 1024;
+
+    private static readonly UTF32Encoding BigEndianUtf32 = new(bigEndian: true, byteOrderMark: true);
+
+    /// <summary>Finds an encoding by its name at IANA or in Java, such as <c>windows-1252</c> or <c>Cp1252</c>.</summary>
+    /// <returns>Null if there is none.</returns>
+    public static Encoding? Find(string name)
+    {
+        try
+        {
+            return name.StartsWith("cp", StringComparison.OrdinalIgnoreCase)
+                && int.TryParse(name.AsSpan(2), CultureInfo.InvariantCulture, out var page)
+                ? CodePagesEncodingProvider.Instance.GetEncoding(page) ?? Encoding.GetEncoding(page)
+                : CodePagesEncodingProvider.Instance.GetEncoding(name)
+                    ?? Encoding.GetEncoding(name.Equals("UTF8", StringComparison.OrdinalIgnoreCase) ? "UTF-8" : name);
+        }
+        catch (Exception e) when (e is ArgumentException or NotSupportedException)
+        {
+            return null;
+        }
+    }
+
+    /// <returns>The encoding that the text's byte order mark names; null if it has none.</returns>
+    public static Encoding? FindMarked(ReadOnlySpan<byte> text) => text switch
+    {
+        [0xFF, 0xFE, 0, 0, ..] => Encoding.UTF32,
+        [0, 0, 0xFE, 0xFF, ..] => BigEndianUtf32,
+        [0xFF, 0xFE, ..] => Encoding.Unicode,
+        [0xFE, 0xFF, ..] => Encoding.BigEndianUnicode,
+        [0xEF, 0xBB, 0xBF, ..] => Encoding.UTF8,
+        _ => null,
+    };
+
+    /// <summary>Recognizes UTF-16 and UTF-32 by a byte order mark, or by the zeros that they write beside each ASCII character.</summary>
+    /// <returns>Null for all other encodings.</returns>
+    public static Encoding? FindWide(ReadOnlySpan<byte> text)
+    {
+        if (FindMarked(text) is { } marked)
+        {
+            return marked is UTF8Encoding ? null : marked;
+        }
+
+        var head = text[..Math.Min(text.Length, HeadBytes)];
+        var (even, odd) = (0, 0);
+        for (var i = 0; i < head.Length; i++)
+        {
+            even += head[i] == 0 && i % 2 == 0 ? 1 : 0;
+            odd += head[i] == 0 && i % 2 == 1 ? 1 : 0;
+        }
+
+        return head switch
+        {
+            [not 0, 0, 0, 0, not 0, 0, 0, 0, ..] => Encoding.UTF32,
+            [0, 0, 0, not 0, 0, 0, 0, not 0, ..] => BigEndianUtf32,
+            [not 0, 0, not 0, 0, ..] => Encoding.Unicode,
+            [0, not 0, 0, not 0, ..] => Encoding.BigEndianUnicode,
+            _ when odd > head.Length / 4 && even < odd / 8 => Encoding.Unicode,
+            _ when even > head.Length / 4 && odd < even / 8 => Encoding.BigEndianUnicode,
+            _ => null,
+        };
+    }
+
+    /// <summary>The same encoding, which decodes invalid bytes as the fallback says.</summary>
+    internal static Encoding With(Encoding encoding, DecoderFallback fallback)
+    {
+        var copy = (Encoding)encoding.Clone();
+        copy.DecoderFallback = fallback;
+        return copy;
+    }
+}

@@ -1,0 +1,73 @@
+using System.Text;
+
+namespace Milena.TextFiles;
+
+/// <summary>Decodes a whole file that a user has written. A byte order mark is never part of the result.</summary>
+/// <remarks>Notices and errors name a line and the cure. The caller adds the file's name. None quotes the text, which may hold secrets.</remarks>
+public static class TextFile
+{
+    internal const string Cure = "Save it as UTF-8.";
+
+    /// <summary>Stands for invalid bytes. It is a noncharacter: U+FFFD may be in a valid text.</summary>
+    internal const char Invalid = '\uFDEF';
+
+    internal static readonly DecoderFallback Marking = new DecoderReplacementFallback(Invalid.ToString());
+
+    /// <summary>Decodes Unicode, or else the code page that <see cref="EncodingGuess"/> finds.</summary>
+    /// <param name="comments">Their encoding does not matter: nothing is guessed or refused because of them alone.</param>
+    /// <param name="tell">Receives the notice if a code page was guessed.</param>
+    /// <exception cref="EncodingException">No encoding fits the text.</exception>
+    public static string Decode(byte[] file, Comments comments, Action<string> tell)
+    {
+        var text = DecodeUnicode(file, comments, out var line);
+        if (line is null)
+        {
+            return text;
+        }
+
+        EncodingGuess guess;
+        try
+        {
+            guess = EncodingGuess.Of(() => new MemoryStream(file));
+        }
+        catch (EncodingException e)
+        {
+            throw new EncodingException($"{e.Message} {Cure}", e);
+        }
+
+        var notice = guess.Notice ?? throw new EncodingException($"Line {line} is not valid {guess.Encoding.WebName}. {Cure}");
+        tell($"{notice}. If that is wrong, save it as UTF-8.");
+        return guess.Encoding.GetString(file.AsSpan(Encodings.FindMarked(file)?.Preamble.Length ?? 0));
+    }
+
+    /// <summary>Decodes Unicode, and never guesses: a wrong guess would change a password. Invalid bytes become U+FFFD.</summary>
+    /// <remarks>The file is not refused, because a password that was set with the same replacement logs in with it.</remarks>
+    /// <param name="tell">Receives the notice if there are invalid bytes outside of comments.</param>
+    public static string DecodeSecrets(ReadOnlySpan<byte> file, Comments? comments, Action<string> tell)
+    {
+        var text = DecodeUnicode(file, comments, out var line);
+        if (line is not null)
+        {
+            tell($"Line {line} is not in UTF-8. Its letters beyond ASCII are read as U+FFFD, also in a password. {Cure}");
+        }
+
+        return text;
+    }
+
+    /// <summary>Decodes UTF-8, UTF-16 or UTF-32. Invalid bytes become U+FFFD.</summary>
+    /// <param name="invalidLine">The first line with invalid bytes outside of comments; null if there is none.</param>
+    public static string DecodeUnicode(ReadOnlySpan<byte> file, Comments? comments, out int? invalidLine)
+    {
+        var encoding = Encodings.FindWide(file) ?? Encoding.UTF8;
+        var text = Encodings.With(encoding, Marking).GetString(file).TrimStart('\uFEFF');
+        var at = text.Contains(Invalid) ? (comments?.Blank(text) ?? text).IndexOf(Invalid) : -1;
+        invalidLine = at < 0 ? null : TextPlace.Of(text, at).Line;
+        return text.Replace(Invalid, '\uFFFD');
+    }
+
+    /// <summary>Decodes certificates and keys in PEM. Files that were joined may have a byte order mark before each block.</summary>
+    public static string DecodePem(ReadOnlySpan<byte> file) => DecodeUnicode(file, null, out _).Replace('\uFEFF', '\n');
+
+    /// <inheritdoc cref="DecodePem"/>
+    public static string ReadPem(string path) => DecodePem(File.ReadAllBytes(path));
+}

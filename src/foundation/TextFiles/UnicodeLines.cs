@@ -1,0 +1,54 @@
+using System.Text;
+
+namespace Milena.TextFiles;
+
+/// <summary>Reads lines as they arrive, where a text may be too long or too slow to be read whole. It never guesses a code page.</summary>
+/// <remarks>Only lines can be read. A line with invalid bytes throws an <see cref="EncodingException"/>. The stream stays open.</remarks>
+public sealed class UnicodeLines : TextReader
+{
+    private readonly StreamReader _reader;
+    private readonly Comments? _comments;
+
+    /// <param name="usual">The encoding of a text that shows no other; null for UTF-8.</param>
+    /// <param name="comments">Comments that begin on the same line may have invalid bytes.</param>
+    public UnicodeLines(Stream stream, Encoding? usual = null, Comments? comments = null)
+    {
+        _comments = comments;
+        // A pipe cannot be looked into, so only a byte order mark tells that it has UTF-16.
+        if (stream.CanSeek)
+        {
+            Span<byte> head = stackalloc byte[Encodings.HeadBytes];
+            var count = stream.ReadAtLeast(head, head.Length, throwOnEndOfStream: false);
+            stream.Position -= count;
+            usual = Encodings.FindWide(head[..count]) ?? usual;
+        }
+
+        _reader = new StreamReader(stream, Encodings.With(usual ?? Encoding.UTF8, TextFile.Marking), leaveOpen: true);
+    }
+
+    /// <summary>The number of the line that was read last, from 1.</summary>
+    public long Line { get; private set; }
+
+    public override string? ReadLine() => Checked(_reader.ReadLine());
+
+    public override async Task<string?> ReadLineAsync() => await ReadLineAsync(CancellationToken.None).ConfigureAwait(false);
+
+    public override async ValueTask<string?> ReadLineAsync(CancellationToken cancellationToken) =>
+        Checked(await _reader.ReadLineAsync(cancellationToken).ConfigureAwait(false));
+
+    public override int Read() => throw new NotSupportedException("Only whole lines are checked.");
+
+    protected override void Dispose(bool disposing)
+    {
+        _reader.Dispose();
+        base.Dispose(disposing);
+    }
+
+    private string? Checked(string? line)
+    {
+        Line += line is null ? 0 : 1;
+        return line is null || !line.Contains(TextFile.Invalid) ? line
+            : _comments?.Blank(line).Contains(TextFile.Invalid) == false ? line.Replace(TextFile.Invalid, '\uFFFD')
+            : throw new EncodingException($"Line {Line} is not in UTF-8. {TextFile.Cure}");
+    }
+}
