@@ -1,3 +1,4 @@
+using System.Text;
 using Milena.Connect.Api;
 using Milena.Connectors.Files;
 
@@ -41,6 +42,35 @@ public sealed class One_file : IDisposable
         await PutAsync(task, "half", "next");
 
         Assert.Equal("whole\nha\nhalf\nnext\n", await System.IO.File.ReadAllTextAsync(File));
+    }
+
+    [Fact]
+    public async Task A_byte_order_mark_is_no_part_of_the_first_record()
+    {
+        await System.IO.File.WriteAllTextAsync(File, "a\r\nb\r\n", new UTF8Encoding(encoderShouldEmitUTF8Identifier: true));
+        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+
+        Assert.Equal(["61", "62"], (await source.PollAsync()).Select(record => Convert.ToHexString(Encoding.UTF8.GetBytes((string)record.Value!))));
+        Assert.Empty(source.Told);
+    }
+
+    [Fact]
+    public async Task UTF_16_is_refused_with_the_connector_that_reads_it()
+    {
+        await System.IO.File.WriteAllTextAsync(File, "a\r\nb\r\n", Encoding.Unicode);
+        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+
+        Assert.Matches("is in utf-16.*SpoolDirLineDelimitedSourceConnector", (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message);
+    }
+
+    [Fact]
+    public async Task Bytes_that_are_not_UTF_8_are_told()
+    {
+        await System.IO.File.WriteAllTextAsync(File, "a\nZoë\n", Encoding.Latin1);
+        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+
+        Assert.Equal(2, (await source.PollAsync()).Count);
+        Assert.Contains("is not in UTF-8 (the line at byte 2)", Assert.Single(source.Told).Value, StringComparison.Ordinal);
     }
 
     [Fact]

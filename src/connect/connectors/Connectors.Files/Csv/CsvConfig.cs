@@ -1,4 +1,5 @@
 using Milena.Connect.Api;
+using Milena.TextFiles;
 
 namespace Milena.Connectors.Files;
 
@@ -38,7 +39,7 @@ internal static class CsvConfig
         new(Verify, ConfigType.Boolean, "Has no effect.") { Default = "true", Importance = ConfigImportance.Low, Group = Group },
         new(Nulls, ConfigType.String, "Which empty cells of text columns are null, and not empty texts.") { Default = "NEITHER", Importance = ConfigImportance.Low, Group = Group, AllowedValues = Enum.GetNames<EmptyCells>() },
         new(Header, ConfigType.Boolean, "Whether the first row has the names of the columns. Left out, that is found out.") { Group = Group },
-        new(Charset, ConfigType.String, "The character set, such as UTF-8 or windows-1252. Left out, it is found.") { Importance = ConfigImportance.Low, Group = Group, FindProblem = value => Charsets.Find((string)value) is null ? "There is no such character set" : null },
+        new(Charset, ConfigType.String, "The character set, such as UTF-8 or windows-1252. Left out, it is found.") { Importance = ConfigImportance.Low, Group = Group, FindProblem = value => Encodings.Find((string)value) is null ? "There is no such character set" : null },
         new(CaseSensitive, ConfigType.Boolean, "Whether names in the header must have the letter case of the schema.") { Default = "false", Importance = ConfigImportance.Low, Group = Group },
         new(Rfc, ConfigType.Boolean, "Whether a backslash is a character like others.") { Default = "false", Importance = ConfigImportance.Low, Group = Group },
         new(Point, ConfigType.String, "What stands before decimals: a point or a comma. Left out, it is found.") { Importance = ConfigImportance.Low, Group = Group, FindProblem = value => CharacterOf((string)value) is '.' or ',' ? null : "It must be a point or a comma" },

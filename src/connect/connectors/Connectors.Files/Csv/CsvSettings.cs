@@ -1,5 +1,6 @@
 using System.Text;
 using Milena.Connect.Api;
+using Milena.TextFiles;
 
 namespace Milena.Connectors.Files;
 
@@ -15,7 +16,7 @@ internal sealed record CsvSettings(Encoding? Charset, char? Separator, char Quot
     public required EmptyCells Nulls { get; init; }
 
     public static CsvSettings Of(ConfigValues config) => new(
-        config.Find(CsvConfig.Charset) is { } charset ? Charsets.Find(charset) : null,
+        config.Find(CsvConfig.Charset) is { } charset ? Encodings.Find(charset) : null,
         Character(config, CsvConfig.Separator),
         Character(config, CsvConfig.Quote) ?? '"',
         config.GetBoolean(CsvConfig.Rfc) ? '\0' : Character(config, CsvConfig.Escape),

@@ -27,18 +27,12 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
     /// <exception cref="DataException">The file is no table.</exception>
     public CsvTable Examine(CancellationToken cancellation)
     {
-        var isSure = true;
-        var encoding = settings.Charset ?? Charsets.Detect(file, out isSure, cancellation);
+        var encoding = Charsets.Of(file, settings.Charset, CsvConfig.Charset, out var notices, cancellation);
         var dialect = CsvSniffer.Find(file, settings, encoding, out var start);
         var fields = schemas.Value?.Fields.Select(field => field.Name).ToList() ?? [];
         var header = CsvHeader.Find(start, settings, fields, schemas.Dates);
         var rows = Scan(dialect, header, cancellation) ?? Scan(dialect with { HasLineBreaks = false }, header, cancellation)!;
-        var doubts = new List<string>();
-        if (!isSure)
-        {
-            doubts.Add($"It is not in UTF-8, and is read as {encoding.WebName}: {CsvConfig.Charset} decides.");
-        }
-
+        var doubts = new List<string>(notices);
         if (!header.IsSure)
         {
             doubts.Add($"Its first row is taken for the {(header.HasNames ? "names of the columns" : "first data")}: {CsvConfig.Header} decides.");

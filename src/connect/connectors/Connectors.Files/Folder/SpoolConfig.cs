@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Milena.Connect.Api;
+using Milena.TextFiles;
 
 namespace Milena.Connectors.Files;
 
@@ -66,11 +67,11 @@ internal static class SpoolConfig
         };
 
     public static ConfigKey CharsetKey() =>
-        new(Charset, ConfigType.String, "The character set, such as UTF-8 or windows-1252. Left out, it is found.") { Importance = ConfigImportance.Low, Group = "File System", FindProblem = value => Charsets.Find((string)value) is null ? "There is no such character set" : null };
+        new(Charset, ConfigType.String, "The character set, such as UTF-8 or windows-1252. Left out, it is found.") { Importance = ConfigImportance.Low, Group = "File System", FindProblem = value => Encodings.Find((string)value) is null ? "There is no such character set" : null };
 
     public static ConfigDefinition OfPlainText() => [.. Keys(), TimestampKey(Files.TimestampMode.PROCESS_TIME, Files.TimestampMode.FILE_TIME), CharsetKey()];
 
-    public static Encoding? CharsetOf(ConfigValues config) => config.Find(Charset) is { } name ? Charsets.Find(name) : null;
+    public static Encoding? CharsetOf(ConfigValues config) => config.Find(Charset) is { } name ? Encodings.Find(name) : null;
 
     public static Func<object, string?> AtLeast(long least) => value => Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture) < least ? $"Value must be at least {least}" : null;
 

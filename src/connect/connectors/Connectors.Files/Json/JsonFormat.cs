@@ -11,8 +11,8 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
-        var encoding = charset ?? Charsets.Detect(file, out _, cancellation);
-        var value = schemas.Value ?? Guess(file, encoding, notes, cancellation);
+        var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
+        var value = schemas.Value ?? Guess(file, encoding, new LeftOut(file.Name, notes, isTolerant, notices), cancellation);
         var (key, clock, data) = (schemas.KeyOf(value), RecordClock.Of(schemas, value), new JsonData(schemas.Dates));
         if (!isTolerant && (schemas.Value is not null || clock is not null))
         {
@@ -26,7 +26,7 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 
         return Read();
 
-        JsonRecordReader Read() => new(file, encoding, new LeftOut(file.Name, notes, isTolerant, []), Make);
+        JsonRecordReader Read() => new(file, encoding, new LeftOut(file.Name, notes, isTolerant, notices), Make);
 
         FileRecord Make(long number, ReadOnlyMemory<byte> json)
         {
@@ -43,10 +43,10 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 
     private static DataException NoObject() => new("This is no object. SpoolDirSchemaLessJsonSourceConnector reads values of any kind.");
 
-    private Schema Guess(OpenedFile file, Encoding encoding, FileNotes notes, CancellationToken cancellation)
+    private Schema Guess(OpenedFile file, Encoding encoding, LeftOut leftOut, CancellationToken cancellation)
     {
         var (guess, fieldCount) = (new JsonGuess(), 0);
-        using var reader = new JsonRecordReader(file, encoding, new LeftOut(file.Name, notes, isTolerant, []), Look);
+        using var reader = new JsonRecordReader(file, encoding, leftOut, Look);
         while (reader.TryRead(out _))
         {
             cancellation.ThrowIfCancellationRequested();
@@ -75,7 +75,7 @@ internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isT
 
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
-        var encoding = charset ?? Charsets.Detect(file, out _, cancellation);
+        var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
         if (!isTolerant)
         {
             using var trial = Read((number, _) => new FileRecord(number, 0, null, null));
@@ -93,6 +93,7 @@ internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isT
                 : new FileRecord(number, json.Length, null, JsonData.ReadPlain(document.RootElement));
         });
 
-        JsonRecordReader Read(Func<long, ReadOnlyMemory<byte>, FileRecord> make) => new(file, encoding, new LeftOut(file.Name, notes, isTolerant, []), make);
+        JsonRecordReader Read(Func<long, ReadOnlyMemory<byte>, FileRecord> make) =>
+            new(file, encoding, new LeftOut(file.Name, notes, isTolerant, notices), make);
     }
 }

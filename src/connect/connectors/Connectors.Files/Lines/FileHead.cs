@@ -1,5 +1,7 @@
 using System.Security.Cryptography;
+using System.Text;
 using Microsoft.Win32.SafeHandles;
+using Milena.TextFiles;
 
 namespace Milena.Connectors.Files;
 
@@ -12,6 +14,9 @@ internal sealed class FileHead
     private string? _whole;
 
     private FileHead(byte[] bytes) => _bytes = bytes;
+
+    /// <summary>UTF-16 or UTF-32, if the file is in one of them.</summary>
+    public Encoding? WideEncoding => Encodings.FindWide(_bytes);
 
     public static FileHead Of(SafeFileHandle file)
     {

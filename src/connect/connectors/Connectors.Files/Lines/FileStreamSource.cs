@@ -64,6 +64,7 @@ internal sealed class FileStreamSourceTask : SourceTask
     private int _batchSize;
     private FileStream? _file;
     private LineReader? _reader;
+    private bool _hasToldEncoding;
 
     /// <summary>How far the file is read, and the print of its first bytes before that. An offset that a user has set has no print.</summary>
     private (long Position, string? Print) _read;
@@ -103,7 +104,8 @@ internal sealed class FileStreamSourceTask : SourceTask
         var lines = new List<(string Text, long End)>();
         while (lines.Count < _batchSize && _reader is not null && _reader.TryRead(out var line))
         {
-            lines.Add((line, _reader.Position));
+            var isFirst = lines.Count == 0 && _read.Position == 0;
+            lines.Add((isFirst ? line.TrimStart('\uFEFF') : line, _reader.Position));
         }
 
         if (lines.Count == 0)
@@ -113,6 +115,7 @@ internal sealed class FileStreamSourceTask : SourceTask
 
         // Afterwards: the file may have been emptied and filled again while these lines were read.
         var (head, now) = (CheckedHead(_file!), DateTimeOffset.UtcNow);
+        CheckEncoding(head);
         _read = (lines[^1].End, head.PrintBefore(lines[^1].End));
         return lines.ConvertAll(line =>
             new SourceRecord(_partition, new LinePlace(line.End, head), _topic, Schema.String, line.Text, Timestamp: now));
@@ -150,6 +153,23 @@ internal sealed class FileStreamSourceTask : SourceTask
         finally
         {
             file?.Dispose();
+        }
+    }
+
+    /// <summary>Offsets count bytes, and a file that grows cannot be looked at whole. So only UTF-8 is read, as in Kafka.</summary>
+    /// <exception cref="ConnectException">The file is in UTF-16 or UTF-32.</exception>
+    private void CheckEncoding(FileHead head)
+    {
+        const string Cure = $"Save it as UTF-8, or read it with {nameof(SpoolDirLineDelimitedSourceConnector)}, which finds the character set.";
+        if (head.WideEncoding is { } wide)
+        {
+            throw new ConnectException($"{_path} is in {wide.WebName}, and this connector reads UTF-8. {Cure}");
+        }
+
+        if (!_hasToldEncoding && _reader!.FirstInvalid is { } position)
+        {
+            _hasToldEncoding = true;
+            _context.Tell("encoding", $"{_path} is not in UTF-8 (the line at byte {position}): such letters arrive as U+FFFD. {Cure}");
         }
     }
 

@@ -12,8 +12,11 @@ internal sealed class LineFormat(Encoding? charset, bool isTolerant) : FileForma
 
     public override bool HasLines => true;
 
-    public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation) =>
-        new Reader(file.Name, Charsets.OpenText(file, charset ?? Charsets.Detect(file, out _, cancellation)), new LeftOut(file.Name, notes, isTolerant, []));
+    public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
+    {
+        var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
+        return new Reader(file.Name, Charsets.OpenText(file, encoding), new LeftOut(file.Name, notes, isTolerant, notices));
+    }
 
     private sealed class Reader(string file, Stream text, LeftOut leftOut) : RecordReader
     {

@@ -20,6 +20,9 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
     /// <summary>The byte behind the last line that was read.</summary>
     public long Position { get; private set; } = position;
 
+    /// <summary>The byte at which the first line begins that was not valid UTF-8; null if all were.</summary>
+    public long? FirstInvalid { get; private set; }
+
     /// <returns>False where there is no whole line now.</returns>
     /// <exception cref="InvalidDataException">A line is too long.</exception>
     public bool TryRead(out string line)
@@ -32,6 +35,7 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
             {
                 var length = _searched + at;
                 line = Utf8.GetString(rest[..(length > 0 && rest[length - 1] == '\r' ? length - 1 : length)]);
+                FirstInvalid ??= System.Text.Unicode.Utf8.IsValid(rest[..length]) ? null : Position;
                 Take(length + 1);
                 return true;
             }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Milena.Connect.Api;
+using Milena.TextFiles;
 
 namespace Milena.Connectors.Files;
 
@@ -49,6 +50,7 @@ public sealed class DatagenConnector : SourceConnector
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
+        KindOf(config, notice => context.Tell(SchemaFile, notice));
         return System.Threading.Tasks.Task.CompletedTask;
     }
 
@@ -58,23 +60,23 @@ public sealed class DatagenConnector : SourceConnector
     public override SourceTask CreateTask() => new DatagenTask();
 
     /// <exception cref="ConfigException">The schema cannot be used, or the key's field is none of this kind.</exception>
-    internal static SampleKind KindOf(ConfigValues config)
+    internal static SampleKind KindOf(ConfigValues config, Action<string>? tell = null)
     {
         var kind = config.Find(SchemaText) is { Length: > 0 } text ? AvroSamples.Read(SchemaText, text)
-            : config.Find(SchemaFile) is { Length: > 0 } file ? AvroSamples.Read(SchemaFile, ReadFile(file))
+            : config.Find(SchemaFile) is { Length: > 0 } file ? AvroSamples.Read(SchemaFile, ReadFile(file, tell))
             : Kinds[config.GetString(Kind)];
         return config.Find(KeyField) is not { Length: > 0 } field ? kind
             : kind.Schema.FieldOf(field) is not null ? kind with { KeyField = field }
             : throw new ConfigException(KeyField, field, $"The fields are {string.Join(", ", kind.Schema.Fields.Select(one => one.Name))}");
     }
 
-    private static string ReadFile(string path)
+    private static string ReadFile(string path, Action<string>? tell)
     {
         try
         {
-            return File.ReadAllText(path);
+            return TextFile.Decode(File.ReadAllBytes(path), Comments.Json, notice => tell?.Invoke($"{path}: {notice}"));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or EncodingException)
         {
             throw new ConfigException(SchemaFile, path, e.Message);
         }

@@ -1,7 +1,6 @@
-using System.Globalization;
 using System.Text;
-using System.Text.Unicode;
 using Milena.Connect.Api;
+using Milena.TextFiles;
 using UtfUnknown;
 
 namespace Milena.Connectors.Files;
@@ -9,13 +8,6 @@ namespace Milena.Connectors.Files;
 /// <summary>Finds out in which character set a file is written, and reads it as UTF-8.</summary>
 internal static class Charsets
 {
-    private const int BlockBytes = 1 << 20;
-
-    /// <summary>How much of a text without Unicode is looked at.</summary>
-    private const int SampleBytes = 64 << 10;
-
-    private const string Western = "windows-1252";
-
     /// <summary>Where a text has characters that the ISO character sets lack, it is in the one of Windows for the same languages.</summary>
     private static readonly Dictionary<string, string> OfWindows = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -25,61 +17,39 @@ internal static class Charsets
         ["iso-8859-8"] = "windows-1255",
         ["iso-8859-9"] = "windows-1254",
         ["iso-8859-13"] = "windows-1257",
-        ["iso-8859-15"] = Western,
+        ["iso-8859-15"] = "windows-1252",
     };
 
-    /// <summary>By names of Java too, such as Cp1252.</summary>
-    /// <returns>Null where there is none.</returns>
-    public static Encoding? Find(string name)
+    /// <param name="given">The value of <paramref name="setting"/>; null to guess.</param>
+    /// <param name="notices">What the user must know about the guess: one sentence, or none.</param>
+    /// <exception cref="DataException">The file is no text, or no character set fits it.</exception>
+    public static Encoding Of(OpenedFile file, Encoding? given, string setting, out IReadOnlyList<string> notices, CancellationToken cancellation)
     {
+        notices = [];
+        if (given is not null)
+        {
+            return given;
+        }
+
+        RefuseDocuments(file);
         try
         {
-            return name.StartsWith("cp", StringComparison.OrdinalIgnoreCase) && int.TryParse(name.AsSpan(2), CultureInfo.InvariantCulture, out var page)
-                ? CodePagesEncodingProvider.Instance.GetEncoding(page) ?? Encoding.GetEncoding(page)
-                : CodePagesEncodingProvider.Instance.GetEncoding(name) ?? Encoding.GetEncoding(name.Equals("UTF8", StringComparison.OrdinalIgnoreCase) ? "UTF-8" : name);
+            var guess = EncodingGuess.Of(file.OpenContent, Detect, cancellation);
+            notices = guess.Notice is null ? [] : [$"{guess.Notice}: {setting} decides."];
+            return guess.Encoding;
         }
-        catch (ArgumentException)
+        catch (EncodingException e)
         {
-            return null;
+            throw new DataException($"{file.Name}: {e.Message} Save it in one character set, or set {setting}.", e);
         }
     }
 
-    /// <param name="isSure">False where the text may have been written in another one.</param>
-    /// <exception cref="DataException">It is no text.</exception>
-    public static Encoding Detect(OpenedFile file, out bool isSure, CancellationToken cancellation)
+    /// <summary>For files other than CSV: the notice goes to the status at once.</summary>
+    public static Encoding Of(OpenedFile file, Encoding? given, FileNotes notes, out IReadOnlyList<string> notices, CancellationToken cancellation)
     {
-        isSure = true;
-        using var content = file.OpenContent();
-        var block = new byte[(int)Math.Min(BlockBytes, Math.Max(file.Found.Length, SampleBytes))];
-        var (kept, isFirst) = (0, true);
-        while (true)
-        {
-            cancellation.ThrowIfCancellationRequested();
-            var count = kept + content.ReadAtLeast(block.AsSpan(kept), block.Length - kept, throwOnEndOfStream: false);
-            var isLast = count < block.Length;
-            ReadOnlySpan<byte> text = block.AsSpan(0, count);
-            if (isFirst && FindUnicode(file.Name, text) is { } unicode)
-            {
-                return unicode;
-            }
-
-            isFirst = false;
-            // A character may lie across the border of two blocks.
-            var whole = isLast ? count : count - CutBytes(text);
-            if (!Utf8.IsValid(text[..whole]))
-            {
-                isSure = false;
-                return Guess(content, text, cancellation);
-            }
-
-            if (isLast)
-            {
-                return Encoding.UTF8;
-            }
-
-            text[whole..].CopyTo(block);
-            kept = count - whole;
-        }
+        var encoding = Of(file, given, SpoolConfig.Charset, out notices, cancellation);
+        notes.Tell(file.Name, notices is [var notice] ? notice : null);
+        return encoding;
     }
 
     /// <summary>The text in UTF-8, without a byte-order mark.</summary>
@@ -98,87 +68,23 @@ internal static class Charsets
         Stream Open() => encoding is UTF8Encoding ? file.OpenContent() : Encoding.CreateTranscodingStream(file.OpenContent(), encoding, Encoding.UTF8);
     }
 
-    private static Encoding? FindUnicode(string name, ReadOnlySpan<byte> text)
+    private static void RefuseDocuments(OpenedFile file)
     {
-        switch (text)
+        using var content = file.OpenContent();
+        Span<byte> start = stackalloc byte[4];
+        switch (start[..content.ReadAtLeast(start, start.Length, throwOnEndOfStream: false)])
         {
-            case [0xFF, 0xFE, 0, 0, ..]:
-                return Encoding.UTF32;
-            case [0xFF, 0xFE, ..]:
-                return Encoding.Unicode;
-            case [0xFE, 0xFF, ..]:
-                return Encoding.BigEndianUnicode;
-            case [(byte)'P', (byte)'K', 3, 4, ..]:
-            case [0xD0, 0xCF, 0x11, 0xE0, ..]:
-                throw new DataException($"{name} is a workbook or an archive, and no text. Save it as CSV.");
-            case [(byte)'%', (byte)'P', (byte)'D', (byte)'F', ..]:
-                throw new DataException($"{name} is a PDF, and no text.");
+            case [(byte)'P', (byte)'K', 3, 4] or [0xD0, 0xCF, 0x11, 0xE0]:
+                throw new DataException($"{file.Name} is a workbook or an archive, and no text. Save it as CSV.");
+            case [(byte)'%', (byte)'P', (byte)'D', (byte)'F']:
+                throw new DataException($"{file.Name} is a PDF, and no text.");
         }
-
-        // Latin letters in UTF-16 have a zero in every other byte.
-        var start = text[..Math.Min(text.Length, 1024)];
-        var (even, odd) = (0, 0);
-        for (var i = 0; i < start.Length; i++)
-        {
-            even += start[i] == 0 && i % 2 == 0 ? 1 : 0;
-            odd += start[i] == 0 && i % 2 == 1 ? 1 : 0;
-        }
-
-        return odd > start.Length / 4 && even < odd / 8 ? Encoding.Unicode : even > start.Length / 4 && odd < even / 8 ? Encoding.BigEndianUnicode : null;
     }
 
-    private static Encoding Guess(Stream rest, ReadOnlySpan<byte> text, CancellationToken cancellation)
+    private static Encoding? Detect(byte[] sample) => CharsetDetector.DetectFromBytes(sample).Detected?.EncodingName switch
     {
-        var first = text.IndexOfAnyExceptInRange((byte)0, (byte)127);
-        var start = Math.Max(0, first - 256);
-        var sample = text.Slice(start, Math.Min(SampleBytes, text.Length - start)).ToArray();
-        var name = CharsetDetector.DetectFromBytes(sample).Detected?.EncodingName ?? Western;
-        if (name.Equals("iso-8859-1", StringComparison.OrdinalIgnoreCase) || (OfWindows.ContainsKey(name) && HasOnlyWindowsLetters(rest, text, cancellation)))
-        {
-            name = OfWindows.GetValueOrDefault(name, Western);
-        }
-
-        return Find(name) ?? Find(Western)!;
-    }
-
-    /// <summary>Whether a byte stands somewhere that is a control character in the ISO character sets.</summary>
-    private static bool HasOnlyWindowsLetters(Stream rest, ReadOnlySpan<byte> text, CancellationToken cancellation)
-    {
-        if (text.ContainsAnyInRange((byte)0x80, (byte)0x9F))
-        {
-            return true;
-        }
-
-        var block = new byte[SampleBytes];
-        while (rest.Read(block) is var count and > 0)
-        {
-            cancellation.ThrowIfCancellationRequested();
-            if (block.AsSpan(0, count).ContainsAnyInRange((byte)0x80, (byte)0x9F))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
-    /// <returns>How many bytes at the end belong to a character that is not whole.</returns>
-    private static int CutBytes(ReadOnlySpan<byte> text)
-    {
-        for (var back = 1; back <= Math.Min(3, text.Length); back++)
-        {
-            var letter = text[^back];
-            if (letter >= 0xC0)
-            {
-                return back < (letter >= 0xF0 ? 4 : letter >= 0xE0 ? 3 : 2) ? back : 0;
-            }
-
-            if (letter < 0x80)
-            {
-                return 0;
-            }
-        }
-
-        return 0;
-    }
+        null or "iso-8859-1" => null,
+        var name when sample.AsSpan().ContainsAnyInRange((byte)0x80, (byte)0x9F) => Encodings.Find(OfWindows.GetValueOrDefault(name, name)),
+        var name => Encodings.Find(name),
+    };
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using Milena.Connect.Api;
+using Milena.TextFiles;
 
 namespace Milena.Connectors.Http;
 
@@ -13,13 +14,7 @@ internal static class Charsets
     /// <exception cref="ConnectException">The character set is unknown.</exception>
     public static ReadOnlyMemory<byte> ToUtf8(byte[] body, string? charset)
     {
-        var encoding = body switch
-        {
-            [0xFE, 0xFF, ..] => Encoding.BigEndianUnicode,
-            [0xFF, 0xFE, ..] => Encoding.Unicode,
-            [0xEF, 0xBB, 0xBF, ..] => Encoding.UTF8,
-            _ => Find(charset),
-        };
+        var encoding = Encodings.FindMarked(body) ?? Find(charset);
         var start = body.AsSpan().StartsWith(encoding.Preamble) ? encoding.Preamble.Length : 0;
         return encoding.CodePage == Strict.CodePage ? body.AsMemory(start) : Strict.GetBytes(encoding.GetString(body, start, body.Length - start));
     }
@@ -30,18 +25,6 @@ internal static class Charsets
     private static Encoding Find(string? charset)
     {
         var name = charset?.Trim('"', ' ') ?? "";
-        if (name.Length == 0 || name.Equals("utf8", StringComparison.OrdinalIgnoreCase))
-        {
-            return Strict;
-        }
-
-        try
-        {
-            return CodePagesEncodingProvider.Instance.GetEncoding(name) ?? Encoding.GetEncoding(name);
-        }
-        catch (ArgumentException e)
-        {
-            throw new ConnectException($"The character set '{name}' is unknown.", e);
-        }
+        return name.Length == 0 ? Strict : Encodings.Find(name) ?? throw new ConnectException($"The character set '{name}' is unknown.");
     }
 }

@@ -1,0 +1,32 @@
+using System.Text;
+using Milena.Connect.Api;
+using Milena.Connectors.Files;
+
+namespace Milena.Connectors.Tests.Files;
+
+public sealed class Files_in_code_pages
+{
+    [Fact]
+    public Task CSV_is_read_and_the_guess_is_told() =>
+        AssertReadAsync<SpoolDirCsvSourceConnector>("a.csv", "id,name\r\n1,Smith\r\n2,Zoë\r\n", 2, "csv.file.charset");
+
+    [Fact]
+    public Task JSON_is_read_and_the_guess_is_told() => AssertReadAsync<SpoolDirJsonSourceConnector>("a.json", """{"name":"Zoë"}""", 1);
+
+    [Fact]
+    public Task JSON_without_a_schema_is_read_and_the_guess_is_told() =>
+        AssertReadAsync<SpoolDirSchemaLessJsonSourceConnector>("a.json", """{"name":"Zoë"}""", 1);
+
+    [Fact]
+    public Task Lines_are_read_and_the_guess_is_told() => AssertReadAsync<SpoolDirLineDelimitedSourceConnector>("a.txt", "Zoë\n", 1);
+
+    private static async Task AssertReadAsync<T>(string name, string text, int count, string setting = "file.charset")
+        where T : SourceConnector, new()
+    {
+        await using var source = await FolderSource.Of<T>().StartAsync();
+        source.Write(name, text, Encoding.Latin1);
+
+        Assert.Contains("Zoë", Rows.Of(await source.ReadAsync(count)).Last(), StringComparison.Ordinal);
+        Assert.Contains($"is read as windows-1252: {setting} decides.", source.Told[name], StringComparison.Ordinal);
+    }
+}
