@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Milena.Settings;
+using Milena.TextFiles;
 using Milena.Wire;
 
 namespace Milena.Node.Configuration;
@@ -19,43 +20,36 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
 
     public static ConfigurationFile None { get; } = new([], Config.Empty, []);
 
+    /// <summary>A warning about the file's encoding; null for none.</summary>
+    public string? Notice { get; private init; }
+
     /// <exception cref="StartupException">The file cannot be read, or what it says is not understood.</exception>
     public static ConfigurationFile Read(string path)
     {
-        var text = ReadText(path);
-        return path.EndsWith(KafkaExtension, StringComparison.OrdinalIgnoreCase) && !HoconBlock().IsMatch(text)
+        var text = ReadText(path, out var notice);
+        var file = path.EndsWith(KafkaExtension, StringComparison.OrdinalIgnoreCase) && !HoconBlock().IsMatch(text)
             ? ReadProperties(path, text)
             : ReadHocon(path, text);
+        return file with { Notice = notice };
     }
 
-    /// <summary>UTF-8, or what a byte-order mark says; text that is not valid UTF-8 is in Latin-1, as Kafka reads its files.</summary>
-    private static string ReadText(string path)
+    /// <summary>Unicode, or else Latin-1, as Kafka reads its files. No other code page is guessed, because the file has passwords.</summary>
+    private static string ReadText(string path, out string? notice)
     {
         try
         {
             var bytes = File.ReadAllBytes(path);
-            var text = Decode(bytes, new UTF8Encoding(false, throwOnInvalidBytes: true)) ?? Decode(bytes, Encoding.Latin1)!;
+            var text = TextFile.DecodeUnicode(bytes, null, out var line);
+            notice = line is null ? null
+                : $"{path} is not in UTF-8 (line {line}), and is read as ISO-8859-1, as Kafka does. If that is wrong, save it as UTF-8.";
+            text = line is null ? text : Encoding.Latin1.GetString(bytes.AsSpan(Encodings.FindMarked(bytes)?.Preamble.Length ?? 0));
             return !text.Contains('\0', StringComparison.Ordinal)
                 ? text
-                : throw new StartupException(
-                    $"The configuration file {path} is not text, or is in UTF-16 without a byte-order mark: save it as UTF-8.");
+                : throw new StartupException($"The configuration file {path} is not text: save it as UTF-8.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new StartupException($"The configuration file {path} cannot be read: {e.Message}");
-        }
-    }
-
-    private static string? Decode(byte[] bytes, Encoding encoding)
-    {
-        using var reader = new StreamReader(new MemoryStream(bytes), encoding);
-        try
-        {
-            return reader.ReadToEnd();
-        }
-        catch (DecoderFallbackException)
-        {
-            return null;
         }
     }
 

@@ -31,6 +31,11 @@ internal static partial class IdleSettings
             HaveNoEffect(logger, string.Join(", ", waiting));
         }
 
+        if (configuration.FileNotice is { } notice)
+        {
+            IsNoUnicode(logger, notice);
+        }
+
         foreach (var sentence in configuration.Unknown)
         {
             IsUnknown(logger, sentence);
@@ -50,6 +55,9 @@ internal static partial class IdleSettings
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "A setting of the configuration file is ignored. {Sentence}")]
     private static partial void IsUnknown(ILogger log, string sentence);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The configuration file {Sentence}")]
+    private static partial void IsNoUnicode(ILogger log, string sentence);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The setting {Sentence}")]
     private static partial void IsCorrected(ILogger log, string sentence);

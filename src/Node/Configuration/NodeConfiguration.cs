@@ -57,6 +57,9 @@ public sealed record NodeConfiguration(
     /// <summary>A sentence for each setting that has another value than the node was given.</summary>
     internal IReadOnlyList<string> Corrections { get; init; } = [];
 
+    /// <inheritdoc cref="ConfigurationFile.Notice"/>
+    internal string? FileNotice { get; init; }
+
     /// <summary>The first user, created in a cluster that has no users.</summary>
     public FirstUser? FirstUser { get; init; }
 
@@ -301,6 +304,7 @@ public sealed record NodeConfiguration(
             unknown)
         {
             Corrections = corrections,
+            FileNotice = file.Notice,
             FirstUser = FirstUserOf(own.GetValueOrDefault(NodeKeys.AddScram)),
             LogFormat = own.GetValueOrDefault(NodeKeys.LogFormat) switch
             {

@@ -1,4 +1,4 @@
-using System.Text;
+using Milena.TextFiles;
 
 namespace Milena.Schemas;
 
@@ -15,23 +15,8 @@ public static class SchemaText
     /// <exception cref="InvalidSchemaException">The bytes are no text.</exception>
     public static string Decode(ReadOnlySpan<byte> file)
     {
-        // Schemas begin with an ASCII character, so the zeros among the first bytes tell the encoding where no mark does.
-        Encoding encoding = file switch
-        {
-            [0xFF, 0xFE, 0, 0, ..] or [not 0, 0, 0, 0, ..] => new UTF32Encoding(bigEndian: false, byteOrderMark: true, throwOnInvalidCharacters: true),
-            [0, 0, 0xFE, 0xFF, ..] or [0, 0, 0, not 0, ..] => new UTF32Encoding(bigEndian: true, byteOrderMark: true, throwOnInvalidCharacters: true),
-            [0xFF, 0xFE, ..] or [not 0, 0, ..] => new UnicodeEncoding(bigEndian: false, byteOrderMark: true, throwOnInvalidBytes: true),
-            [0xFE, 0xFF, ..] or [0, not 0, ..] => new UnicodeEncoding(bigEndian: true, byteOrderMark: true, throwOnInvalidBytes: true),
-            _ => new UTF8Encoding(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true),
-        };
-        try
-        {
-            return encoding.GetString(file).TrimStart('\uFEFF');
-        }
-        catch (DecoderFallbackException exception)
-        {
-            throw new InvalidSchemaException($"The text is not valid {encoding.WebName}: {exception.Message}", exception);
-        }
+        var text = TextFile.DecodeUnicode(file, null, out var line);
+        return line is null ? text : throw new InvalidSchemaException($"Line {line} is not valid {Encodings.FindWide(file)?.WebName ?? "utf-8"}.");
     }
 
     internal static string Clean(string text) => text.Length <= MaxLength

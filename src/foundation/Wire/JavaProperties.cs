@@ -10,17 +10,19 @@ public static partial class JavaProperties
     private static readonly char[] Blanks = [' ', '\t', '\f'];
 
     /// <returns>Each key with its value, in the order of the text; a key that stands twice comes twice.</returns>
-    /// <exception cref="FormatException">An escape is not valid; the message says which.</exception>
-    public static IEnumerable<KeyValuePair<string, string>> Parse(string text) => LogicalLines(text).Select(Split);
+    /// <exception cref="FormatException">An escape is not valid; the message names the line.</exception>
+    public static IEnumerable<KeyValuePair<string, string>> Parse(string text) => LogicalLines(text).Select(line => Split(line.Text, line.Number));
 
     /// <summary>The lines that are neither comments nor empty. A line that ends in a backslash is joined with the next.</summary>
-    private static IEnumerable<string> LogicalLines(string text)
+    private static IEnumerable<(string Text, int Number)> LogicalLines(string text)
     {
         var reader = new StringReader(text);
         var joined = new StringBuilder();
-        var isContinued = false;
+        var (isContinued, number, first) = (false, 0, 0);
         while (reader.ReadLine() is { } line)
         {
+            number++;
+            first = isContinued ? first : number;
             line = line.TrimStart(Blanks);
             if (!isContinued && (line.Length == 0 || line[0] is '#' or '!'))
             {
@@ -32,19 +34,19 @@ public static partial class JavaProperties
             joined.Append(isContinued ? line[..^1] : line);
             if (!isContinued)
             {
-                yield return joined.ToString();
+                yield return (joined.ToString(), first);
                 joined.Clear();
             }
         }
 
         if (isContinued)
         {
-            yield return joined.ToString();
+            yield return (joined.ToString(), first);
         }
     }
 
     /// <summary>A key ends at the first '=', ':' or blank that is not escaped; blanks around the separator belong to neither side.</summary>
-    private static KeyValuePair<string, string> Split(string line)
+    private static KeyValuePair<string, string> Split(string line, int number)
     {
         var end = 0;
         while (end < line.Length && line[end] is not ('=' or ':' or ' ' or '\t' or '\f'))
@@ -54,10 +56,11 @@ public static partial class JavaProperties
 
         end = Math.Min(end, line.Length);
         var value = line[end..].TrimStart(Blanks);
-        return new(Unescape(line[..end]), Unescape(value.Length > 0 && value[0] is '=' or ':' ? value[1..].TrimStart(Blanks) : value));
+        value = value.Length > 0 && value[0] is '=' or ':' ? value[1..].TrimStart(Blanks) : value;
+        return new(Unescape(line[..end], number), Unescape(value, number));
     }
 
-    private static string Unescape(string text) => Escape().Replace(text, match => match.Groups["letter"].Value switch
+    private static string Unescape(string text, int number) => Escape().Replace(text, match => match.Groups["letter"].Value switch
     {
         "t" => "\t",
         "n" => "\n",
@@ -65,7 +68,7 @@ public static partial class JavaProperties
         "f" => "\f",
         "u" => match.Groups["code"] is { Success: true, Value: var code }
             ? ((char)int.Parse(code, NumberStyles.HexNumber, CultureInfo.InvariantCulture)).ToString()
-            : throw new FormatException($"'\\u' in '{text}' begins no character. A backslash is written as two."),
+            : throw new FormatException($"Line {number}: '\\u' begins no character. A backslash is written as two."),
         var other => other,
     });
 

@@ -1,3 +1,5 @@
+using Milena.TextFiles;
+
 namespace Milena.Wire;
 
 /// <summary>How a client's connections are protected, and which user it is.</summary>
@@ -35,7 +37,7 @@ public sealed record SecurityOptions
     public static SecurityOptions Read(string file)
     {
         var settings = new Dictionary<string, string>();
-        foreach (var (key, value) in JavaProperties.Parse(File.ReadAllText(file)))
+        foreach (var (key, value) in JavaProperties.Parse(TextFile.DecodeUnicode(File.ReadAllBytes(file), null, out _)))
         {
             settings[key] = value;
         }

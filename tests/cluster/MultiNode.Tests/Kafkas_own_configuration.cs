@@ -80,14 +80,11 @@ public sealed class Kafkas_own_configuration : IDisposable
         const string text = "broker.rack=Zürich";
         Assert.Equal("Zürich", Load(Encoding.UTF8.GetBytes(text)).Kafka.Find("broker.rack"));
         Assert.Equal("Zürich", Load(Encoding.Latin1.GetBytes(text)).Kafka.Find("broker.rack"));
+        Assert.Contains("(line 1), and is read as ISO-8859-1", Load(Encoding.Latin1.GetBytes(text)).FileNotice);
     }
 
     [Fact]
-    public void UTF_16_that_nothing_marks_is_refused()
-    {
-        var refused = Assert.Throws<StartupException>(() => Load(Encoding.Unicode.GetBytes(Shipped)));
-        Assert.Contains("save it as UTF-8", refused.Message);
-    }
+    public void UTF_16_that_nothing_marks_is_read() => AssertShipped("utf-16", Encoding.Unicode.GetBytes(Shipped));
 
     [Fact]
     public void A_key_that_nobody_knows_is_told_by_its_name_and_does_no_harm()

@@ -37,6 +37,24 @@ public sealed class Worker_settings
     public void A_policy_that_there_is_not_is_refused() =>
         Assert.Throws<ConfigException>(() => OverridePolicy.Of(new Dictionary<string, string?> { ["connector.client.config.override.policy"] = "Some" }));
 
+    [Fact]
+    public void The_encoding_of_a_secret_is_not_guessed_and_the_cause_is_told()
+    {
+        var (file, warnings) = (Path.GetTempFileName(), new List<string>());
+        var providers = new ConfigProviders(
+            new Dictionary<string, string?> { ["config.providers"] = "file", ["config.providers.file.class"] = "FileConfigProvider" }, warnings.Add);
+        try
+        {
+            File.WriteAllText(file, "# für\r\npassword=Jürgen\r\n", System.Text.Encoding.Latin1);
+            Assert.Equal("J\uFFFDrgen", providers.Resolve(new Dictionary<string, string?> { ["key"] = $"${{file:{file}:password}}" })["key"]);
+            Assert.StartsWith($"{file}: Line 2 is not in UTF-8.", Assert.Single(warnings), StringComparison.Ordinal);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
     /// <remarks>Users that may create connectors would else read what lies where the node was started.</remarks>
     [Fact]
     public void A_secret_without_a_path_is_in_no_file()
@@ -47,7 +65,7 @@ public sealed class Worker_settings
             ["config.providers.file.class"] = "org.apache.kafka.common.config.provider.FileConfigProvider",
             ["config.providers.directory.class"] = "org.apache.kafka.common.config.provider.DirectoryConfigProvider",
             ["config.providers.directory.param.allowed.paths"] = "/run/secrets",
-        });
+        }, Assert.Fail);
         var name = $"{Guid.NewGuid():N}.txt";
         File.WriteAllText(name, "password=hammer");
         try

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Milena.Node.Configuration;
+using Milena.TextFiles;
 
 namespace Milena.Node.Commands.Secure;
 
@@ -57,7 +58,7 @@ public sealed class SecureRenewCommand(TimeProvider time) : ICommand
     {
         try
         {
-            return await File.ReadAllTextAsync(file);
+            return TextFile.DecodePem(await File.ReadAllBytesAsync(file));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

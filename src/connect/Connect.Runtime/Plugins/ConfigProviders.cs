@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Milena.Connect.Api;
+using Milena.TextFiles;
 
 namespace Milena.Connect.Runtime;
 
@@ -13,20 +14,21 @@ internal sealed partial class ConfigProviders
 {
     private const string Prefix = "config.providers";
 
-    private static readonly Dictionary<string, Func<string, string, string?>> Kinds = new()
+    private static readonly Dictionary<string, Func<string, string, Action<string>, string?>> Kinds = new()
     {
         ["FileConfigProvider"] = ReadFile,
-        ["DirectoryConfigProvider"] = (path, key) =>
+        ["DirectoryConfigProvider"] = (path, key, warn) =>
             path.Length > 0 && key.IndexOfAny(['/', '\\']) < 0 && key is not (".." or ".") && File.Exists(Path.Combine(path, key))
-                ? File.ReadAllText(Path.Combine(path, key))
+                ? ReadText(Path.Combine(path, key), null, warn)
                 : null,
-        ["EnvVarConfigProvider"] = (_, key) => Environment.GetEnvironmentVariable(key),
+        ["EnvVarConfigProvider"] = (_, key, _) => Environment.GetEnvironmentVariable(key),
     };
 
     private readonly Dictionary<string, Func<string, string, string?>> _byName = [];
 
+    /// <param name="warn">Receives a sentence about each file that is not in Unicode.</param>
     /// <exception cref="ConfigException">A provider's class is unknown.</exception>
-    public ConfigProviders(IReadOnlyDictionary<string, string?> worker)
+    public ConfigProviders(IReadOnlyDictionary<string, string?> worker, Action<string> warn)
     {
         foreach (var name in (worker.GetValueOrDefault(Prefix) ?? "")
             .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
@@ -38,7 +40,7 @@ internal sealed partial class ConfigProviders
             var allowed = (worker.GetValueOrDefault($"{Prefix}.{name}.param.allowed.paths") ?? "")
                 .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(Path.GetFullPath).ToList();
             _byName[name] = (path, key) => allowed.Count == 0 || path.Length == 0 || allowed.Exists(one => IsWithin(Path.GetFullPath(path), one))
-                ? read(path, key)
+                ? read(path, key, warn)
                 : throw new ConfigException($"The path {path} is not among those that {Prefix}.{name}.param.allowed.paths allows.");
         }
     }
@@ -55,14 +57,18 @@ internal sealed partial class ConfigProviders
     private static bool IsWithin(string path, string allowed) =>
         path == allowed || path.StartsWith(allowed.TrimEnd('/') + '/', StringComparison.Ordinal);
 
-    private static string? ReadFile(string path, string key)
+    private static string ReadText(string path, Comments? comments, Action<string> warn) =>
+        TextFile.DecodeSecrets(File.ReadAllBytes(path), comments, notice => warn($"{path}: {notice}"));
+
+    private static string? ReadFile(string path, string key, Action<string> warn)
     {
         if (path.Length == 0)
         {
             return null;
         }
 
-        foreach (var line in File.ReadLines(path).Select(line => line.Trim()).Where(line => line.Length > 0 && line[0] is not ('#' or '!')))
+        var lines = ReadText(path, Comments.Properties, warn).Split(['\r', '\n'], StringSplitOptions.TrimEntries);
+        foreach (var line in lines.Where(line => line.Length > 0 && line[0] is not ('#' or '!')))
         {
             var separator = line.IndexOfAny(['=', ':']);
             if (separator > 0 && line[..separator].TrimEnd() == key)

@@ -41,7 +41,7 @@ internal sealed partial class Worker : IAsyncDisposable
         _ = ExactlyOnce.IsEnabled(options.Settings);
         Store = new ConnectStore(client, options, _logger);
         _board = new StatusBoard(Store, address, time, _logger);
-        var providers = new ConfigProviders(options.Settings);
+        var providers = new ConfigProviders(options.Settings, sentence => SecretIsInvalid(_logger, sentence));
         _parts = new Lazy<WorkerParts>(() => new WorkerParts(
             client,
             schemas,
@@ -164,4 +164,7 @@ internal sealed partial class Worker : IAsyncDisposable
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "This worker cannot begin to run connectors, and tries again: {Reason}")]
     private static partial void NotStarted(ILogger log, Exception? unexpected, string reason);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "A connector's secret may be wrong. {Sentence}")]
+    private static partial void SecretIsInvalid(ILogger log, string sentence);
 }

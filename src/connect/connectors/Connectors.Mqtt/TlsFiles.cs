@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Milena.Connect.Api;
+using Milena.TextFiles;
 using MQTTnet;
 
 namespace Milena.Connectors.Mqtt;
@@ -49,7 +50,7 @@ internal static class TlsFiles
         X509Certificate2Collection roots = [];
         if (IsPem(path))
         {
-            roots.ImportFromPemFile(path);
+            roots.ImportFromPem(TextFile.ReadPem(path));
         }
         else
         {
@@ -66,10 +67,10 @@ internal static class TlsFiles
             return X509CertificateLoader.LoadPkcs12FromFile(path, config.Find(MqttConfig.KeyStoreSecret));
         }
 
-        var keyFile = config.Find(MqttConfig.KeyFile);
+        var (chain, key) = (TextFile.ReadPem(path), TextFile.ReadPem(config.Find(MqttConfig.KeyFile) ?? path));
         using var certificate = config.Find(MqttConfig.KeySecret) is { Length: > 0 } password
-            ? X509Certificate2.CreateFromEncryptedPemFile(path, password, keyFile)
-            : X509Certificate2.CreateFromPemFile(path, keyFile);
+            ? X509Certificate2.CreateFromEncryptedPem(chain, key, password)
+            : X509Certificate2.CreateFromPem(chain, key);
         // Load the key again from PKCS #12, because TLS on Windows does not accept a key that exists only in memory.
         return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
     }
@@ -81,7 +82,7 @@ internal static class TlsFiles
             ? throw new CryptographicException(
                 "This is a key store in Java's own format (JKS). Convert it: "
                 + "keytool -importkeystore -srckeystore FILE -destkeystore FILE.p12 -deststoretype pkcs12")
-            : bytes.AsSpan().IndexOf(System.Text.Encoding.ASCII.GetBytes(PemBegin)) >= 0;
+            : TextFile.DecodePem(bytes).Contains(PemBegin, StringComparison.Ordinal);
     }
 
     private static bool IsTrusted(MqttClientCertificateValidationEventArgs server, X509Certificate2Collection? roots)

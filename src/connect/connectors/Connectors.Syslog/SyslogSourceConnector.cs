@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Milena.Connect.Api;
+using Milena.TextFiles;
 
 namespace Milena.Connectors.Syslog;
 
@@ -119,11 +120,12 @@ public sealed class SyslogSourceConnector : SourceConnector
 
         try
         {
+            var (chainPem, keyPem) = (TextFile.ReadPem(chain), TextFile.ReadPem(key));
             using var own = config.Find(KeySecret) is { } password && !string.IsNullOrWhiteSpace(password)
-                ? X509Certificate2.CreateFromEncryptedPemFile(chain, password, key)
-                : X509Certificate2.CreateFromPemFile(chain, key);
+                ? X509Certificate2.CreateFromEncryptedPem(chainPem, keyPem, password)
+                : X509Certificate2.CreateFromPem(chainPem, keyPem);
             X509Certificate2Collection others = [];
-            others.ImportFromPemFile(chain);
+            others.ImportFromPem(chainPem);
             // Load the key again from PKCS #12, because TLS on Windows does not accept a key that exists only in memory.
             return new SslServerAuthenticationOptions
             {

@@ -1,7 +1,7 @@
 using System.Formats.Asn1;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
+using Milena.TextFiles;
 
 namespace Milena.Wire;
 
@@ -22,7 +22,7 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
             return JavaKeyStore.IsMeantBy(content) ? JavaKeyStore.Read(content, password, keyPassword)
                 // PKCS12 starts with an ASN.1 sequence; PEM never does.
                 : content is [0x30, ..] ? ReadPkcs12(content, password)
-                : ReadPem(Encoding.UTF8.GetString(content), keyPassword ?? password);
+                : ReadPem(TextFile.DecodePem(content), keyPassword ?? password);
         }
         catch (Exception e) when (e is CryptographicException or AsnContentException)
         {

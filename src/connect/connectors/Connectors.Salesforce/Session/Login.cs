@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Milena.Connect.Api;
+using Milena.TextFiles;
 
 namespace Milena.Connectors.Salesforce;
 
@@ -70,10 +71,10 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
         try
         {
             var bytes = File.ReadAllBytes(path);
-            if (bytes.AsSpan().StartsWith("-----"u8))
+            var text = TextFile.DecodePem(bytes);
+            if (text.Contains("-----BEGIN", StringComparison.Ordinal))
             {
                 var key = RSA.Create();
-                var text = Encoding.ASCII.GetString(bytes);
                 if (text.Contains("ENCRYPTED", StringComparison.Ordinal))
                 {
                     key.ImportFromEncryptedPem(text, secret);
