@@ -141,30 +141,12 @@ internal sealed class ClientSettings
         }
     }
 
+    public static ClientSettings None => new(new Dictionary<string, string>());
+
     /// <param name="file">A .properties file; null for none.</param>
+    /// <param name="warn">Receives a line if the file is not in Unicode.</param>
     /// <exception cref="CommandException">It cannot be read.</exception>
-    public static ClientSettings Read(string? file)
-    {
-        if (file is null)
-        {
-            return new ClientSettings(new Dictionary<string, string>());
-        }
-
-        try
-        {
-            var settings = new Dictionary<string, string>();
-            foreach (var (key, value) in JavaProperties.Parse(File.ReadAllText(file)))
-            {
-                settings[key] = value;
-            }
-
-            return new ClientSettings(settings);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
-        {
-            throw new CommandException($"The file {file} cannot be read: {e.Message}");
-        }
-    }
+    public static ClientSettings Read(string? file, Action<string> warn) => file is null ? None : new(UserFiles.ReadSettings(file, warn));
 
     /// <summary>These settings, with some of them replaced.</summary>
     public ClientSettings With(IReadOnlyDictionary<string, string> more) =>

@@ -22,7 +22,7 @@ internal sealed class Session : IAsyncDisposable
     {
         (_parsed, _shared, Terminal) = (parsed, shared, terminal);
         Output = new Output(terminal.Output, isJson: Get(shared.Output) == "json");
-        _settings = new(() => ClientSettings.Read(Get(shared.Config)));
+        _settings = new(() => ClientSettings.Read(Get(shared.Config), terminal.Errors.WriteLine));
         _client = new(Connect);
         _http = new(() =>
             new ServiceClient(

@@ -38,6 +38,21 @@ public sealed class Commands_for_connectors : IDisposable
         Assert.Contains(Path.Combine(_folder, "other", "plugins"), Run("list", "--data", Path.Combine(_folder, "other")).Printed, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("# Kafka's own\r\nname=local\r\nconnector.class=FileStreamSource\r\nfile=Köln.txt\r\ntopic=lines\r\n", 0, "\"value\":\"first\"")]
+    [InlineData("// ours\n{\"connector.class\": \"FileStreamSource\", \"file\": \"Köln.txt\", \"topic\": \"a\",}", 0, "read as windows-1252")]
+    [InlineData("{\n\"a\": 1,\n\"b\" 2}", 2, "cannot be read: Line 3, byte 5: ")]
+    public void Settings_are_JSON_or_properties_and_may_be_in_a_code_page(string settings, int exitCode, string expected)
+    {
+        File.WriteAllText(Path.Combine(_folder, "Köln.txt"), "first\n");
+        File.WriteAllText(Path.Combine(_folder, "settings"), settings, System.Text.Encoding.Latin1);
+
+        var (code, printed) = Run("preview", "settings", "--count", "1");
+
+        Assert.Contains(expected, printed, StringComparison.Ordinal);
+        Assert.Equal(exitCode, code);
+    }
+
     private (int ExitCode, string Printed) Run(params string[] arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(NodeProcess.Program, ["connect", .. arguments]) { WorkingDirectory = _folder, RedirectStandardOutput = true, RedirectStandardError = true })!;

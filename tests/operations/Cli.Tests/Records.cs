@@ -37,7 +37,9 @@ public sealed class Records(MilenaFixture milena) : CommandTest(milena), IClassF
             Assert.Equal(7, (await RunAsync("consume", topic, "--last", "7")).Lines.Count);
             await File.WriteAllLinesAsync(file, ["1", "2", "three"]);
             var mistaken = await RunAsync("produce", topic, "--file", file, "--value-format", "integer");
-            Assert.Equal((ExitCodes.Usage, "milena: Line 3: 'three' is no whole number of 64 bits. 2 records before it were written.\n"), (mistaken.ExitCode, mistaken.Errors));
+            Assert.Equal(
+                (ExitCodes.Usage, "milena: Line 3: 'three' is no whole number of 64 bits. Nothing was written.\n"),
+                (mistaken.ExitCode, mistaken.Errors));
         }
         finally
         {
@@ -56,9 +58,9 @@ public sealed class Records(MilenaFixture milena) : CommandTest(milena), IClassF
     }
 
     [Theory]
-    [InlineData("Line 2: There is no '|' between key and value. 1 record before it was written.", new byte[] { (byte)'a', (byte)'|', (byte)'b', (byte)'\n', (byte)'c' })]
+    [InlineData("Line 2: There is no '|' between key and value. Nothing was written.", new byte[] { (byte)'a', (byte)'|', (byte)'b', (byte)'\n', (byte)'c' })]
     [InlineData("Line 2: It has bytes that are no text.", new byte[] { (byte)'a', (byte)'|', (byte)'b', (byte)'\n', 0xff, (byte)'|' })]
-    public async Task A_line_that_cannot_be_written_is_named_with_what_was_written_before(string message, byte[] content)
+    public async Task A_line_that_cannot_be_written_is_named_and_nothing_is_written(string message, byte[] content)
     {
         var topic = NewName("torn");
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
@@ -69,7 +71,7 @@ public sealed class Records(MilenaFixture milena) : CommandTest(milena), IClassF
             var run = await RunAsync("produce", topic, "--file", file, "--separator", "|");
             Assert.Equal(ExitCodes.Usage, run.ExitCode);
             Assert.Contains(message, run.Errors, StringComparison.Ordinal);
-            Assert.Single((await RunAsync("consume", topic, "--from", "earliest")).Lines);
+            Assert.Empty((await RunAsync("consume", topic, "--from", "earliest")).Lines);
         }
         finally
         {

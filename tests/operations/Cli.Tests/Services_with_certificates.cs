@@ -40,6 +40,23 @@ public sealed class Services_with_certificates : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("utf-8")]
+    [InlineData("utf-16")]
+    public async Task A_trust_store_may_be_joined_from_files_with_byte_order_marks(string encoding)
+    {
+        using var other = new TestCertificates("Other CA");
+        var store = Path.Combine(_certificates.Folder, "joined.pem");
+        var text = $"\uFEFF{await File.ReadAllTextAsync(other.Authority)}\n\uFEFF{await File.ReadAllTextAsync(_certificates.Authority)}";
+        await File.WriteAllBytesAsync(store, Encoding.GetEncoding(encoding).GetBytes(text));
+        var config = _certificates.Write("client.properties", $"ssl.truststore.location={store.Replace('\\', '/')}");
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var server = AnswerAsync(listener, null, 0);
+        (await Run.OfAsync(["schema", "subjects", "--registry", $"https://{listener.LocalEndpoint}", "--config", config])).Succeeded();
+        await server;
+    }
+
     /// <summary>Takes one connection, and lists one subject where the client goes on with it.</summary>
     private async Task AnswerAsync(TcpListener listener, string? host, int days)
     {

@@ -38,11 +38,11 @@ public sealed class Statements_of_a_file(MilenaFixture milena) : IClassFixture<M
     [Fact]
     public async Task A_wrong_statement_is_told_with_its_place()
     {
-        await File.WriteAllTextAsync(_file, "SET 'auto.offset.reset' = 'earliest'; DROP STREAM parts;");
+        await File.WriteAllTextAsync(_file, "SET 'auto.offset.reset' = 'earliest';\n\n-- Not allowed:\nDROP STREAM parts;");
         await using var sql = await StartAsync();
         var answer = await sql.GetAsync("/info");
         Assert.Equal(400, answer.Status);
-        Assert.Contains($"Statement 2 of {_file} cannot be carried out: a file of statements takes CREATE", answer.Text, StringComparison.Ordinal);
+        Assert.Contains($"{_file}, line 4: a file of statements takes CREATE", answer.Text, StringComparison.Ordinal);
         Assert.Contains("there is no such file", Assert.Throws<FormatException>(() => SqlOptions.Of(new Dictionary<string, string> { ["ksql.queries.file"] = "/none.sql" })).Message, StringComparison.Ordinal);
     }
 

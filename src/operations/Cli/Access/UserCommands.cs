@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Milena.Client;
 using Milena.Model;
+using Milena.TextFiles;
 
 namespace Milena.Cli.Access;
 
@@ -132,15 +133,10 @@ internal static class UserCommands
         return readLine();
     }
 
-    private static string? ReadFirstLine(string path)
+    /// <summary>Never guesses the encoding: the user could not log in with a password that was guessed wrong.</summary>
+    private static string? ReadFirstLine(string path) => UserFiles.Read(path, bytes =>
     {
-        try
-        {
-            return File.ReadLines(path).FirstOrDefault();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new CommandException($"The password cannot be read: {e.Message}");
-        }
-    }
+        using var lines = new UnicodeLines(new MemoryStream(bytes));
+        return lines.ReadLine();
+    });
 }

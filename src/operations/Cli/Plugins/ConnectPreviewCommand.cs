@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Cli.Services;
 using Milena.Connect.Api;
 using Milena.Connect.Runtime;
 
@@ -20,7 +21,8 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
     public override string Help => $"""
         FILE [--count N] [--plugins FOLDER]
 
-        FILE is the JSON document that creates the connector over HTTP, or its settings alone. A source is run until it has given N records, 10 by default, which are printed
+        FILE is the JSON document that creates the connector over HTTP, or its settings alone, as JSON or as properties.
+        A source is run until it has given N records, 10 by default, which are printed
         as they would stand in their topics, one line of JSON for each. Nothing is stored, and no broker is needed. A sink's settings are checked, and nothing is written.
 
         {PluginsHelp}
@@ -36,19 +38,15 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
             : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var given) && given > 0 ? given
             : throw new CommandException($"'{text}' is no value for {Count}: it takes a whole number from 1 on.");
         var file = options.TheWord("FILE");
-        string json;
-        try
+        var (settings, name) = ConnectorFile.Read(file, terminal.Errors.WriteLine);
+        if (name is not null)
         {
-            json = await File.ReadAllTextAsync(file);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new CommandException($"{file} cannot be read: {e.Message}");
+            settings.TryAdd("name", name);
         }
 
         using var logs = Host.OpenLogs();
         var plugins = new PluginCatalog([.. Host.BuiltIn()], PluginPathOf(options), logs.CreateLogger("Milena.Connect"));
-        await using var preview = new ConnectorPreview(json, plugins, sentence => terminal.Errors.WriteLine(sentence), logs);
+        await using var preview = new ConnectorPreview(settings.ToJsonString(), plugins, sentence => terminal.Errors.WriteLine(sentence), logs);
         if (await preview.FindProblemsAsync(CancellationToken.None) is { Count: > 0 } problems)
         {
             throw new ConfigException($"{file} is refused: {string.Join(Environment.NewLine + "  ", problems)}");

@@ -1,8 +1,10 @@
 using System.CommandLine;
 using System.Text;
+using System.Text.Json;
 using Milena.Client;
 using Milena.Operations.Records;
 using Milena.Schemas;
+using Milena.TextFiles;
 
 namespace Milena.Cli.Records;
 
@@ -11,9 +13,6 @@ internal static class ProduceCommand
 {
     private const string BySchema = "schema";
     private const string AsShown = "shown";
-
-    /// <summary>Marks bytes that are not valid text. U+FFFF is a noncharacter in Unicode.</summary>
-    private const char NoText = '\uFFFF';
 
     private static readonly string[] Formats = ["text", "json", "integer", "decimal", "hex", "base64", BySchema, AsShown];
 
@@ -64,22 +63,41 @@ internal static class ProduceCommand
             var keys = await PartAsync(writer, name, isKey: true, session.Get(keyFormat), session.Stopped).ConfigureAwait(false);
             var values = await PartAsync(writer, name, isKey: false, session.Get(valueFormat), session.Stopped).ConfigureAwait(false);
             var shared = session.Get(headers)!.Select(HeaderOf).ToList();
+            var isOne = session.Get(delete) || session.Has(value);
+            using var input = isOne ? null : new RecordLines(session.Get(file), session.Terminal);
+            // A blank line is an empty value where the format has one, and is passed over elsewhere.
+            var skipsBlank = !isOne && session.Get(valueFormat) is not (null or "text" or "hex" or "base64");
             var (sent, line) = (new SentRecords(), 0L);
-            FormatException? mistake = null;
-            try
+            string? mistake = null;
+
+            IEnumerable<(byte[]? Key, byte[]? Value)> Records()
             {
-                foreach (var text in session.Get(delete) ? [null] : session.Get(value) is { } one ? [one] : LinesOf(session, session.Get(file)))
+                line = 1;
+                foreach (var text in input?.Read() ?? [session.Get(delete) ? null : session.Get(value)])
                 {
-                    line++;
-                    if (!session.Has(value) && text?.Contains(NoText, StringComparison.Ordinal) == true)
+                    if (!IsSkipped(text))
                     {
-                        throw new FormatException(
-                            "It has bytes that are no text. Write them as hex or base64, and name that with --value-format or --key-format.");
+                        var (ownKey, content) = Split(text, session.Get(separator));
+                        yield return ((ownKey ?? session.Get(key)) is { } given ? keys(given) : null, content is null ? null : values(content));
                     }
 
-                    var (ownKey, content) = Split(text, session.Get(separator));
-                    var (keyBytes, valueBytes) =
-                        ((ownKey ?? session.Get(key)) is { } given ? keys(given) : null, content is null ? null : values(content));
+                    line++;
+                }
+            }
+
+            bool IsSkipped(string? text) => !isOne && string.IsNullOrWhiteSpace(text)
+                && (session.Get(separator) is { Length: > 0 } between ? !text!.Contains(between, StringComparison.Ordinal) : skipsBlank);
+
+            try
+            {
+                // A file is checked whole, so that it can be corrected and sent again without duplicates.
+                foreach (var _ in input is { CanRepeat: true } ? Records() : [])
+                {
+                    session.Stopped.ThrowIfCancellationRequested();
+                }
+
+                foreach (var (keyBytes, valueBytes) in Records())
+                {
                     await sent.AddAsync(line, writer.SendAsync(name, keyBytes, valueBytes, shared, session.Get(partition), session.Stopped))
                         .ConfigureAwait(false);
                     if (sent.Refused is not null)
@@ -90,11 +108,15 @@ internal static class ProduceCommand
             }
             catch (FormatException e)
             {
-                mistake = e;
+                mistake = !isOne && e.InnerException is JsonException json ? $"The text is no JSON: {TextPlace.ReasonOf(json)}" : e.Message;
+            }
+            catch (EncodingException)
+            {
+                mistake = "It has bytes that are no text. Save a text as UTF-8. "
+                    + "Write other bytes as hex or base64, and name that with --value-format or --key-format.";
             }
 
             await sent.SettleAsync().ConfigureAwait(false);
-            var isOne = session.Get(delete) || session.Has(value);
             if (sent.Refused is var (refusedLine, reason))
             {
                 var behind = sent.Written > sent.WrittenBefore ? $" {Count(sent.Written - sent.WrittenBefore, "behind")}" : "";
@@ -105,7 +127,7 @@ internal static class ProduceCommand
 
             if (mistake is not null)
             {
-                throw new CommandException(isOne ? mistake.Message : $"Line {line}: {mistake.Message} {Count(sent.Written, "before")}");
+                throw new CommandException(isOne ? mistake : $"Line {line}: {mistake} {Count(sent.Written, "before")}");
             }
 
             session.Output.Done($"Wrote {ErrorText.Count(sent.Written, "record")} to '{name}'.", ("topic", name), ("records", sent.Written));
@@ -135,35 +157,6 @@ internal static class ProduceCommand
         catch (RegistryException e)
         {
             throw new CommandException(e.Message, ExitCodes.Unreachable);
-        }
-    }
-
-    private static IEnumerable<string?> LinesOf(Session session, string? file)
-    {
-        if (file is null)
-        {
-            if (session.Terminal.ReadLine is not null)
-            {
-                session.Terminal.Errors.WriteLine("Type a value and Enter for each record, and Ctrl+D at the end.");
-            }
-
-            return ReadAll(Console.IsInputRedirected ? new StreamReader(Console.OpenStandardInput(), Marking(Console.InputEncoding)) : Console.In);
-        }
-
-        return File.Exists(file) ? File.ReadLines(file, Marking(Encoding.UTF8)) : throw new CommandException($"There is no file {file}.");
-    }
-
-    /// <summary>
-    /// Decodes invalid bytes as <see cref="NoText"/>, so that they are refused. The usual replacement would silently write different bytes.
-    /// </summary>
-    private static Encoding Marking(Encoding encoding) =>
-        Encoding.GetEncoding(encoding.CodePage, EncoderFallback.ReplacementFallback, new DecoderReplacementFallback(NoText.ToString()));
-
-    private static IEnumerable<string> ReadAll(TextReader reader)
-    {
-        while (reader.ReadLine() is { } line)
-        {
-            yield return line;
         }
     }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Milena.Schemas;
+using Milena.TextFiles;
 
 namespace Milena.Cli.SchemaFiles;
 
@@ -23,23 +24,16 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
     private static readonly string[] AvroTypes = ["record", "error", "enum", "fixed", "map", "int", "long", "float", "double", "bytes"];
 
     /// <exception cref="CommandException">The file cannot be read, or an option is wrong.</exception>
-    public static SchemaFile Read(Arguments arguments)
+    public static SchemaFile Read(Arguments arguments, Terminal terminal)
     {
         var path = arguments.TheWord("FILE");
-        try
-        {
-            // Normalize line endings: they differ between checkouts of the same file, and mean nothing in any schema format.
-            var text = SchemaText.Decode(File.ReadAllBytes(path)).ReplaceLineEndings("\n");
-            return new SchemaFile(
-                path,
-                arguments.Find("--type") is { } type ? Parse(type) : FormatOf(path, text),
-                text,
-                [.. arguments.All("--reference").Select(ParseReference)]);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidSchemaException)
-        {
-            throw new CommandException($"The schema file {path} cannot be read: {e.Message}");
-        }
+        // Normalize line endings: they differ between checkouts of the same file, and mean nothing in any schema format.
+        var text = UserFiles.ReadText(path, Comments.Json, terminal.Errors.WriteLine).ReplaceLineEndings("\n");
+        return new SchemaFile(
+            path,
+            arguments.Find("--type") is { } type ? Parse(type) : FormatOf(path, text),
+            text,
+            [.. arguments.All("--reference").Select(ParseReference)]);
     }
 
     /// <summary>The body of requests about the schema.</summary>
@@ -59,7 +53,7 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
     {
         ".AVSC" => SchemaFormat.Avro,
         ".PROTO" => SchemaFormat.Protobuf,
-        _ => text.TrimStart() is ['{' or '[' or '"', ..] ? FormatOfJson(text) : SchemaFormat.Protobuf,
+        _ => Comments.Json.Blank(text).TrimStart() is ['{' or '[' or '"', ..] json ? FormatOfJson(json) : SchemaFormat.Protobuf,
     };
 
     private static SchemaFormat FormatOfJson(string text)

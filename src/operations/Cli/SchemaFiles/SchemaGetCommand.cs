@@ -25,7 +25,8 @@ public sealed class SchemaGetCommand : ICommand
     {
         var options = new Arguments(arguments, "--registry", "--config");
         var (subject, version) = Split(options.TheWord("SUBJECT"));
-        using var registry = new ServiceClient(Service.Registry, options.Find("--registry"), terminal, ClientSettings.Read(options.Find("--config")));
+        var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);
+        using var registry = new ServiceClient(Service.Registry, options.Find("--registry"), terminal, settings);
         await terminal.Output.WriteLineAsync(await registry.AskAsync($"subjects/{Uri.EscapeDataString(subject)}/versions/{version}/schema"));
         return ExitCodes.Success;
     }

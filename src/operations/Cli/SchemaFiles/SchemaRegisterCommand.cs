@@ -23,9 +23,10 @@ public sealed class SchemaRegisterCommand : ICommand
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
         var options = new Arguments(arguments, SchemaFile.Options);
-        var file = SchemaFile.Read(options);
+        var file = SchemaFile.Read(options, terminal);
         var subject = options.Get("--subject");
-        using var registry = new ServiceClient(Service.Registry, options.Find("--registry"), terminal, ClientSettings.Read(options.Find("--config")));
+        var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);
+        using var registry = new ServiceClient(Service.Registry, options.Find("--registry"), terminal, settings);
         var answer = JsonNode.Parse(await registry.AskAsync($"subjects/{Uri.EscapeDataString(subject)}/versions", file.ToJson()))!;
         await terminal.Output.WriteLineAsync($"{answer["id"]}");
         return ExitCodes.Success;

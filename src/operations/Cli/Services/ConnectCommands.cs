@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Milena.Cli.Tables;
 
@@ -90,12 +89,12 @@ internal static class ConnectCommands
         var file = new Option<string?>("--file", "-f")
         {
             HelpName = "FILE",
-            Description = "the settings as JSON, alone or with a name around them, as for Kafka Connect"
+            Description = "the settings as JSON, alone or with a name around them, or as properties, as for Kafka Connect"
         };
         var settings = Options.Set("a setting, also in place of one in the file; may be repeated");
         return new ClusterCommand("apply", "create a connector, or give it other settings", async session =>
         {
-            var config = ReadFile(session.Get(file));
+            var config = session.Get(file) is { } path ? ConnectorFile.Read(path, session.Terminal.Errors.WriteLine).Settings : [];
             foreach (var (key, value) in Options.Assignments(session.Get(settings)!))
             {
                 config[key] = value;
@@ -155,24 +154,6 @@ internal static class ConnectCommands
                 session.Output.Done($"{done} the connector '{name}'.", ("connector", name));
             }
         }, service: Service.Connect) { names };
-    }
-
-    private static JsonObject ReadFile(string? file)
-    {
-        if (file is null)
-        {
-            return [];
-        }
-
-        try
-        {
-            var json = JsonNode.Parse(File.ReadAllText(file)) as JsonObject ?? throw new JsonException("It holds no object.");
-            return (JsonObject)(json["config"] as JsonObject ?? json).DeepClone();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
-        {
-            throw new CommandException($"The file {file} cannot be read: {e.Message}");
-        }
     }
 
     private static Argument<string[]> Names(ArgumentArity arity) => new Argument<string[]>("NAME") { Arity = arity }.Completing(Known);

@@ -28,7 +28,7 @@ internal sealed class ServiceClient : IDisposable
             throw new CommandException($"'{url}' is no URL for {service.Option}, such as {service.Address}.");
         }
 
-        _http = ServiceHttp.Open(address, settings ?? ClientSettings.Read(null));
+        _http = ServiceHttp.Open(address, settings ?? ClientSettings.None);
         _http.Timeout = Timeout;
         // Remove the credentials, because error messages print the address.
         _address = new UriBuilder(address) { UserName = "", Password = "" }.Uri;

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Milena.Client.Sql;
+using Milena.TextFiles;
 
 namespace Milena.Cli.Sql;
 
@@ -44,14 +45,14 @@ public sealed class SqlCommand : ICommand
         using var screen = new Screen(
             terminal with { Output = pipe ?? terminal.Output }, Console.IsOutputRedirected ? null : () => Console.WindowWidth);
         using var shell = OpenShell(read, screen);
-        TextReader[] scripts =
+        (TextReader, string?)[] scripts =
         [
-            .. read.All("-e").Concat(read.All("--execute")).Select(text => new StringReader(text)),
-            .. read.All("-f").Concat(read.All("--file")).Select(OpenFile)
+            .. read.All("-e").Concat(read.All("--execute")).Select(text => (new StringReader(text), (string?)null)),
+            .. read.All("-f").Concat(read.All("--file"))
+                .Select(file => (new StringReader(UserFiles.ReadText(file, Comments.Sql, screen.WriteError)), (string?)file))
         ];
         return scripts.Length > 0 ? await RunAllAsync(shell, screen, scripts)
-            : Console.IsInputRedirected || Console.IsOutputRedirected
-                ? await RunAllAsync(shell, screen, [new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false))])
+            : Console.IsInputRedirected || Console.IsOutputRedirected ? await RunAllAsync(shell, screen, [(OpenInput(screen), null)])
             : await TalkAsync(shell, screen);
     }
 
@@ -60,7 +61,9 @@ public sealed class SqlCommand : ICommand
         try
         {
             var shell = new SqlShell(
-                read.Find("--server") ?? read.Words.FirstOrDefault() ?? DefaultServer, screen, ClientSettings.Read(read.Find("--config")))
+                read.Find("--server") ?? read.Words.FirstOrDefault() ?? DefaultServer,
+                screen,
+                ClientSettings.Read(read.Find("--config"), screen.WriteError))
             {
                 Format = read.Find("--output") is not { } output
                     ? OutputFormat.Table
@@ -79,15 +82,25 @@ public sealed class SqlCommand : ICommand
         }
     }
 
-    private static StreamReader OpenFile(string file)
+    /// <summary>A redirected file is read like any other. The statements of a pipe run as they arrive.</summary>
+    private static TextReader OpenInput(Screen screen)
     {
+        const string Name = "standard input";
+        var input = UserFiles.OpenInput();
+        if (!input.CanSeek)
+        {
+            return new UnicodeLines(input, comments: Comments.Sql);
+        }
+
+        using var bytes = new MemoryStream();
+        input.CopyTo(bytes);
         try
         {
-            return new StreamReader(file);
+            return new StringReader(TextFile.Decode(bytes.ToArray(), Comments.Sql, UserFiles.About(Name, screen.WriteError)));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        catch (EncodingException e)
         {
-            throw new CommandException(e.Message);
+            throw new CommandException($"The {Name} cannot be read: {e.Message}");
         }
     }
 
@@ -106,7 +119,7 @@ public sealed class SqlCommand : ICommand
         return output.CanSeek ? null : new StreamWriter(output, new UTF8Encoding(false)) { AutoFlush = true };
     }
 
-    private static async Task<int> RunAllAsync(SqlShell shell, Screen screen, IReadOnlyList<TextReader> scripts)
+    private static async Task<int> RunAllAsync(SqlShell shell, Screen screen, IReadOnlyList<(TextReader Text, string? File)> scripts)
     {
         using var stop = new CancellationTokenSource();
         void Stop(PosixSignalContext signal)
@@ -117,11 +130,11 @@ public sealed class SqlCommand : ICommand
 
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-        foreach (var script in scripts)
+        foreach (var (script, file) in scripts)
         {
             using (script)
             {
-                var exitCode = await TryAsync(shell.Server, screen, "milena: ", () => shell.RunAsync(script, stop.Token));
+                var exitCode = await TryAsync(shell.Server, screen, "milena: ", () => shell.RunAsync(script, file, stop.Token));
                 if (exitCode != ExitCodes.Success || shell.HasEnded || stop.IsCancellationRequested)
                 {
                     return exitCode;
@@ -134,7 +147,7 @@ public sealed class SqlCommand : ICommand
 
     private static async Task<int> TalkAsync(SqlShell shell, Screen screen)
     {
-        await TryAsync(shell.Server, screen, "", () => shell.RunAsync(new StringReader("version"), CancellationToken.None));
+        await TryAsync(shell.Server, screen, "", () => shell.RunAsync(new StringReader("version"), null, CancellationToken.None));
         screen.WriteLine("Statements end with a semicolon. For more: help");
         var completion = new Completion(() => shell.Client);
         await using var editor = new LineEditor(completion);
@@ -144,7 +157,7 @@ public sealed class SqlCommand : ICommand
             if (!string.IsNullOrWhiteSpace(text))
             {
                 shell.History.Add(text);
-                await TryAsync(shell.Server, screen, "", () => shell.RunAsync(new StringReader(text), interrupt));
+                await TryAsync(shell.Server, screen, "", () => shell.RunAsync(new StringReader(text), null, interrupt));
                 completion.Forget();
             }
         }
@@ -167,7 +180,7 @@ public sealed class SqlCommand : ICommand
                     + "write basic.auth.user.info=NAME:PASSWORD into the file with the settings (--config).");
             return ExitCodes.Failure;
         }
-        catch (Exception e) when (e is SqlClientException or ShellException or InvalidDataException)
+        catch (Exception e) when (e is SqlClientException or ShellException or InvalidDataException or EncodingException)
         {
             screen.WriteError($"{prefix}{e.Message}");
             return ExitCodes.Failure;

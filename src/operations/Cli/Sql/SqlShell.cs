@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Milena.Cli.Services;
 using Milena.Client.Sql;
+using Milena.TextFiles;
 
 namespace Milena.Cli.Sql;
 
@@ -30,7 +31,7 @@ internal sealed partial class SqlShell : IDisposable
     /// <exception cref="CommandException">A setting is not understood.</exception>
     public SqlShell(string server, Screen screen, ClientSettings? settings = null)
     {
-        _settings = settings ?? ClientSettings.Read(null);
+        _settings = settings ?? ClientSettings.None;
         _http = Open(server, _settings);
         _client = new SqlClient(_http);
         _screen = screen;
@@ -88,11 +89,26 @@ internal sealed partial class SqlShell : IDisposable
     }
 
     /// <summary>Runs all statements, up to the first that fails.</summary>
-    public async Task RunAsync(TextReader statements, CancellationToken cancellation)
+    /// <param name="file">The name of the text in errors; null for what the user has typed.</param>
+    public async Task RunAsync(TextReader statements, string? file, CancellationToken cancellation)
     {
-        await foreach (var statement in StatementReader.ReadAsync(statements, cancellation))
+        await foreach (var (statement, start) in StatementReader.ReadAsync(statements, cancellation))
         {
-            await RunAsync(statement, cancellation);
+            // The server sees one statement at a time, and counts lines from its start.
+            var needsPlace = file is not null || start.Line > 1;
+            try
+            {
+                await RunAsync(statement, cancellation);
+            }
+            catch (SqlClientException e) when (needsPlace)
+            {
+                throw new SqlClientException(e.ErrorCode, start.Locate(file, e.Message), e.Statement);
+            }
+            catch (ShellException e) when (needsPlace)
+            {
+                throw new ShellException(start.Locate(file, e.Message));
+            }
+
             if (HasEnded)
             {
                 return;
@@ -110,10 +126,10 @@ internal sealed partial class SqlShell : IDisposable
         _scripts++;
         try
         {
-            using var script = new StreamReader(file);
-            await RunAsync(script, cancellation);
+            using var script = new StringReader(UserFiles.ReadText(file, Comments.Sql, _screen.WriteError));
+            await RunAsync(script, file, cancellation);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        catch (Exception e) when (e is CommandException or IOException)
         {
             throw new ShellException(e.Message);
         }

@@ -1,5 +1,5 @@
-using System.Text;
 using Milena.Sql.Testing;
+using Milena.TextFiles;
 
 namespace Milena.Cli.Sql;
 
@@ -30,8 +30,15 @@ public sealed class SqlTestCommand : ICommand
         }
 
         // Read UTF-8, whatever the console's encoding is.
-        using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
-        await SqlTests.RunAsync(input, terminal.Output);
-        return ExitCodes.Success;
+        using var input = new UnicodeLines(UserFiles.OpenInput());
+        try
+        {
+            await SqlTests.RunAsync(input, terminal.Output);
+            return ExitCodes.Success;
+        }
+        catch (EncodingException e)
+        {
+            throw new CommandException(e.Message);
+        }
     }
 }

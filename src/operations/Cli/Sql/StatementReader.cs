@@ -1,25 +1,30 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using Milena.Client.Sql;
+using Milena.TextFiles;
 
 namespace Milena.Cli.Sql;
 
 /// <summary>Divides text into statements, which end with a semicolon, and into the shell's own commands, which may end with their line.</summary>
 internal static class StatementReader
 {
-    /// <returns>Each statement as soon as it is complete, without the comments before it.</returns>
-    public static async IAsyncEnumerable<string> ReadAsync(TextReader text, [EnumeratorCancellation] CancellationToken cancellation = default)
+    /// <returns>Each statement as soon as it is complete, without the comments before it, and where it begins.</returns>
+    public static async IAsyncEnumerable<(string Text, TextPlace Start)> ReadAsync(
+        TextReader text, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         var (pending, scanner) = (new StringBuilder(), new SqlScanner());
+        var (start, number) = (default(TextPlace), 0);
         // A read from a terminal cannot be cancelled, so WaitAsync abandons it.
         while (await text.ReadLineAsync(cancellation).AsTask().WaitAsync(cancellation) is { } line)
         {
-            foreach (var character in line.Append('\n'))
+            number++;
+            foreach (var (index, character) in line.Append('\n').Index())
             {
+                start = pending.Length == 0 ? new TextPlace(number, index + 1) : start;
                 pending.Append(character);
                 if (scanner.Read(character))
                 {
-                    yield return pending.ToString();
+                    yield return (pending.ToString(), start);
                     (pending, scanner) = (new StringBuilder(), new SqlScanner());
                 }
                 else if (scanner is { Last: '\0', Place: SqlPlace.Code })
@@ -32,14 +37,14 @@ internal static class StatementReader
             // Check only text that began on this line, so that a long statement is not scanned again for each line.
             if (pending.Length <= line.Length + 1 && ShellCommands.Matches(pending.ToString()))
             {
-                yield return pending.ToString().Trim();
+                yield return (pending.ToString().Trim(), start);
                 (pending, scanner) = (new StringBuilder(), new SqlScanner());
             }
         }
 
         if (scanner.Last != '\0')
         {
-            yield return pending.ToString().Trim();
+            yield return (pending.ToString().Trim(), start);
         }
     }
 

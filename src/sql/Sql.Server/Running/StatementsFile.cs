@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
+using Milena.TextFiles;
 
 namespace Milena.Sql.Server.Running;
 
@@ -20,22 +21,38 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
     /// <exception cref="IOException">The file cannot be read.</exception>
     public async Task RunAsync(CancellationToken cancellation)
     {
-        var number = 0;
-        foreach (var text in StatementTexts.Split(await File.ReadAllTextAsync(path, cancellation)))
+        var file = await ReadAsync(cancellation);
+        var (number, end) = (0, 0);
+        foreach (var text in StatementTexts.Split(file))
         {
+            var start = file.IndexOf(text, end, StringComparison.Ordinal);
+            var comments = text.Length - Comments.Sql.Blank(text).TrimStart().Length;
+            end = start + text.Length;
             try
             {
-                foreach (var statement in engine.Parse(StatementTexts.Substitute(text, _variables)))
+                foreach (var statement in engine.Parse(StatementTexts.Substitute(text[comments..], _variables)))
                 {
                     await CarryOutAsync(statement, number, cancellation);
                 }
             }
             catch (SqlException e)
             {
-                throw new SqlException($"Statement {number + 1} of {path} cannot be carried out: {e.Message}", e);
+                throw new SqlException(TextPlace.Of(file, start + comments).Locate(path, e.Message), e);
             }
 
             number++;
+        }
+    }
+
+    private async Task<string> ReadAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return TextFile.Decode(await File.ReadAllBytesAsync(path, cancellation), Comments.Sql, notice => IsGuessed(logger, path, notice));
+        }
+        catch (EncodingException e)
+        {
+            throw new SqlException($"{path}: {e.Message}", e);
         }
     }
 
@@ -85,6 +102,9 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
             }
         }
     }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "{File}: {Notice}")]
+    private static partial void IsGuessed(ILogger log, string file, string notice);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "SQL statement {Number} of {File} waits, and is tried again: {Reason}")]
     private static partial void Waiting(ILogger log, int number, string file, string reason);

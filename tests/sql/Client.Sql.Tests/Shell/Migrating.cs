@@ -61,7 +61,9 @@ public sealed partial class Migrating : IAsyncLifetime
         await WriteAsync("second", "CREATE broken;");
         Assert.Equal(ExitCodes.Failure, await RunAsync("apply"));
         Assert.Contains("broken means nothing", _errors.ToString(), StringComparison.Ordinal);
-        Assert.Equal(("ERROR", "broken means nothing"), (_history["2"].GetProperty("STATE").GetString(), _history["2"].GetProperty("ERROR_REASON").GetString()));
+        Assert.Equal(
+            ("ERROR", $"{Files()[1]}, line 1: broken means nothing"),
+            (_history["2"].GetProperty("STATE").GetString(), _history["2"].GetProperty("ERROR_REASON").GetString()));
         await File.WriteAllTextAsync(Files()[1], "CREATE STREAM b;");
         Assert.Equal(ExitCodes.Success, await RunAsync("apply"));
         Assert.Equal(["CREATE STREAM a;", "CREATE STREAM b;"], _statements);

@@ -56,6 +56,43 @@ public sealed class Sessions : ShellTest
         await Assert.ThrowsAsync<CommandException>(() => RunAsync("--define", "x", "-e", "LIST STREAMS"));
     }
 
+    [Theory]
+    [InlineData("LIST STREAMS;\r\n\r\n-- a comment\r\nSELECT * FROM nothing;", "line 4:1: ")]
+    [InlineData("/* a\nb */ LIST STREAMS; SELECT * FROM nothing;", "line 2:20: ")]
+    [InlineData("LIST STREAMS;\n\nUNDEFINE x;", "line 3: The variable x")]
+    public async Task An_error_names_the_line_of_the_file(string script, string expected)
+    {
+        var file = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllTextAsync(file, script);
+            Assert.Equal(ExitCodes.Failure, await RunAsync("-f", file));
+            Assert.StartsWith($"milena: {file}, {expected}", Errors, StringComparison.Ordinal);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    [Fact]
+    public async Task A_file_in_a_code_page_is_read_and_the_guess_is_told()
+    {
+        var file = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllTextAsync(file, "\nSELECT * FROM widgets WHERE id = 'Jürgen';", System.Text.Encoding.Latin1);
+            Assert.Equal(ExitCodes.Success, await RunAsync("-f", file));
+            var query = JsonDocument.Parse(Server.Requests.Single(request => request.Path == "/query-stream").Body).RootElement;
+            Assert.Contains("'Jürgen'", query.GetProperty("sql").GetString(), StringComparison.Ordinal);
+            Assert.Contains($"{file}: It is not in UTF-8 (line 2), and is read as windows-1252.", Errors, StringComparison.Ordinal);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
     [Fact]
     public async Task Files_hold_statements_and_commands()
     {
@@ -88,7 +125,7 @@ public sealed class Sessions : ShellTest
     [InlineData("", "")]
     [InlineData("help\nSELECT\noutput;\nexit;", "help|SELECT\noutput;|exit;")]
     public async Task Scripts_are_divided_at_semicolons_that_are_no_text(string script, string expected) =>
-        Assert.Equal(expected, string.Join('|', await StatementReader.ReadAsync(new StringReader(script)).ToListAsync()));
+        Assert.Equal(expected, string.Join('|', await StatementReader.ReadAsync(new StringReader(script)).Select(one => one.Text).ToListAsync()));
 
     [Theory]
     [InlineData("SELECT 1", false)]

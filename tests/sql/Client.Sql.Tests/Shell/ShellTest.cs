@@ -40,7 +40,7 @@ public abstract class ShellTest : IAsyncLifetime
     {
         using var screen = new Screen(new Terminal(_output, _errors), () => width);
         using var shell = new SqlShell(Server.Address, screen);
-        await shell.RunAsync(new StringReader(statements), CancellationToken.None);
+        await shell.RunAsync(new StringReader(statements), null, CancellationToken.None);
     }
 
     private static string Take(StringWriter writer)

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
-using Milena.Wire;
 
 namespace Milena.Cli.Sql.Migrations;
 
@@ -63,14 +62,9 @@ internal sealed partial class MigrationProject
     });
 
     /// <exception cref="CommandException">The file cannot be read.</exception>
-    public static MigrationProject Open(string configFile) => Try(() =>
+    public static MigrationProject Open(string configFile, Action<string> warn) => Try(() =>
     {
-        var settings = new Dictionary<string, string>();
-        foreach (var (key, value) in JavaProperties.Parse(File.ReadAllText(configFile)))
-        {
-            settings[key] = value;
-        }
-
+        var settings = UserFiles.ReadSettings(configFile, warn);
         var folder = settings.GetValueOrDefault("ksql.migrations.dir.override") is { Length: > 0 } other
             ? other
             : Path.Combine(Path.GetDirectoryName(Path.GetFullPath(configFile))!, FilesFolder);

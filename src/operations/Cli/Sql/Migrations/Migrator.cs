@@ -1,5 +1,6 @@
 using System.Globalization;
 using Milena.Client.Sql;
+using Milena.TextFiles;
 
 namespace Milena.Cli.Sql.Migrations;
 
@@ -94,7 +95,7 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
             screen.WriteLine($"Version {migration.Version}: {migration.Name}");
             if (isDryRun)
             {
-                screen.WriteLine(await File.ReadAllTextAsync(migration.File));
+                screen.WriteLine(UserFiles.ReadText(migration.File, Comments.Sql, screen.WriteError));
                 continue;
             }
 

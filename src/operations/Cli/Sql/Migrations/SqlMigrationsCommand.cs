@@ -43,7 +43,7 @@ public sealed class SqlMigrationsCommand : ICommand
             return ExitCodes.Success;
         }
 
-        var project = MigrationProject.Open(read.Find("-c") ?? read.Find("--config-file") ?? MigrationProject.ConfigFile);
+        var project = MigrationProject.Open(read.Find("-c") ?? read.Find("--config-file") ?? MigrationProject.ConfigFile, terminal.Errors.WriteLine);
         if (read.Words is ["create", var description])
         {
             screen.WriteLine($"Created {project.Add(description, VersionOf(read, "-v", "--version"))}");

@@ -1,0 +1,53 @@
+using System.Text;
+using Milena.TextFiles;
+
+namespace Milena.Cli.Records;
+
+/// <summary>The lines that <c>milena produce</c> reads: from a file, a pipe or the keyboard.</summary>
+internal sealed class RecordLines : IDisposable
+{
+    /// <summary>Null for the keyboard.</summary>
+    private readonly Stream? _stream;
+    private readonly Encoding? _encoding;
+    private readonly long _start;
+
+    /// <param name="file">Null for standard input.</param>
+    /// <exception cref="CommandException">The file is missing.</exception>
+    public RecordLines(string? file, Terminal terminal)
+    {
+        if (file is not null)
+        {
+            _stream = File.Exists(file) ? File.OpenRead(file) : throw new CommandException($"There is no file {file}.");
+        }
+        else if (Console.IsInputRedirected)
+        {
+            (_stream, _encoding) = (UserFiles.OpenInput(), Encoding.GetEncoding(Console.InputEncoding.CodePage));
+        }
+        else if (terminal.ReadLine is not null)
+        {
+            terminal.Errors.WriteLine("Type a value and Enter for each record, and Ctrl+D at the end.");
+        }
+
+        _start = CanRepeat ? _stream!.Position : 0;
+    }
+
+    /// <summary>Whether <see cref="Read"/> may be called again.</summary>
+    public bool CanRepeat => _stream is { CanSeek: true };
+
+    /// <exception cref="EncodingException">A line has invalid bytes. No code page is guessed, because the bytes may be binary data.</exception>
+    public IEnumerable<string?> Read()
+    {
+        if (CanRepeat)
+        {
+            _stream!.Position = _start;
+        }
+
+        using var lines = _stream is null ? null : new UnicodeLines(_stream, _encoding);
+        while ((lines ?? Console.In).ReadLine() is { } line)
+        {
+            yield return line;
+        }
+    }
+
+    public void Dispose() => _stream?.Dispose();
+}

@@ -1,0 +1,48 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Milena.TextFiles;
+
+namespace Milena.Cli.Services;
+
+/// <summary>The settings of a connector in a file: JSON as for Connect's REST interface, or the properties of Kafka's standalone worker.</summary>
+internal static class ConnectorFile
+{
+    private static readonly JsonDocumentOptions Lenient = new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip };
+
+    /// <param name="tell">Receives a line if the file's encoding is guessed.</param>
+    /// <returns>The settings, and the name that stands around them in JSON; null if none does.</returns>
+    /// <exception cref="CommandException">The file cannot be read.</exception>
+    public static (JsonObject Settings, string? Name) Read(string file, Action<string> tell) => UserFiles.Read(file, bytes =>
+    {
+        var isJson = file.EndsWith(".json", StringComparison.OrdinalIgnoreCase)
+            || TextFile.DecodeUnicode(bytes, null, out _).TrimStart() is ['{' or '[' or '/' or '"', ..];
+        var text = TextFile.Decode(bytes, isJson ? Comments.Json : Comments.Properties, UserFiles.About(file, tell));
+        return isJson ? ReadJson(text) : (ReadProperties(text), null);
+    });
+
+    private static JsonObject ReadProperties(string text) =>
+        new(UserFiles.SettingsOf(text).Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.Value)));
+
+    private static (JsonObject Settings, string? Name) ReadJson(string text)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(text, Lenient);
+            var root = document.RootElement.ValueKind == JsonValueKind.Object
+                ? document.RootElement
+                : throw new FormatException("It holds no object.");
+            var isWrapped = root.TryGetProperty("config", out var config) && config.ValueKind == JsonValueKind.Object;
+            var settings = new JsonObject();
+            foreach (var setting in (isWrapped ? config : root).EnumerateObject())
+            {
+                settings[setting.Name] = JsonNode.Parse(setting.Value.GetRawText(), documentOptions: Lenient);
+            }
+
+            return (settings, isWrapped && root.TryGetProperty("name", out var name) ? name.ToString() : null);
+        }
+        catch (JsonException e)
+        {
+            throw new FormatException($"Line {e.LineNumber + 1}, byte {e.BytePositionInLine + 1}: {TextPlace.ReasonOf(e)}", e);
+        }
+    }
+}

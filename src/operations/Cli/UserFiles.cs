@@ -1,0 +1,45 @@
+using Microsoft.Win32.SafeHandles;
+using Milena.TextFiles;
+using Milena.Wire;
+
+namespace Milena.Cli;
+
+/// <summary>Reads the files that a user names in a command. Errors and notices name the file.</summary>
+internal static class UserFiles
+{
+    /// <summary>Reads a file in Unicode, or in the code page that is guessed.</summary>
+    /// <param name="tell">Receives a line about the guess.</param>
+    /// <exception cref="CommandException">The file cannot be read.</exception>
+    public static string ReadText(string file, Comments comments, Action<string> tell) =>
+        Read(file, bytes => TextFile.Decode(bytes, comments, About(file, tell)));
+
+    /// <summary>Reads a <c>.properties</c> file that may have passwords. Of a key that stands twice, the last value counts.</summary>
+    /// <inheritdoc cref="ReadText"/>
+    public static Dictionary<string, string> ReadSettings(string file, Action<string> tell) =>
+        Read(file, bytes => SettingsOf(TextFile.DecodeSecrets(bytes, Comments.Properties, About(file, tell))));
+
+    /// <exception cref="FormatException">An escape is invalid.</exception>
+    public static Dictionary<string, string> SettingsOf(string properties) =>
+        JavaProperties.Parse(properties).GroupBy(one => one.Key).ToDictionary(key => key.Key, key => key.Last().Value);
+
+    /// <exception cref="CommandException">The file cannot be read, or <paramref name="parse"/> refuses it.</exception>
+    public static T Read<T>(string file, Func<byte[], T> parse)
+    {
+        try
+        {
+            return parse(File.ReadAllBytes(file));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or FormatException or EncodingException)
+        {
+            throw new CommandException($"The file {file} cannot be read: {e.Message}");
+        }
+    }
+
+    public static Action<string> About(string file, Action<string> tell) => notice => tell($"milena: {file}: {notice}");
+
+    /// <summary>Opens standard input. The stream can seek if a shell on Unix has redirected a file to it.</summary>
+    public static Stream OpenInput() => Console.IsInputRedirected && !OperatingSystem.IsWindows()
+        && new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read) is { CanSeek: true } file
+        ? file
+        : Console.OpenStandardInput();
+}
