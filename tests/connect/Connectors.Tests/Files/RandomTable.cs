@@ -1,0 +1,81 @@
+using System.Globalization;
+
+namespace Milena.Connectors.Tests.Files;
+
+/// <summary>A table as its author means it. Cells are strings, longs, decimals, dates, booleans or null.</summary>
+internal sealed record RandomTable(IReadOnlyList<RandomTable.Column> Columns, IReadOnlyList<object?[]> Rows)
+{
+    private static readonly string[] People =
+        ["Anna", "Ben", "Jürgen Müller", "Zoë", "Smith, John", "O'Neil", "Hélène", "Bo \"Big\" Berg", "name", "Åse", "Tea; green"];
+
+    private static readonly string[] Cities = ["Oslo", "Lima", "Köln", "New York", "São Paulo", "Rome", "Mexico City"];
+
+    public static RandomTable Of(Random random)
+    {
+        var first = new DateOnly(2025, 1, 1);
+        var (scale, max, min) = (random.Next(1, 4), Pick(random, 9, 900, 90_000, 9_000_000), Pick(random, 0, 0, -1));
+        var days = Pick(random, 12, 700);
+        Column id = new("id", typeof(long), row => row + 1L);
+        Column name = new("name", typeof(string), _ => Pick(random, People));
+        Column[] others =
+        [
+            new("City", typeof(string), _ => Pick(random, Cities)),
+            new("zip", typeof(string), row => $"{(row == 0 ? 0 : random.Next(10))}{random.Next(1000, 9999)}"),
+            new("In Stock", typeof(long), _ => random.NextInt64(min * max, max)),
+            new("Unit Price", typeof(decimal), _ => Fraction(scale)),
+            new("weight", typeof(decimal), _ => Fraction(2)),
+            new("Order Date", typeof(DateOnly), _ => first.AddDays(random.Next(days))),
+            new("paid", typeof(bool), _ => random.Next(2) == 0),
+        ];
+        random.Shuffle(others);
+        List<Column> columns = [.. Pick<Column[]>(random, [id], [name], [id, name])];
+        if (random.Next(6) == 0)
+        {
+            var nameOf = Pick<Func<int, string>>(random, i => $"{2022 + i}", i => $"2025-0{i + 1}-01", i => $"{36 + (2 * i)}");
+            columns.AddRange(Enumerable.Range(0, random.Next(2, 6)).Select(i => new Column(nameOf(i), typeof(long), _ => random.NextInt64(max))));
+        }
+        else
+        {
+            columns.AddRange(others.Take(random.Next(1, 6)));
+        }
+
+        var hasGaps = random.Next(4) == 0;
+        return new RandomTable(columns, [.. Enumerable.Range(0, Pick(random, 2, 3, 5, 12, 40, 250)).Select(RowOf)]);
+
+        object?[] RowOf(int row) => [.. columns.Select((column, i) => hasGaps && i > 1 && row > 1 && random.Next(5) == 0 ? null : column.Make(row))];
+
+        decimal Fraction(int decimals) =>
+            decimal.Parse($"{random.Next(min * max, max)}.{random.Next(1000, 2000).ToString(CultureInfo.InvariantCulture)[^decimals..]}",
+                CultureInfo.InvariantCulture);
+    }
+
+    public static T Pick<T>(Random random, params T[] choices) => choices[random.Next(choices.Length)];
+
+    /// <summary>The table's <c>value.schema</c>.</summary>
+    public string WriteSchema() =>
+        $$"""{"type": "STRUCT", "fieldSchemas": { {{string.Join(", ", Columns.Select(column => column.WriteField()))}} } }""";
+
+    /// <param name="Make">Makes the cell of the row with that index.</param>
+    internal sealed record Column(string Name, Type Type, Func<int, object> Make)
+    {
+        /// <summary>The name as a programmer writes it in a schema.</summary>
+        public string FieldName => Name.ToLowerInvariant().Replace(' ', '_');
+
+        public bool IsNumber => Type == typeof(long) || Type == typeof(decimal);
+
+        public string WriteField()
+        {
+            var type = Type.Name switch
+            {
+                nameof(Int64) => "\"INT64\"",
+                nameof(Decimal) => "\"FLOAT64\"",
+                nameof(Boolean) => "\"BOOLEAN\"",
+                nameof(DateOnly) => "\"INT32\", \"name\": \"org.apache.kafka.connect.data.Date\"",
+                _ => "\"STRING\"",
+            };
+            return $$"""
+                "{{FieldName}}": {"isOptional": true, "type": {{type}} }
+                """;
+        }
+    }
+}

@@ -1,0 +1,130 @@
+using System.Globalization;
+using System.Text;
+using static Milena.Connectors.Tests.Files.RandomTable;
+
+namespace Milena.Connectors.Tests.Files;
+
+/// <summary>A table in a file, as a random person saves it.</summary>
+internal sealed class SavedTable
+{
+    private readonly StringBuilder _text = new();
+    private readonly NumberFormatInfo _numbers = new();
+    private readonly string _separator = ",";
+    private readonly string _lineEnd = "\n";
+    private readonly string _dates = "yyyy-MM-dd";
+    private readonly string _numberFormat = "F";
+    private readonly bool _hasTrailingMinus;
+    private readonly bool _quotesAll;
+    private readonly bool _quotesNothing;
+
+    /// <param name="isPlain">True for the file that a program writes: RFC 4180 with a header, UTF-8, ISO dates.</param>
+    public SavedTable(RandomTable table, Random random, bool isPlain)
+    {
+        var width = table.Columns.Count;
+        if (!isPlain)
+        {
+            (_separator, _lineEnd) = (Pick(random, ",", ",", ";", ";", "\t", "|"), Pick(random, "\n", "\r\n"));
+            (_numbers.NumberDecimalSeparator, _numbers.NumberGroupSeparator) =
+                Pick(random, (".", ","), (".", ","), (",", "."), (",", "."), (",", "\u00A0"), (".", "'"));
+            _dates = Pick(random, "yyyy-MM-dd", "dd.MM.yyyy", "dd/MM/yyyy", "M/d/yyyy", "d MMM yyyy", "dd.MM.yy", "yy/MM/dd", "dd-MM-yyyy");
+            Encoding = Pick(random, Encoding, Encoding.UTF8, Encoding.Unicode, CodePagesEncodingProvider.Instance.GetEncoding(1252)!);
+            (_numberFormat, _hasTrailingMinus, _quotesAll) = (Pick(random, "F", "N"), OneIn(6), OneIn(5));
+            _numbers.NegativeSign = Encoding.CodePage != 1252 && OneIn(5) ? "\u2212" : "-";
+            HasHeader = !OneIn(6);
+            // Without a header, nothing shows how many cells a row should have.
+            _quotesNothing = HasHeader && OneIn(10);
+        }
+
+        if (OneIn(5))
+        {
+            var title = Pick<string[]>(random, ["Sales report"], ["Sales report"], ["Exported", "2025-12-01"]);
+            title = HasHeader && width > 2 ? title : ["Sales report"];
+            Write(OneIn(2) ? title : [.. title, .. new string[width - title.Length]]);
+            _text.Append(OneIn(2) ? _lineEnd : "");
+        }
+
+        if (HasHeader)
+        {
+            Write(table.Columns.Select(column => column.Name));
+        }
+
+        var hasNumbers = table.Columns.Skip(1).Any(column => column.IsNumber);
+        if (HasHeader && hasNumbers && OneIn(12))
+        {
+            UnitsLine = Write(table.Columns.Select((column, i) => i > 0 && column.IsNumber ? "kg" : ""));
+        }
+
+        var gap = OneIn(8) ? (Row: random.Next(table.Rows.Count), Column: random.Next(1, width)) : (Row: -1, Column: 0);
+        for (var row = 0; row < table.Rows.Count; row++)
+        {
+            var cells = table.Rows[row].Select(Spell).ToArray();
+            if (row == gap.Row && table.Columns[gap.Column].Type != typeof(string))
+            {
+                (cells[gap.Column], HasPlaceholder) = (Pick(random, "-", "#DIV/0!", "?", "#VALUE!"), true);
+            }
+
+            Write(cells);
+            _text.Append(OneIn(40) ? _lineEnd : "");
+        }
+
+        if (hasNumbers && OneIn(8))
+        {
+            var label = Pick(random, "Total", "Summe", "TOTAL:", "");
+            TotalsLine = Write(table.Columns.Select((column, i) => i == 0 ? label : column.IsNumber ? Spell(Sum(i)) : ""));
+        }
+
+        if (OneIn(10))
+        {
+            _text.Append(_lineEnd);
+            FooterLine = Write(["Source: our shop"]);
+        }
+
+        bool OneIn(int count) => !isPlain && random.Next(count) == 0;
+
+        decimal Sum(int column) => table.Rows.Sum(row => Convert.ToDecimal(row[column], CultureInfo.InvariantCulture));
+    }
+
+    public string Text => _text.ToString();
+
+    public Encoding Encoding { get; } = new UTF8Encoding(false);
+
+    public bool HasHeader { get; } = true;
+
+    /// <summary>Whether a cell of numbers, dates or booleans has something else, such as a dash.</summary>
+    public bool HasPlaceholder { get; }
+
+    /// <summary>Whether a cell has the separator in it and no quotes around it.</summary>
+    public bool IsBroken { get; private set; }
+
+    /// <summary>The line of the row of units below the header; null if there is none. Likewise for totals and footer.</summary>
+    public int? UnitsLine { get; }
+
+    public int? TotalsLine { get; }
+
+    public int? FooterLine { get; }
+
+    private string Spell(object? cell) => cell switch
+    {
+        long number => Spell((decimal)number),
+        decimal number when number < 0 && _hasTrailingMinus => $"{Spell(-number)}-",
+        decimal number => number.ToString($"{_numberFormat}{number.Scale}", _numbers),
+        DateOnly date => date.ToString(_dates, CultureInfo.InvariantCulture),
+        _ => cell?.ToString() ?? "",
+    };
+
+    /// <returns>The number of the line.</returns>
+    private int Write(IEnumerable<string?> cells)
+    {
+        _text.AppendJoin(_separator, cells.Select(cell => Quote(cell ?? ""))).Append(_lineEnd);
+        return Text.AsSpan().Count('\n');
+    }
+
+    private string Quote(string cell)
+    {
+        var hasSeparator = cell.Contains(_separator, StringComparison.Ordinal);
+        IsBroken |= hasSeparator && _quotesNothing;
+        return !_quotesNothing && (_quotesAll || hasSeparator || cell.Contains('"', StringComparison.Ordinal))
+            ? $"\"{cell.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
+            : cell;
+    }
+}
