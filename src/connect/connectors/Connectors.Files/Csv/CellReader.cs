@@ -6,7 +6,7 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Files;
 
 /// <summary>Makes values of cells.</summary>
-internal sealed class CellReader(DateSpellings dates, char point)
+internal sealed class CellReader(DateSpellings dates)
 {
     private const int LongestNumber = 48;
 
@@ -28,7 +28,7 @@ internal sealed class CellReader(DateSpellings dates, char point)
     /// <exception cref="DataException">No cell can have a value of this type.</exception>
     public TryRead Of(Field field, CellType type)
     {
-        var (schema, sign) = (field.Schema, type.Point ?? point);
+        var (schema, sign) = (field.Schema, type.Point);
         return (schema.Name, schema.Type) switch
         {
             (LogicalTypes.Date, _) => (ReadOnlySpan<byte> cell, out object? value) =>
@@ -52,7 +52,7 @@ internal sealed class CellReader(DateSpellings dates, char point)
                 return isTime;
             }
             ,
-            (LogicalTypes.Decimal, _) => DecimalOf(LogicalTypes.ScaleOf(schema)),
+            (LogicalTypes.Decimal, _) => DecimalOf(sign, LogicalTypes.ScaleOf(schema)),
             (_, SchemaType.String) when type.Spelling is not null => (ReadOnlySpan<byte> cell, out object? value) =>
             {
                 var isTime = dates.TryParse(type.Spelling, cell, out var time);
@@ -77,6 +77,12 @@ internal sealed class CellReader(DateSpellings dates, char point)
         };
     }
 
+    /// <summary>Explains why a cell was not read. The result follows the quoted cell in a message.</summary>
+    public string ExplainFailure(Schema schema, ReadOnlySpan<byte> cell) =>
+        schema.Name is LogicalTypes.Date or LogicalTypes.Timestamp ? dates.ExplainFailure(cell)
+        : $"which is no {schema}. {SchemaConfig.Value} decides about types"
+            + (cell.ContainsAny(".,"u8) && NumberSpelling.ShapesOf(cell) != 0 ? $", and {CsvConfig.Point} about the decimal sign." : ".");
+
     private static bool ReadBoolean(ReadOnlySpan<byte> cell, out object? value)
     {
         var isKnown = ColumnGuess.TryParseBoolean(cell, out var flag);
@@ -94,6 +100,7 @@ internal sealed class CellReader(DateSpellings dates, char point)
     private static TryRead WholeOf(char sign, long min, long max, Func<long, object> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
     {
         value = null;
+        cell = NumberSpelling.WithPlainMinus(cell);
         Span<byte> plain = stackalloc byte[LongestNumber];
         if (!NumberSpelling.TryParseWhole(cell, out var number)
             && !(cell.Length <= LongestNumber && NumberSpelling.TryNormalize(cell, sign, plain, out var length, out _)
@@ -113,16 +120,18 @@ internal sealed class CellReader(DateSpellings dates, char point)
 
     private static TryRead NumberOf(char sign, Func<double, object> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
     {
-        var isNumber = NumberSpelling.TryParse(cell, sign, out var number);
+        var isNumber = NumberSpelling.TryParse(NumberSpelling.WithPlainMinus(cell), sign, out var number);
         value = convert(number);
         return isNumber;
     };
 
-    private TryRead DecimalOf(int scale) => (ReadOnlySpan<byte> cell, out object? value) =>
+    private static TryRead DecimalOf(char sign, int scale) => (ReadOnlySpan<byte> cell, out object? value) =>
     {
         value = null;
+        cell = NumberSpelling.WithPlainMinus(cell);
         Span<byte> plain = stackalloc byte[LongestNumber];
-        if (cell.Length > LongestNumber || !NumberSpelling.TryNormalize(cell, point, plain, out var length, out _) || !BigDecimal.TryParse(Encoding.ASCII.GetString(plain[..length]), out var number))
+        if (cell.Length > LongestNumber || !NumberSpelling.TryNormalize(cell, sign, plain, out var length, out _)
+            || !BigDecimal.TryParse(Encoding.ASCII.GetString(plain[..length]), out var number))
         {
             return false;
         }

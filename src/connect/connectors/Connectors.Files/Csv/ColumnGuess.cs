@@ -1,44 +1,81 @@
+using System.Buffers;
+using System.Text;
+
 namespace Milena.Connectors.Files;
 
-/// <summary>Finds out what all cells of a column can be read as.</summary>
-internal sealed class ColumnGuess(DateSpellings spellings)
+/// <summary>Collects what the cells of a column can be read as. <see cref="ColumnTypes"/> draws the conclusions.</summary>
+internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
 {
     private const int LongestValue = 48;
 
-    /// <summary>What databases and programs for statistics write where there is no value.</summary>
-    private static readonly byte[][] Marks = [.. new[] { "NULL", "null", "NA", "N/A", "n/a", "#N/A", "NaN", "nan", @"\N" }.Select(System.Text.Encoding.ASCII.GetBytes)];
+    /// <summary>What databases and statistics programs write for a missing value.</summary>
+    private static readonly byte[][] Marks =
+        [.. new[] { "NULL", "null", "NA", "N/A", "n/a", "#N/A", "NaN", "nan", @"\N" }.Select(Encoding.ASCII.GetBytes)];
 
-    private bool _mayBeBoolean = true;
-    private NumberShapes _numbers = NumberShapes.Whole | NumberShapes.Point | NumberShapes.Comma;
+    private static readonly SearchValues<byte> Punctuation = SearchValues.Create("-?.*/_ "u8);
+
+    /// <summary>The spellings that fit all numbers of the column.</summary>
+    private NumberShapes _shapes = NumberShapes.Whole | NumberShapes.Point | NumberShapes.Comma;
 
     /// <summary>The spellings in which some cell has decimals or an exponent.</summary>
     private NumberShapes _fractions;
-    private bool _hasSpaces;
-    private ulong _dates = spellings.All;
 
-    /// <summary>How many cells have a value.</summary>
-    public long Count { get; private set; }
+    /// <summary>The spellings that fit all dates of the column.</summary>
+    private ulong _spellings = spellings.All;
 
-    /// <summary>Whether any cell has something in it.</summary>
+    public Tally Booleans { get; } = new();
+
+    public Tally Numbers { get; } = new();
+
+    public Tally Dates { get; } = new();
+
+    /// <summary>The first cell with a value; null if there is none.</summary>
+    public Example? First { get; private set; }
+
+    /// <summary>The first number that has more than digits and a minus.</summary>
+    public Example? Formatted { get; private set; }
+
+    /// <summary>The first number whose value depends on the decimal sign, such as 1,250.</summary>
+    public Example? Ambiguous { get; private set; }
+
+    /// <summary>The first whole number with a minus behind it.</summary>
+    public Example? TrailingMinus { get; private set; }
+
+    /// <summary>Whether spaces stand between the groups of some number's digits.</summary>
+    public bool HasSpaces { get; private set; }
+
+    /// <summary>Whether any cell has something in it, if only a mark for null.</summary>
     public bool HasContent { get; private set; }
 
-    /// <summary>The least and the greatest whole number, to tell years from others.</summary>
-    public (long Least, long Greatest) Range { get; private set; } = (long.MaxValue, long.MinValue);
+    /// <summary>The least whole number, to distinguish years from other numbers.</summary>
+    public long Least { get; private set; } = long.MaxValue;
 
-    public bool IsText => Count == 0 || !(_mayBeBoolean || _numbers != 0 || _dates != 0);
+    public bool IsWhole => _shapes.HasFlag(NumberShapes.Whole);
 
-    /// <summary>The decimal sign, if only one fits all cells.</summary>
-    public char? Point => Count == 0 || _numbers.HasFlag(NumberShapes.Whole) ? null : _numbers switch
+    public bool IsText => !(Booleans.IsAll || Numbers.IsAll || Dates.IsAll);
+
+    /// <summary>The kind of most cells; null for a column of texts.</summary>
+    public Tally? Usual => Booleans.IsMost ? Booleans : Numbers.IsMost ? Numbers : Dates.IsMost ? Dates : null;
+
+    /// <summary>The decimal sign, if only one fits all numbers.</summary>
+    public char? Point => !IsEvidence(Numbers) ? null : _shapes switch
     {
         NumberShapes.Point => '.',
         NumberShapes.Comma => ',',
         _ => null,
     };
 
-    /// <summary>Which of day and month comes first, where that is sure.</summary>
-    public DateOrder? Order => Count > 0 && _dates != 0 && spellings.IsSure(_dates) ? spellings.Choose(_dates, null)?.Order : null;
+    /// <summary>Whether the day or the month comes first, if only one order fits all dates.</summary>
+    public DateOrder? Order => spellings.IsSure(_spellings) ? SpellingOf(null)?.Order : null;
 
-    /// <summary>Whether a cell of numbers, dates or booleans says that it has no value.</summary>
+    /// <param name="order">The order that other columns show; null if none does.</param>
+    /// <returns>Null if the column has no dates, or if day and month are unclear.</returns>
+    public DateSpelling? SpellingOf(DateOrder? order) => IsEvidence(Dates) ? spellings.Choose(_spellings, order) : null;
+
+    /// <param name="point">The decimal sign; null for either.</param>
+    public bool HasFractions(char? point) => (_fractions & point switch { '.' => NumberShapes.Point, ',' => NumberShapes.Comma, _ => _shapes }) != 0;
+
+    /// <summary>Whether a cell of numbers, dates or booleans is a mark for null.</summary>
     public static bool IsMark(ReadOnlySpan<byte> cell)
     {
         if (cell is [(byte)':'])
@@ -60,104 +97,78 @@ internal sealed class ColumnGuess(DateSpellings spellings)
         return false;
     }
 
-    public void Add(ReadOnlySpan<byte> cell)
-    {
-        if (cell.IsEmpty || IsMark(cell))
-        {
-            HasContent |= !cell.IsEmpty;
-            return;
-        }
-
-        HasContent = true;
-        Count++;
-        if (cell.Length > LongestValue)
-        {
-            (_mayBeBoolean, _numbers, _dates) = (false, 0, 0);
-            return;
-        }
-
-        _mayBeBoolean = _mayBeBoolean && TryParseBoolean(cell, out _);
-        if (_numbers != 0)
-        {
-            _numbers &= NumberSpelling.ShapesOf(cell);
-            if (_numbers.HasFlag(NumberShapes.Whole) && NumberSpelling.TryParseWhole(cell, out var number))
-            {
-                Range = (Math.Min(Range.Least, number), Math.Max(Range.Greatest, number));
-            }
-            else if ((_numbers & ~_fractions) != 0)
-            {
-                _fractions |= NumberSpelling.FractionsOf(cell);
-                _hasSpaces |= NumberSpelling.HasSpaces(cell);
-            }
-        }
-
-        if (_dates != 0)
-        {
-            _dates = spellings.Match(_dates, cell);
-        }
-    }
-
-    /// <param name="point">The file's decimal sign, as other columns show it; null if none does.</param>
-    /// <param name="order">The same for day and month.</param>
-    /// <param name="doubt">Why the column stays a text although it looks like numbers or dates; otherwise null.</param>
-    public CellType Decide(FieldTypes types, char? point, DateOrder? order, out string? doubt)
-    {
-        doubt = null;
-        if (IsText || types == FieldTypes.None)
-        {
-            return CellType.Text;
-        }
-
-        if (_mayBeBoolean)
-        {
-            return new CellType(CellKind.Boolean);
-        }
-
-        if (_numbers.HasFlag(NumberShapes.Whole))
-        {
-            return new CellType(CellKind.Whole);
-        }
-
-        if (_numbers != 0)
-        {
-            var sign = Point ?? point;
-            var hasFractions = (_fractions & sign switch { '.' => NumberShapes.Point, ',' => NumberShapes.Comma, _ => _numbers }) != 0;
-            // Numbers of companies, accounts and telephones are written with spaces too.
-            doubt = _hasSpaces && !hasFractions ? $"its groups of digits may be codes or whole numbers: {SchemaConfig.Value} decides"
-                : sign is null ? $"its numbers may have decimals or thousands behind the sign: {CsvConfig.Point} decides"
-                : null;
-            return new CellType(doubt is not null ? CellKind.Text : hasFractions ? CellKind.Number : CellKind.Whole, sign);
-        }
-
-        if (spellings.Choose(_dates, order) is { } spelling)
-        {
-            return new CellType(spelling.HasTime ? CellKind.Timestamp : CellKind.Date, Spelling: spelling);
-        }
-
-        doubt = $"its dates may begin with the day or the month: {SchemaConfig.DateFormats} decides, such as dd/MM/yyyy";
-        return CellType.Text;
-    }
-
     public static bool TryParseBoolean(ReadOnlySpan<byte> cell, out bool value)
     {
-        value = System.Text.Ascii.EqualsIgnoreCase(cell, "true"u8);
-        return value || System.Text.Ascii.EqualsIgnoreCase(cell, "false"u8);
+        value = Ascii.EqualsIgnoreCase(cell, "true"u8);
+        return value || Ascii.EqualsIgnoreCase(cell, "false"u8);
     }
-}
 
-internal enum CellKind
-{
-    Text,
-    Boolean,
-    Whole,
-    Number,
-    Date,
-    Timestamp,
-}
+    public void Add(ReadOnlySpan<byte> cell, long line)
+    {
+        HasContent |= !cell.IsEmpty;
+        if (cell.IsEmpty || IsMark(cell))
+        {
+            return;
+        }
 
-/// <param name="Point">The decimal sign of a column of numbers; null for that of the file.</param>
-/// <param name="Spelling">The spelling of a column of dates or times.</param>
-internal sealed record CellType(CellKind Kind, char? Point = null, DateSpelling? Spelling = null)
-{
-    public static readonly CellType Text = new(CellKind.Text);
+        First ??= Example.Of(cell, line);
+        Fit? known = cell.Length > LongestValue ? Fit.No
+            : cell is [(byte)'#', .., (byte)'!' or (byte)'?' or (byte)'#'] || !cell.ContainsAnyExcept(Punctuation) ? Fit.Placeholder
+            : null;
+        if (Booleans.IsOpen)
+        {
+            Booleans.Add(known ?? (TryParseBoolean(cell, out _) ? Fit.Yes : Fit.No), cell, line);
+        }
+
+        if (Numbers.IsOpen)
+        {
+            Numbers.Add(known ?? AddNumber(cell, line), cell, line);
+        }
+
+        if (Dates.IsOpen)
+        {
+            Dates.Add(known ?? AddDate(cell), cell, line);
+        }
+    }
+
+    /// <summary>A few bad cells do not hide how the others are spelled.</summary>
+    private bool IsEvidence(Tally tally) => rules == ReadingRules.First ? tally.IsAll : tally is { IsMost: true, IsUniform: true };
+
+    private Fit AddNumber(ReadOnlySpan<byte> cell, long line)
+    {
+        var number = rules == ReadingRules.First ? cell : NumberSpelling.WithPlainMinus(cell);
+        var shapes = NumberSpelling.ShapesOf(number);
+        if ((shapes & _shapes) == 0)
+        {
+            return shapes != 0 || NumberSpelling.IsAmount(number) ? Fit.Similar : Fit.No;
+        }
+
+        _shapes &= shapes;
+        if (shapes.HasFlag(NumberShapes.Whole) && NumberSpelling.TryParseWhole(number, out var whole))
+        {
+            Least = Math.Min(Least, whole);
+            TrailingMinus ??= cell[^1] == '-' ? Example.Of(cell, line) : null;
+        }
+        else if ((_shapes & ~_fractions) != 0)
+        {
+            _fractions |= NumberSpelling.FractionsOf(number);
+            HasSpaces |= NumberSpelling.HasSpaces(number);
+            Formatted ??= Example.Of(cell, line);
+            Ambiguous ??= shapes == (NumberShapes.Point | NumberShapes.Comma) && number.ContainsAny(".,"u8) ? Example.Of(cell, line) : null;
+        }
+
+        return Fit.Yes;
+    }
+
+    private Fit AddDate(ReadOnlySpan<byte> cell)
+    {
+        var matching = spellings.Match(_spellings, cell);
+        if (matching == 0)
+        {
+            return spellings.Match(spellings.All & ~_spellings, cell) != 0 ? Fit.Similar : Fit.No;
+        }
+
+        _spellings = matching;
+        return Fit.Yes;
+    }
 }

@@ -12,23 +12,29 @@ internal sealed class CsvFormat(CsvSettings settings, SchemaSettings schemas, bo
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
         var table = new CsvExaminer(file, settings, schemas).Examine(cancellation);
-        notes.Tell(file.Name, table.Doubts.Count > 0 ? string.Join(' ', table.Doubts) : null);
-        if (!isTolerant && table.Problem is { } problem)
-        {
-            throw new DataException(problem);
-        }
-
         var layout = CsvLayout.Of(file, table, settings, schemas);
-        if (!isTolerant && (schemas.Value is not null || layout.TimestampField is not null))
+        var doubts = layout.Doubts.Count > 0 ? string.Join(' ', layout.Doubts) : null;
+        notes.Tell(file.Name, doubts);
+        if (!isTolerant && (table.Problem is not null || schemas.Value is not null || layout.Clock is not null))
         {
-            // Nothing is sent of a file that has a bad row: it can be mended, and read once.
-            using var trial = new CsvRecordReader(file, layout, settings, notes, isTolerant);
-            for (var count = 0L; trial.TryRead(out _); count++)
+            // Nothing is sent from a file with a bad row, so that the corrected file creates no duplicates.
+            try
             {
-                if (count % 4096 == 0)
+                if (table.Problem is { } problem)
+                {
+                    throw new DataException(problem);
+                }
+
+                using var trial = new CsvRecordReader(file, layout, settings, notes, isTolerant);
+                while (trial.TryRead(out _))
                 {
                     cancellation.ThrowIfCancellationRequested();
                 }
+            }
+            catch (DataException e) when (doubts is not null)
+            {
+                // The refusal replaces the notices in the status, and a wrong guess may be its cause.
+                throw new DataException($"{e.Message} {doubts}", e);
             }
         }
 

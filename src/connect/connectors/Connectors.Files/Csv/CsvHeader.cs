@@ -1,113 +1,112 @@
-using System.Text;
 using System.Text.RegularExpressions;
 
 namespace Milena.Connectors.Files;
 
 /// <summary>Where the table begins in a file, and what its columns are called.</summary>
-/// <param name="FirstRow">How many rows stand before the first one with data.</param>
-/// <param name="Names">Empty for a column without one.</param>
-/// <param name="HasNames">Whether they come from the file.</param>
-/// <param name="IsSure">False where the first row may as well be data.</param>
-internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Names, bool HasNames, bool IsSure)
+/// <param name="FirstRow">How many rows stand before the first row of data.</param>
+/// <param name="Names">One for each column; empty for a column without a name.</param>
+/// <param name="HasNames">Whether the file has a header.</param>
+/// <param name="Doubts">Notices about the guesses that were made.</param>
+internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Names, bool HasNames, IReadOnlyList<string> Doubts)
 {
     private const int MostTitles = 50;
 
-    /// <param name="rows">The first ones of the file.</param>
-    /// <param name="fields">Of the schema that the user has given; empty for none.</param>
-    public static CsvHeader Find(IReadOnlyList<string[]> rows, CsvSettings settings, IReadOnlyList<string> fields, DateSpellings dates)
+    /// <summary>How many rows a header may stand below a title that is almost as wide as the table.</summary>
+    private const int MostWideTitles = 5;
+
+    public static CsvHeader Find(CsvSample sample, CsvSettings settings, HeaderGuess guess, ReadingRules rules)
     {
-        var width = CsvSniffer.WidthOf(rows);
-        var first = settings.HasHeader == false ? 0 : CountTitles(rows, width, settings);
+        var rows = sample.Rows;
+        var first = settings.HasHeader == false ? 0 : CountTitles(sample, settings);
         if (first >= rows.Count)
         {
-            return new CsvHeader(rows.Count, [], HasNames: false, IsSure: true);
+            return new CsvHeader(rows.Count, [], HasNames: false, []);
         }
 
-        var (hasHeader, isSure) = settings.HasHeader is { } given ? (given, true)
-            : fields.Count > 0 ? (IsHeaderOf(rows[first], fields), true)
-            : LooksLikeHeader(rows[first], [.. rows.Skip(first + 1)], dates);
+        if (rules != ReadingRules.First && settings is { HasHeader: not false, SkippedLines: null })
+        {
+            first = Reconsider(sample, first, guess);
+        }
+
+        var doubts = new List<string>();
+        if (rows.Take(first).Where(row => Filled(row) > 0).ToList() is [var title, ..] titles)
+        {
+            doubts.Add($"{titles.Count} {(titles.Count == 1 ? "row" : "rows")} above the table, from {Quote(title)}, "
+                + $"{(titles.Count == 1 ? "is" : "are")} left out as a title: {CsvConfig.SkippedLines} decides.");
+        }
+
+        var (hasHeader, isSure) = settings.HasHeader is { } given ? (given, true) : guess.Of(rows, first);
+        if (!isSure)
+        {
+            doubts.Add($"Its first row, {Quote(rows[first])}, may be names or data, and is taken for "
+                + $"{(hasHeader ? "the names of the columns" : "data")}: {CsvConfig.Header} decides.");
+        }
+
         if (!hasHeader)
         {
-            return new CsvHeader(first, [.. Enumerable.Repeat("", width)], HasNames: false, isSure);
+            return new CsvHeader(first, [.. Enumerable.Repeat("", sample.Width)], HasNames: false, doubts);
         }
 
         var names = rows[first].Select(name => Spaces().Replace(name, " ")).ToList();
-        if (names.Count == width - 1 && rows.Skip(first + 1).Any(row => row.Length == width && row[^1].Length > 0))
+        var below = rows.Skip(first + 1).Where(row => Filled(row) > 0).ToList();
+        if (names.Count == sample.Width - 1 && below.Any(row => row.Length == sample.Width && row[^1].Length > 0)
+            && (rules == ReadingRules.First || HaveRowNames(sample, below)))
         {
-            // Some programs for statistics write the names of rows without one for their column.
             names.Insert(0, "");
+            doubts.Add("Its rows have more cells than the header. The first cell is taken for the row's name, as R writes tables, "
+                + "and the header for the cells behind it. Give every column a name if that is wrong.");
         }
 
-        while (names.Count < width)
+        while (rules == ReadingRules.First && names.Count < sample.Width)
         {
             names.Add("");
         }
 
-        return new CsvHeader(first + 1, names, HasNames: true, isSure);
+        return new CsvHeader(first + 1, names, HasNames: true, doubts);
     }
 
-    /// <summary>Titles, dates of reports and empty rows have fewer cells than the table below them.</summary>
-    private static int CountTitles(IReadOnlyList<string[]> rows, int width, CsvSettings settings)
+    /// <summary>Titles, dates of reports and empty rows have at most half as many cells as the table below them.</summary>
+    private static int CountTitles(CsvSample sample, CsvSettings settings)
     {
-        var filled = rows.Where(row => row.Length == width).Select(Filled).Where(count => count > 0).Order().ToList();
+        var rows = sample.Rows;
+        var filled = rows.Where(row => row.Length == sample.Width).Select(Filled).Where(count => count > 0).Order().ToList();
         var usual = filled.Count == 0 ? 0 : filled[filled.Count / 2];
-        var titles = 0;
-        while (titles < Math.Min(rows.Count, MostTitles) && (Filled(rows[titles]) == 0 || (settings.SkippedLines is null && usual >= 2 && Filled(rows[titles]) * 2 <= usual)))
-        {
-            titles++;
-        }
-
+        var titles = rows.Take(MostTitles)
+            .TakeWhile(row => Filled(row) == 0 || (settings.SkippedLines is null && usual >= 2 && Filled(row) * 2 <= usual))
+            .Count();
         return titles == MostTitles ? 0 : titles;
     }
 
+    /// <summary>Corrects the count of titles where the content of the rows contradicts their width.</summary>
+    private static int Reconsider(CsvSample sample, int first, HeaderGuess guess)
+    {
+        var rows = sample.Rows;
+        var wider = Enumerable.Range(first, Math.Min(MostWideTitles + 1, rows.Count - first))
+            .FirstOrDefault(at => Filled(rows[at]) > Filled(rows[first]), -1);
+        if (wider >= 0 && rows[wider].Length <= sample.Width && rows[first][0].Length > 0 && !guess.HasKnownNames(rows[first])
+            && guess.Of(rows, wider) is var found and not (false, true)
+            && (found == (true, true) || Filled(rows[wider - 1]) == 0 || guess.IsDateline(rows[first])))
+        {
+            return wider;
+        }
+
+        // A header is much narrower than its rows if their cells have commas and no quotes.
+        var isHeader = first > 0 && sample.Dialect.Separator == ',' && rows[first - 1] is { Length: > 1 } above && Filled(above) == above.Length
+            && !guess.IsDateline(above) && guess.Of(rows, first) is var below and not (true, true)
+            && (!below.IsHeader || guess.Of(rows, first - 1) == (true, true));
+        return isHeader ? first - 1 : first;
+    }
+
+    /// <summary>R writes a unique name before each row, and none for that column. Commas without quotes give rows an extra cell too.</summary>
+    private static bool HaveRowNames(CsvSample sample, List<string[]> rows) =>
+        (sample.Dialect.Separator != ',' || sample.QuotesFirstCells)
+        && rows.All(row => row.Length == sample.Width)
+        && rows.DistinctBy(row => row[0]).Count() == rows.Count;
+
     private static int Filled(string[] row) => row.Count(cell => cell.Length > 0);
 
-    private static bool IsHeaderOf(string[] row, IReadOnlyList<string> fields)
-    {
-        var known = row.Count(cell => fields.Contains(cell, StringComparer.OrdinalIgnoreCase));
-        return known > 0 && known * 2 >= Math.Min(fields.Count, Filled(row));
-    }
-
-    private static (bool IsHeader, bool IsSure) LooksLikeHeader(string[] row, IReadOnlyList<string[]> below, DateSpellings dates)
-    {
-        if (below.Any(other => other.SequenceEqual(row)) && row.Distinct().Count() == row.Length)
-        {
-            // Files were strung together, each with its names.
-            below = [.. below.Where(other => !other.SequenceEqual(row))];
-        }
-
-        var hasTypes = false;
-        var years = new List<long>();
-        for (var i = 0; i < row.Length; i++)
-        {
-            var (cell, column) = (new ColumnGuess(dates), new ColumnGuess(dates));
-            cell.Add(Encoding.UTF8.GetBytes(row[i]));
-            foreach (var other in below.Where(other => i < other.Length))
-            {
-                column.Add(Encoding.UTF8.GetBytes(other[i]));
-            }
-
-            hasTypes |= !column.IsText;
-            if (cell.IsText)
-            {
-                if (row[i].Length > 0 && column.IsText && below.Any(other => i < other.Length && other[i] == row[i]))
-                {
-                    return (false, true);
-                }
-            }
-            else if (long.TryParse(row[i], out var year) && year is >= 1800 and <= 2200 && column.Range is not ( >= 1800 and <= 2200, _))
-            {
-                years.Add(year);
-            }
-            else
-            {
-                return (false, true);
-            }
-        }
-
-        // Statistics have a column for each year.
-        return (years.Distinct().Count() == years.Count, hasTypes);
-    }
+    private static string Quote(string[] row) =>
+        string.Join(", ", row.Where(cell => cell.Length > 0)) is var text && text.Length > 50 ? $"'{text[..50]}…'" : $"'{text}'";
 
     [GeneratedRegex(@"\s+")]
     private static partial Regex Spaces();

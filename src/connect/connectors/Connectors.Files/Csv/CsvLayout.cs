@@ -3,38 +3,41 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Files;
 
 /// <summary>Which cell of a row becomes which field.</summary>
-internal sealed record CsvLayout(CsvTable Table, Schema Value, Schema? Key, IReadOnlyList<CsvLayout.Cell> Cells, RecordClock? Clock)
+/// <param name="Doubts">The notices about the file and its columns.</param>
+internal sealed record CsvLayout(
+    CsvTable Table, Schema Value, Schema? Key, IReadOnlyList<CsvLayout.Cell> Cells, CellReader Reader, RecordClock? Clock, IReadOnlyList<string> Doubts)
 {
-    public string? TimestampField => Clock?.Field;
+    /// <summary>The status names so many doubtful columns of a file, and counts the others.</summary>
+    private const int MostDoubts = 10;
 
-    /// <exception cref="DataException">The file lacks a column, or a field can have no value from a cell.</exception>
+    /// <exception cref="DataException">The file lacks a required column, or a field has a type that no cell can have.</exception>
     public static CsvLayout Of(OpenedFile file, CsvTable table, CsvSettings settings, SchemaSettings schemas)
     {
-        var reader = new CellReader(schemas.Dates, table.Point);
-        var value = schemas.Value ?? Schema.OfStruct(schemas.ValueName, [.. table.Columns.Select(column => new Field(column.Name, CellReader.SchemaOf(column.Type, schemas.Types)))]);
-        var hasNames = table.FirstRow > 0 && table.Columns.Any(column => value.Fields.Any(field => IsNamed(column, field.Name)));
-        var cells = new List<Cell>();
-        for (var i = 0; i < value.Fields.Count; i++)
+        var (reader, types) = (new CellReader(schemas.Dates), new ColumnTypes(table, settings, schemas, file.Rules));
+        var doubts = table.Doubts.ToList();
+        List<(Field Field, CsvColumn Column, CellType Type)> read = schemas.Value is { } given
+            ? [.. ColumnMatch.Find(file, table, given, settings.IsCaseSensitive, doubts)
+                .Select(pair => (pair.Field, pair.Column, types.Of(pair.Column.Cells, pair.Field.Schema)))]
+            : [.. table.Columns.Select(Generate)];
+        var doubtful = read.Where(one => one.Type.Doubt is not null).ToList();
+        doubts.AddRange(doubtful.Take(MostDoubts).Select(one => $"The column '{one.Field.Name}' {one.Type.Doubt}"));
+        if (doubtful.Count > MostDoubts)
         {
-            var field = value.Fields[i];
-            var column = schemas.Value is null || !hasNames ? table.Columns.ElementAtOrDefault(i) : table.Columns.FirstOrDefault(one => IsNamed(one, field.Name));
-            if (column is not null)
-            {
-                // Texts that the user asks for stay as they are written.
-                var type = schemas.Value is not null && field.Schema.Type == SchemaType.String ? CellType.Text : column.Type;
-                cells.Add(new Cell(column.Index, field, field.Schema.Type == SchemaType.String && type.Kind == CellKind.Text, reader.Of(field, type)));
-            }
-            else if (!field.Schema.IsOptional && field.Schema.Default is null)
-            {
-                throw new DataException($"{file.Name} has no column '{field.Name}', which {SchemaConfig.Value} requires. It has {string.Join(", ", table.Columns.Select(one => one.Name))}.");
-            }
+            doubts.Add($"{doubtful.Count - MostDoubts} more columns are doubtful.");
         }
 
-        return new CsvLayout(table, value, schemas.KeyOf(value), cells, RecordClock.Of(schemas, value));
+        var value = schemas.Value ?? Schema.OfStruct(schemas.ValueName, [.. read.Select(one => one.Field)]);
+        var cells = read.Select(one => new Cell(
+            one.Column.Index, one.Field, one.Field.Schema.Type == SchemaType.String && one.Type.Kind == CellKind.Text, reader.Of(one.Field, one.Type)));
+        return new CsvLayout(table, value, schemas.KeyOf(value), [.. cells], reader, RecordClock.Of(schemas, value), doubts);
 
-        bool IsNamed(CsvColumn column, string name) => column.Name.Equals(name, settings.IsCaseSensitive ? StringComparison.Ordinal : StringComparison.OrdinalIgnoreCase);
+        (Field, CsvColumn, CellType) Generate(CsvColumn column)
+        {
+            var type = types.Of(column.Cells);
+            return (new Field(column.Name, CellReader.SchemaOf(type, schemas.Types)), column, type);
+        }
     }
 
-    /// <param name="IsText">Whether it has whatever stands in the cell.</param>
+    /// <param name="IsText">Whether the field takes the cell as it is written.</param>
     internal sealed record Cell(int Index, Field Field, bool IsText, CellReader.TryRead Read);
 }

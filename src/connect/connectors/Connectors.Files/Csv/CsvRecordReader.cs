@@ -1,4 +1,3 @@
-using System.Text;
 using CsvHelper;
 using Milena.Connect.Api;
 
@@ -7,8 +6,6 @@ namespace Milena.Connectors.Files;
 /// <summary>Reads the rows of a table as structs.</summary>
 internal sealed class CsvRecordReader : RecordReader
 {
-    private const int LongestExample = 50;
-
     private readonly OpenedFile _file;
     private readonly CsvLayout _layout;
     private readonly CsvSettings _settings;
@@ -22,7 +19,7 @@ internal sealed class CsvRecordReader : RecordReader
     public CsvRecordReader(OpenedFile file, CsvLayout layout, CsvSettings settings, FileNotes notes, bool isTolerant)
     {
         (_file, _layout, _settings, _table) = (file, layout, settings, layout.Table);
-        _leftOut = new LeftOut(file.Name, notes, isTolerant, _table.Doubts);
+        _leftOut = new LeftOut(file.Name, notes, isTolerant, layout.Doubts);
         _reader = _table.Dialect.Open(file, found => _wrong = found.Reason);
     }
 
@@ -47,7 +44,7 @@ internal sealed class CsvRecordReader : RecordReader
                     throw Bad(sentence);
                 }
 
-                record = last < _table.Width ? Make(number) : throw Bad(CsvRows.TooLong(last + 1, _table.Width));
+                record = last < _table.Width ? Make(number) : throw Bad(CsvRows.TooLong(_reader, _table.Width));
                 return true;
             }
             catch (DataException e)
@@ -95,8 +92,8 @@ internal sealed class CsvRecordReader : RecordReader
 
             if (!cell.Read(Raw(cell.Index, text), out var read))
             {
-                var example = Encoding.UTF8.GetString(text[..Math.Min(text.Length, LongestExample)]);
-                throw Bad($"the column '{cell.Field.Name}' has '{example}', which is no {cell.Field.Schema}. {SchemaConfig.Value} decides about types.");
+                var failure = _layout.Reader.ExplainFailure(cell.Field.Schema, text);
+                throw Bad($"the column '{cell.Field.Name}' has '{Example.Of(text, 0).Text}', {failure}");
             }
 
             value[cell.Field.Name] = read;

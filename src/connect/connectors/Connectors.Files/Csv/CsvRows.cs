@@ -7,7 +7,13 @@ internal static class CsvRows
 {
     public static string At(OpenedFile file, CsvDialect dialect, CsvReader reader, string sentence) => $"{file.Name}, line {reader.LineNumber + dialect.SkippedLines}: {sentence}";
 
-    public static string TooLong(int cells, int columns) => $"the row has {cells} cells, and the table has {columns} columns. Texts with a separator in them need quotes; {CsvConfig.Separator} and {CsvConfig.Header} decide how the table is read.";
+    public static string TooLong(CsvReader reader, int columns)
+    {
+        var last = LastFilled(reader);
+        return $"the row has {last + 1} cells, and the table has {columns} columns. '{Example.Of(reader.GetSpan(last), 0).Text}' would be in "
+            + $"column {last + 1}. Put quotes around texts and numbers that contain the separator, or give every column a name. "
+            + $"{CsvConfig.Separator}, {CsvConfig.SkippedLines} and {CsvConfig.Header} decide how the table is read.";
+    }
 
     /// <returns>Null for quotes that can be understood all the same.</returns>
     public static string? FindQuoteProblem(CsvMalformedReason reason) => reason is CsvMalformedReason.LineBreakInQuotes or CsvMalformedReason.UnterminatedQuote

@@ -3,6 +3,15 @@ using CsvHelper;
 
 namespace Milena.Connectors.Files;
 
+/// <summary>The first rows of a file, split into cells.</summary>
+/// <param name="Width">How many cells the rows of the table have.</param>
+/// <param name="Share">The share of rows with that many cells.</param>
+/// <param name="QuotesFirstCells">Whether every row begins with a quote.</param>
+internal sealed record CsvSample(CsvDialect Dialect, IReadOnlyList<string[]> Rows, int Width, double Share, bool QuotesFirstCells)
+{
+    public IReadOnlyList<string> Doubts { get; init; } = [];
+}
+
 /// <summary>Finds out from the start of a file how it is split into cells.</summary>
 internal static class CsvSniffer
 {
@@ -15,8 +24,7 @@ internal static class CsvSniffer
     /// <summary>The comma stands last, because it is also found in numbers and sentences.</summary>
     private static readonly char[] Separators = ['\t', ';', '|', ','];
 
-    /// <param name="rows">The first ones of the file.</param>
-    public static CsvDialect Find(OpenedFile file, CsvSettings settings, Encoding encoding, out IReadOnlyList<string[]> rows)
+    public static CsvSample Find(OpenedFile file, CsvSettings settings, Encoding encoding)
     {
         var sample = ReadStart(file, encoding, out var isWhole);
         var separator = settings.Separator;
@@ -33,34 +41,50 @@ internal static class CsvSniffer
         }
 
         var dialect = new CsvDialect(encoding, separator ?? ',', settings.Quote, settings.Escape ?? (HasBackslashes(sample, (byte)settings.Quote) ? '\\' : '\0'), settings.HasQuotes, HasLineBreaks: true, settings.TrimsSpaces, skipped);
-        var (best, bestScore) = (Split(dialect, sample, isWhole), 0d);
-        if (separator is null)
-        {
-            var found = Separators.Select(one => Split(dialect with { Separator = one }, sample, isWhole)).Where(split => split.Width > 1).ToList();
-            foreach (var split in found)
-            {
-                var score = split.Share * (1 - (1d / split.Width));
-                (best, bestScore) = score > bestScore ? (split, score) : (best, bestScore);
-            }
+        return separator is null
+            ? Choose([.. Separators.Select(one => Split(dialect with { Separator = one }, sample, isWhole))], file.Rules)
+            : Split(dialect, sample, isWhole);
+    }
 
-            // Commas within numbers: one in each cell at most.
-            if (best.Dialect.Separator == ',' && found.FirstOrDefault(split => split.Dialect.Separator != ',' && split.Share >= SureShare && best.Width <= split.Width + 1) is { } other)
-            {
-                best = other;
-            }
+    /// <param name="splits">The sample, split at each of the <see cref="Separators"/>.</param>
+    private static CsvSample Choose(List<CsvSample> splits, ReadingRules rules)
+    {
+        var found = splits.Where(split => split.Width > 1).ToList();
+        var best = found.MaxBy(split => split.Share * (1 - (1d / split.Width))) ?? splits[^1];
+
+        // The commas may be decimal signs, of which a cell has one at most.
+        if (best.Dialect.Separator == ',')
+        {
+            best = found.Find(split => split.Dialect.Separator != ',' && split.Share >= SureShare && best.Width <= split.Width + 1) ?? best;
         }
 
-        rows = best.Rows;
-        return best.Dialect;
+        if (rules != ReadingRules.First && best is { Width: > 1, Rows: [[_], ..] })
+        {
+            // The first row lacks this separator, so it may belong to the cells: lists such as a|b|c, or one column of numbers such as 3,50.
+            if (best.Dialect.Separator == ',' && best.Rows.Skip(1).All(IsOneNumber) && splits[1].Width == 1)
+            {
+                return splits[1] with { Doubts = [$"It is read as one column of numbers with commas in them: {CsvConfig.Separator} decides."] };
+            }
+
+            best = found.Find(split => split.Share == 1) ?? best;
+        }
+
+        return found.Find(split => split != best && split.Share == 1) is { } other
+            ? best with { Doubts = [$"It is split at {NameOf(best)}, and every row also has {NameOf(other)}: {CsvConfig.Separator} decides."] }
+            : best;
+
+        static bool IsOneNumber(string[] row) => row is [] or [""] || NumberSpelling.ShapesOf(Encoding.UTF8.GetBytes(string.Join(',', row))) != 0;
+
+        static string NameOf(CsvSample split) => split.Dialect.Separator == '\t' ? "tabs" : $"'{split.Dialect.Separator}'";
     }
 
     /// <summary>How many cells the rows of the table have: those that hold the most cells together. There may be more lines above a table than in it.</summary>
-    public static int WidthOf(IReadOnlyList<string[]> rows) =>
+    private static int WidthOf(IReadOnlyList<string[]> rows) =>
         rows.Where(row => row.Any(cell => cell.Length > 0)).GroupBy(row => row.Length).MaxBy(group => group.Count() * group.Key)?.Key ?? 0;
 
-    private static SplitSample Split(CsvDialect dialect, byte[] sample, bool isWhole)
+    private static CsvSample Split(CsvDialect dialect, byte[] sample, bool isWhole)
     {
-        var rows = new List<string[]>();
+        var (rows, quotesFirstCells) = (new List<string[]>(), true);
         var text = dialect.Escape == '\0' ? new MemoryStream(sample) : (Stream)new BackslashStream(new MemoryStream(sample), (byte)dialect.Escape, (byte)dialect.Quote);
         using var reader = CsvReader.Create(text, dialect.Options());
         while (rows.Count < SampleRows && reader.Read())
@@ -72,6 +96,7 @@ internal static class CsvSniffer
             }
 
             rows.Add(row);
+            quotesFirstCells &= reader.RawRecord.IsEmpty || reader.RawRecord[0] == dialect.Quote;
         }
 
         if (!isWhole && rows.Count is > 1 and < SampleRows)
@@ -81,7 +106,8 @@ internal static class CsvSniffer
         }
 
         var width = WidthOf(rows);
-        return new SplitSample(dialect, rows, width, rows.Count == 0 ? 0 : (double)rows.Count(row => row.Length == width) / rows.Count);
+        var share = rows.Count == 0 ? 0 : (double)rows.Count(row => row.Length == width) / rows.Count;
+        return new CsvSample(dialect, rows, width, share, quotesFirstCells);
     }
 
     private static byte[] ReadStart(OpenedFile file, Encoding encoding, out bool isWhole)
@@ -112,6 +138,4 @@ internal static class CsvSniffer
 
         return false;
     }
-
-    private sealed record SplitSample(CsvDialect Dialect, IReadOnlyList<string[]> Rows, int Width, double Share);
 }

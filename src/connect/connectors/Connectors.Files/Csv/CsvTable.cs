@@ -5,18 +5,25 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <param name="Index">Of the cell in its row.</param>
-internal sealed record CsvColumn(int Index, string Name, CellType Type);
+/// <param name="Index">The position of the cell in its row.</param>
+internal sealed record CsvColumn(int Index, string Name, ColumnGuess Cells);
 
-/// <summary>What is known of a file after all of its rows have been looked at.</summary>
-/// <param name="FirstRow">How many rows stand before the first one with data.</param>
-/// <param name="HeaderRow">As it is written. Where files were strung together, it comes again. Empty for none.</param>
-/// <param name="EndRow">The number of the first row behind the data.</param>
+/// <summary>What is known about a file after all of its rows have been examined.</summary>
+/// <param name="FirstRow">How many rows stand before the first row of data.</param>
+/// <param name="HeaderRow">The header as it is written; empty for none. Concatenated files repeat it.</param>
+/// <param name="EndRow">The index of the first row behind the data.</param>
 /// <param name="Width">The most cells that a row may have.</param>
-/// <param name="Point">What stands before decimals.</param>
-/// <param name="Doubts">What may be otherwise, with the settings that decide.</param>
-/// <param name="Problem">The first row that is bad; null for none.</param>
-internal sealed record CsvTable(CsvDialect Dialect, long FirstRow, byte[] HeaderRow, long EndRow, int Width, IReadOnlyList<CsvColumn> Columns, char Point, IReadOnlyList<string> Doubts, string? Problem);
+/// <param name="Doubts">Notices about guesses that may be wrong, with the settings that decide.</param>
+/// <param name="Problem">The message about the first bad row; null for none.</param>
+internal sealed record CsvTable(
+    CsvDialect Dialect,
+    long FirstRow,
+    byte[] HeaderRow,
+    long EndRow,
+    int Width,
+    IReadOnlyList<CsvColumn> Columns,
+    IReadOnlyList<string> Doubts,
+    string? Problem);
 
 /// <summary>Looks at all rows of a file, so that the types of its columns are sure.</summary>
 internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaSettings schemas)
@@ -28,23 +35,11 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
     public CsvTable Examine(CancellationToken cancellation)
     {
         var encoding = Charsets.Of(file, settings.Charset, CsvConfig.Charset, out var notices, cancellation);
-        var dialect = CsvSniffer.Find(file, settings, encoding, out var start);
+        var sample = CsvSniffer.Find(file, settings, encoding);
         var fields = schemas.Value?.Fields.Select(field => field.Name).ToList() ?? [];
-        var header = CsvHeader.Find(start, settings, fields, schemas.Dates);
-        var rows = Scan(dialect, header, cancellation) ?? Scan(dialect with { HasLineBreaks = false }, header, cancellation)!;
-        var doubts = new List<string>(notices);
-        if (!header.IsSure)
-        {
-            doubts.Add($"Its first row is taken for the {(header.HasNames ? "names of the columns" : "first data")}: {CsvConfig.Header} decides.");
-        }
-
-        if (rows.Notes > 0)
-        {
-            doubts.Add($"{rows.Notes} lines of notes below the table are left out.");
-        }
-
-        var point = settings.Point ?? OnlyOne(rows.Guesses.Select(guess => guess.Point)) ?? (dialect.Separator == ',' ? '.' : null);
-        var order = OnlyOne(rows.Guesses.Select(guess => guess.Order));
+        var header = CsvHeader.Find(sample, settings, new HeaderGuess(fields, schemas.Dates, file.Rules), file.Rules);
+        var rows = Scan(sample.Dialect, header, cancellation) ?? Scan(sample.Dialect with { HasLineBreaks = false }, header, cancellation)!;
+        List<string> doubts = [.. notices, .. sample.Doubts, .. header.Doubts, .. rows.Doubts];
         var columns = new List<CsvColumn>();
         var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         for (var i = 0; i < rows.Guesses.Count; i++)
@@ -55,25 +50,21 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                 continue;
             }
 
-            var type = rows.Guesses[i].Decide(schemas.Types, point, order, out var doubt);
             var name = Free(names, given.Length > 0 ? given : $"column{(i + 1).ToString("00", CultureInfo.InvariantCulture)}");
-            columns.Add(new CsvColumn(i, name, type));
-            if (doubt is not null && schemas.Value is null)
-            {
-                doubts.Add($"The column '{name}' stays as it is written: {doubt}.");
-            }
+            columns.Add(new CsvColumn(i, name, rows.Guesses[i]));
         }
 
-        return new CsvTable(rows.Dialect, header.FirstRow, rows.Header, rows.End, rows.Guesses.Count, columns, point ?? '.', doubts, rows.Problem);
+        return new CsvTable(rows.Dialect, header.FirstRow, rows.Header, rows.End, rows.Guesses.Count, columns, doubts, rows.Problem);
     }
 
     /// <returns>Null where a quote takes in lines that do not belong to it.</returns>
     private Rows? Scan(CsvDialect dialect, CsvHeader header, CancellationToken cancellation)
     {
-        var guesses = header.Names.Select(_ => new ColumnGuess(schemas.Dates)).ToList();
-        var notes = new List<byte[]>();
+        var guesses = header.Names.Select(_ => new ColumnGuess(schemas.Dates, file.Rules)).ToList();
+        var notes = new List<(byte[] Text, long Line)>();
+        var odd = new OddRows(guesses.Count);
         CsvMalformedReason? wrong = null;
-        var (row, end, wasEmpty) = (0L, (long)header.FirstRow, false);
+        var (row, end, wasEmpty, fitting, tooLong) = (0L, (long)header.FirstRow, false, 0L, 0L);
         byte[] names = [];
         string? problem = null;
         using var reader = dialect.Open(file, found => wrong = found.Reason);
@@ -109,7 +100,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                     }
                 }
 
-                var last = CsvRows.LastFilled(reader);
+                var (last, line) = (CsvRows.LastFilled(reader), reader.LineNumber + dialect.SkippedLines);
                 if (last < 0 || (names.Length > 0 && reader.RawRecord.SequenceEqual(names)))
                 {
                     wasEmpty = last < 0;
@@ -118,22 +109,25 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
 
                 if (last == 0 && guesses.Count > 2 && (reader.FieldCount == 1 || wasEmpty || notes.Count > 0) && notes.Count < MostNotes)
                 {
-                    notes.Add(reader.GetSpan(0).ToArray());
+                    notes.Add((reader.GetSpan(0).ToArray(), line));
                     continue;
                 }
 
-                notes.ForEach(note => guesses[0].Add(note));
+                notes.ForEach(note => guesses[0].Add(note.Text, note.Line));
                 notes.Clear();
+                odd.Add(reader, last, line, wasEmpty);
                 (wasEmpty, end) = (false, row + 1);
                 if (last >= guesses.Count && guesses.Count > 0)
                 {
-                    problem ??= CsvRows.At(file, dialect, reader, CsvRows.TooLong(last + 1, guesses.Count));
+                    problem ??= CsvRows.At(file, dialect, reader, CsvRows.TooLong(reader, guesses.Count));
+                    tooLong++;
                     continue;
                 }
 
+                fitting++;
                 for (var i = 0; i <= last; i++)
                 {
-                    guesses[i].Add(reader.GetSpan(i));
+                    guesses[i].Add(reader.GetSpan(i), line);
                 }
             }
         }
@@ -146,14 +140,19 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
             throw new DataException($"{file.Name}, line {reader.LineNumber + dialect.SkippedLines}: {e.Message}", e);
         }
 
-        return new Rows(dialect, names, guesses, end, notes.Count, problem);
-    }
+        if (tooLong > fitting && file.Rules != ReadingRules.First)
+        {
+            // The table itself is misunderstood. Tolerating its rows as bad ones would put the file away almost unread.
+            throw new DataException(problem!);
+        }
 
-    private static T? OnlyOne<T>(IEnumerable<T?> values)
-        where T : struct
-    {
-        var found = values.Where(value => value is not null).Distinct().Take(2).ToList();
-        return found.Count == 1 ? found[0] : null;
+        var doubts = odd.Doubts().ToList();
+        if (notes is [var (text, first), ..])
+        {
+            doubts.Add($"Notes below the table are left out, from {Example.Of(text, first)}.");
+        }
+
+        return new Rows(dialect, names, guesses, end, doubts, problem);
     }
 
     private static string Free(HashSet<string> names, string name)
@@ -167,5 +166,5 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         return free;
     }
 
-    private sealed record Rows(CsvDialect Dialect, byte[] Header, List<ColumnGuess> Guesses, long End, int Notes, string? Problem);
+    private sealed record Rows(CsvDialect Dialect, byte[] Header, List<ColumnGuess> Guesses, long End, List<string> Doubts, string? Problem);
 }

@@ -8,10 +8,18 @@ internal sealed class FileNotes(IPluginContext context)
     private const int Most = 10;
 
     private readonly LinkedList<string> _names = [];
+    private (string File, string? Sentences) _last;
 
     /// <param name="sentences">Null takes the last ones back.</param>
     public void Tell(string file, string? sentences)
     {
+        // A file is read several times, and a preview prints each notice that it gets.
+        if (_last == (file, sentences))
+        {
+            return;
+        }
+
+        _last = (file, sentences);
         if (_names.Remove(file) && sentences is null)
         {
             context.Tell(file, null);

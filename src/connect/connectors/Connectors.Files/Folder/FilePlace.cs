@@ -16,9 +16,12 @@ internal sealed record FilePlace(long Offset, long Length, long Modified, string
     private const string ModifiedKey = "modified";
     private const string PrintKey = "print";
     private const string FinishedKey = "finished";
+    private const string RulesKey = "rules";
 
     /// <summary>Whether the last record was taken because the file ended there. More of it may have come since.</summary>
     public bool IsAtEnd { get; init; } = IsFinished;
+
+    public ReadingRules Rules { get; init; } = ReadingRules.Latest;
 
     // Not kept: few of them are ever stored.
     private Dictionary<string, object?> Map => new()
@@ -28,6 +31,7 @@ internal sealed record FilePlace(long Offset, long Length, long Modified, string
         [ModifiedKey] = Modified,
         [PrintKey] = Print,
         [FinishedKey] = IsFinished,
+        [RulesKey] = (long)Rules,
     };
 
     int IReadOnlyCollection<KeyValuePair<string, object?>>.Count => Map.Count;
@@ -42,6 +46,12 @@ internal sealed record FilePlace(long Offset, long Length, long Modified, string
     public static FilePlace? Read(IReadOnlyDictionary<string, object?>? offset) =>
         offset is not null && offset.GetValueOrDefault(OffsetKey) is long count && offset.GetValueOrDefault(LengthKey) is long length
             ? new FilePlace(count, length, offset.GetValueOrDefault(ModifiedKey) as long? ?? 0, offset.GetValueOrDefault(PrintKey) as string ?? "", offset.GetValueOrDefault(FinishedKey) is true)
+            {
+                // An offset that a user has set has neither rules nor a print.
+                Rules = offset.GetValueOrDefault(RulesKey) is 1L || (!offset.ContainsKey(RulesKey) && offset.ContainsKey(PrintKey))
+                    ? ReadingRules.First
+                    : ReadingRules.Latest,
+            }
             : null;
 
     bool IReadOnlyDictionary<string, object?>.ContainsKey(string key) => Map.ContainsKey(key);

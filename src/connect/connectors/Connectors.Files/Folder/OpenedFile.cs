@@ -25,6 +25,9 @@ internal sealed class OpenedFile : IDisposable
 
     public string Name => Found.Name;
 
+    /// <summary>The rules with which the file was begun. The task sets them from the offset, before a format opens the file.</summary>
+    public ReadingRules Rules { get; set; } = ReadingRules.Latest;
+
     public long ModifiedMs => new DateTimeOffset(Found.Modified).ToUnixTimeMilliseconds();
 
     /// <summary>The bytes, unpacked where the name ends in <c>.gz</c>.</summary>

@@ -10,6 +10,23 @@ internal sealed class JsonData(DateSpellings dates)
 {
     private const int LongestExample = 100;
 
+    /// <summary>The fields of the schema that some object had.</summary>
+    private readonly HashSet<Field> _present = new(ReferenceEqualityComparer.Instance);
+
+    /// <summary>For fields that no object had so far: a property that stood in such an object and is not in the schema.</summary>
+    private readonly Dictionary<Field, string> _unread = new(ReferenceEqualityComparer.Instance);
+
+    /// <summary>A notice about fields that may have another name in the file, as far as it has been read.</summary>
+    public IEnumerable<string> Doubts()
+    {
+        if (_unread.Where(one => !_present.Contains(one.Key)).ToList() is [_, ..] missing)
+        {
+            yield return $"No object has {FieldNames.List([.. missing.Select(one => one.Key.Name)])}, so no record has a value there, and "
+                + $"{FieldNames.List([.. missing.Select(one => one.Value).Distinct()])} is not read. "
+                + $"Use the same names in the file and in {SchemaConfig.Value}.";
+        }
+    }
+
     /// <summary>Without a schema: dictionaries, lists, texts, numbers and booleans.</summary>
     public static object? ReadPlain(JsonElement json) => json.ValueKind switch
     {
@@ -58,17 +75,20 @@ internal sealed class JsonData(DateSpellings dates)
 
         DateTime ReadTime() =>
             json.ValueKind == JsonValueKind.Number && json.TryGetInt64(out var milliseconds) && Math.Abs(milliseconds) < 62_000_000_000_000 ? DateTime.UnixEpoch.AddMilliseconds(milliseconds)
-            : json.ValueKind == JsonValueKind.String && dates.TryParse(null, Encoding.UTF8.GetBytes(json.GetString()!), out var time) ? time
+            : json.ValueKind == JsonValueKind.String ? ParseTime(Encoding.UTF8.GetBytes(json.GetString()!))
             : throw Misfit();
+
+        DateTime ParseTime(byte[] text) => dates.TryParse(null, text, out var time) ? time : throw Misfit(dates.ExplainFailure(text));
 
         long ReadWhole(long least, long greatest) => long.TryParse(json.ToString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= least && number <= greatest ? number : throw Misfit();
 
         double ReadNumber() => json.ValueKind is JsonValueKind.Number or JsonValueKind.String && double.TryParse(json.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : throw Misfit();
 
-        DataException Misfit()
+        DataException Misfit(string? reason = null)
         {
             var text = json.GetRawText();
-            return new DataException($"{place} is {(text.Length > LongestExample ? $"{text[..LongestExample]}…" : text)}, which is no {schema}. {SchemaConfig.Value} decides about types.");
+            reason ??= $"which is no {schema}. {SchemaConfig.Value} decides about types.";
+            return new DataException($"{place} is {(text.Length > LongestExample ? $"{text[..LongestExample]}…" : text)}, {reason}");
         }
     }
 
@@ -102,6 +122,7 @@ internal sealed class JsonData(DateSpellings dates)
         {
             if (json.TryGetProperty(field.Name, out var inner))
             {
+                _present.Add(field);
                 if (Read(field.Schema, inner, $"'{field.Name}'") is { } read)
                 {
                     value[field.Name] = read;
@@ -110,6 +131,14 @@ internal sealed class JsonData(DateSpellings dates)
             else if (!field.Schema.IsOptional && field.Schema.Default is null)
             {
                 throw new DataException($"{place} has no field '{field.Name}', which {SchemaConfig.Value} requires.");
+            }
+            else if (!_present.Contains(field) && !_unread.ContainsKey(field))
+            {
+                var unread = json.EnumerateObject().Select(property => property.Name).Where(name => schema.FieldOf(name) is null);
+                if (unread.MaxBy(name => FieldNames.AreAlike(name, field.Name)) is { } likeliest)
+                {
+                    _unread[field] = likeliest;
+                }
             }
         }
 

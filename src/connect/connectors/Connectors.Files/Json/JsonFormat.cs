@@ -26,7 +26,7 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 
         return Read();
 
-        JsonRecordReader Read() => new(file, encoding, new LeftOut(file.Name, notes, isTolerant, notices), Make);
+        JsonRecordReader Read() => new(file, encoding, new LeftOut(file.Name, notes, isTolerant, notices.Concat(data.Doubts())), Make);
 
         FileRecord Make(long number, ReadOnlyMemory<byte> json)
         {

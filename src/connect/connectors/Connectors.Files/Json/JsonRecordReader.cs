@@ -9,7 +9,7 @@ namespace Milena.Connectors.Files;
 internal sealed partial class JsonRecordReader(
     OpenedFile file, Encoding encoding, LeftOut leftOut, Func<long, ReadOnlyMemory<byte>, FileRecord> make) : RecordReader
 {
-    private readonly JsonSplitter _values = new(Charsets.OpenText(file, encoding));
+    private readonly JsonSplitter _values = new(Charsets.OpenText(file, encoding), file.Rules);
     private long _number;
     private long _readBefore;
 
@@ -24,7 +24,7 @@ internal sealed partial class JsonRecordReader(
             {
                 if (!_values.TryRead(out var json))
                 {
-                    leftOut.Tell();
+                    leftOut.Tell(_values.FirstComment is { } line ? $"Comments are no JSON, and are left out. The first is in line {line}." : null);
                     record = default;
                     return false;
                 }

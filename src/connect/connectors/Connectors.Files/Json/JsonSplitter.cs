@@ -5,13 +5,13 @@ namespace Milena.Connectors.Files;
 
 /// <summary>Finds the values in a text: those of an array, or values one behind the other, on lines of their own or not. It holds one of them at a time.</summary>
 /// <param name="text">In UTF-8.</param>
-internal sealed class JsonSplitter(Stream text) : IDisposable
+internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposable
 {
     private const int FirstBuffer = 64 << 10;
     private const int LongestValue = 64 << 20;
     private const byte RecordSeparator = 0x1E;
 
-    private static readonly JsonReaderOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
+    private static readonly JsonReaderOptions Lenient = new() { CommentHandling = JsonCommentHandling.Allow, AllowTrailingCommas = true };
 
     private byte[] _buffer = new byte[FirstBuffer];
     private int _start;
@@ -23,23 +23,46 @@ internal sealed class JsonSplitter(Stream text) : IDisposable
     /// <summary>Where the last value begins, from 1.</summary>
     public long Line { get; private set; } = 1;
 
+    /// <summary>The line of the first comment so far; null if there was none.</summary>
+    public long? FirstComment { get; private set; }
+
     /// <param name="value">Stays until the next call.</param>
     /// <returns>False at the end.</returns>
     /// <exception cref="DataException">There is no value here. The next call goes on behind it, where that is possible, and otherwise finds the end.</exception>
     public bool TryRead(out ReadOnlyMemory<byte> value)
     {
         value = default;
-        if (!SkipBetween())
+        while (true)
         {
-            return _isInArray ? throw Break("The array does not end") : false;
-        }
+            if (!SkipBetween())
+            {
+                return _isInArray ? throw Break("The array does not end") : false;
+            }
 
+            // A comment is passed over like white space, so that an array may begin or end behind it.
+            var isComment = _buffer[_start] == '/' && rules != ReadingRules.First;
+            var length = Measure(isComment);
+            value = _buffer.AsMemory(_start, length);
+            Take(length);
+            if (!isComment)
+            {
+                return true;
+            }
+        }
+    }
+
+    public void Dispose() => text.Dispose();
+
+    /// <summary>Reads until the next value or comment is whole in the buffer.</summary>
+    /// <returns>Its length in bytes.</returns>
+    private int Measure(bool isComment)
+    {
         while (true)
         {
             int length;
             try
             {
-                length = LengthOfValue();
+                length = LengthInBuffer(isComment);
             }
             catch (JsonException e)
             {
@@ -48,9 +71,7 @@ internal sealed class JsonSplitter(Stream text) : IDisposable
 
             if (length > 0)
             {
-                value = _buffer.AsMemory(_start, length);
-                Take(length);
-                return true;
+                return length;
             }
 
             if (_isAtEnd)
@@ -67,16 +88,28 @@ internal sealed class JsonSplitter(Stream text) : IDisposable
         }
     }
 
-    public void Dispose() => text.Dispose();
-
     /// <summary>The position that .NET adds is that within the value.</summary>
     private static string ReasonOf(JsonException e) => e.Message.Split(" LineNumber:")[0].TrimEnd('.', ' ');
 
     /// <returns>0 where more is needed.</returns>
-    private int LengthOfValue()
+    private int LengthInBuffer(bool isComment)
     {
         var reader = new Utf8JsonReader(_buffer.AsSpan(_start, _end - _start), _isAtEnd, new JsonReaderState(Lenient));
-        return reader.Read() && reader.TrySkip() ? (int)reader.BytesConsumed : 0;
+        while (reader.Read())
+        {
+            var token = reader.TokenType;
+            if (token == JsonTokenType.Comment)
+            {
+                FirstComment ??= Line + _buffer.AsSpan(_start, (int)reader.TokenStartIndex).Count((byte)'\n');
+            }
+
+            if (isComment || (reader.CurrentDepth == 0 && token is not (JsonTokenType.Comment or JsonTokenType.StartObject or JsonTokenType.StartArray)))
+            {
+                return (int)reader.BytesConsumed;
+            }
+        }
+
+        return 0;
     }
 
     /// <returns>False at the end.</returns>

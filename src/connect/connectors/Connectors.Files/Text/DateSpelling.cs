@@ -10,6 +10,8 @@ namespace Milena.Connectors.Files;
 /// <param name="Order">Whether 3/4/2025 starts with the day or the month; null if the format is not ambiguous.</param>
 internal sealed record DateSpelling(string Format, bool HasTime, DateOrder? Order = null)
 {
+    public bool HasShortYear => !Format.Contains("yyyy", StringComparison.Ordinal);
+
     /// <summary>Translates a format of Java's <c>SimpleDateFormat</c>.</summary>
     /// <exception cref="FormatException">The format has an unknown letter, or an open quote.</exception>
     public static DateSpelling OfJava(string java)

@@ -111,6 +111,14 @@ internal sealed class DateSpellings
         return !(hasDayFirst && hasMonthFirst);
     }
 
+    /// <summary>Whether the user has set this spelling.</summary>
+    public bool IsGiven(DateSpelling spelling) => Array.IndexOf(_all, spelling) < GivenCount;
+
+    /// <summary>Explains why a text was not read as a date. The result follows the quoted text in a message.</summary>
+    public string ExplainFailure(ReadOnlySpan<byte> text) => IsSure(Match(All, text))
+        ? $"which is no date in a known format. {SchemaConfig.DateFormats} adds formats, such as dd/MM/yyyy."
+        : $"in which day and month are unclear. {SchemaConfig.DateFormats} decides, such as dd/MM/yyyy or MM/dd/yyyy.";
+
     /// <summary>Reads a time as UTC.</summary>
     /// <param name="spelling">Null for any that fits and is sure.</param>
     public bool TryParse(DateSpelling? spelling, ReadOnlySpan<byte> text, out DateTime utc)

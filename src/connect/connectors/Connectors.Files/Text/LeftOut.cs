@@ -3,8 +3,8 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Files;
 
 /// <summary>The bad records of a file: the first one ends it, or all are left out and counted, as the user wants it.</summary>
-/// <param name="others">What else is told of the file.</param>
-internal sealed class LeftOut(string file, FileNotes notes, bool isTolerant, IReadOnlyList<string> others)
+/// <param name="others">The other notices about the file. They are enumerated at its end, so the reading may add some.</param>
+internal sealed class LeftOut(string file, FileNotes notes, bool isTolerant, IEnumerable<string> others)
 {
     private long _count;
     private string? _first;
@@ -21,12 +21,14 @@ internal sealed class LeftOut(string file, FileNotes notes, bool isTolerant, IRe
         _first ??= cause.Message;
     }
 
-    /// <summary>At the end of the file.</summary>
-    public void Tell()
+    /// <summary>Reports all notices in the status, at the end of the file.</summary>
+    /// <param name="last">One more notice; null for none.</param>
+    public void Tell(string? last = null)
     {
-        if (_count > 0)
+        var bad = _count == 0 ? null : $"{_count} bad {(_count == 1 ? "record is" : "records are")} left out. The first: {_first}";
+        if (string.Join(' ', others.Prepend(bad).Append(last).OfType<string>()) is { Length: > 0 } sentences)
         {
-            notes.Tell(file, string.Join(' ', [$"{_count} bad {(_count == 1 ? "record is" : "records are")} left out. The first: {_first}", .. others]));
+            notes.Tell(file, sentences);
         }
     }
 }

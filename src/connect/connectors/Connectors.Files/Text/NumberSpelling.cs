@@ -57,6 +57,17 @@ internal static class NumberSpelling
     public static bool HasSpaces(ReadOnlySpan<byte> number) =>
         number.Contains((byte)' ') || number.IndexOf("\u00A0"u8) >= 0 || number.IndexOf("\u202F"u8) >= 0;
 
+    /// <summary>Rewrites the minus of typesetters (U+2212, U+2013) and the trailing minus of accounting programs as a leading hyphen.</summary>
+    public static ReadOnlySpan<byte> WithPlainMinus(ReadOnlySpan<byte> text) => text switch
+    {
+        [0xE2, 0x88, 0x92, ..] or [0xE2, 0x80, 0x93, ..] => (byte[])[(byte)'-', .. text[3..]],
+        [>= (byte)'0' and <= (byte)'9', .., (byte)'-'] => (byte[])[(byte)'-', .. text[..^1]],
+        _ => text,
+    };
+
+    /// <summary>Whether a text is a number with a currency sign, a percent sign or an accountant's parentheses.</summary>
+    public static bool IsAmount(ReadOnlySpan<byte> text) => ShapesOf(text.Trim("$€£¥%()- \u00A0"u8)) != 0;
+
     public static bool TryParseWhole(ReadOnlySpan<byte> text, out long number) => Utf8Parser.TryParse(text, out number, out var used) && used == text.Length;
 
     /// <param name="point">What stands before the decimals: a point or a comma.</param>

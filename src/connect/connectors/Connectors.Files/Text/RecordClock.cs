@@ -6,8 +6,6 @@ namespace Milena.Connectors.Files;
 /// <summary>Takes the time of records from one of their fields.</summary>
 internal sealed class RecordClock(string name, DateSpellings dates)
 {
-    public string Field => name;
-
     /// <returns>Null where the user wants another time.</returns>
     /// <exception cref="DataException">There is no such field.</exception>
     public static RecordClock? Of(SchemaSettings schemas, Schema value) => schemas.TimestampField switch
@@ -24,6 +22,8 @@ internal sealed class RecordClock(string name, DateSpellings dates)
         DateOnly date => new DateTimeOffset(date, TimeOnly.MinValue, TimeSpan.Zero),
         long milliseconds and >= 0 and < 253_402_300_800_000 => DateTimeOffset.FromUnixTimeMilliseconds(milliseconds),
         string text when dates.TryParse(null, Encoding.UTF8.GetBytes(text), out var time) => new DateTimeOffset(time, TimeSpan.Zero),
+        string text => throw new DataException(
+            $"the field '{name}', which {SchemaConfig.TimestampField} names, has '{text}', {dates.ExplainFailure(Encoding.UTF8.GetBytes(text))}"),
         var other => throw new DataException($"the field '{name}', which {SchemaConfig.TimestampField} names, has {(other is null ? "no value" : $"'{other}'")}, and that is no time."),
     };
 }

@@ -22,7 +22,7 @@ internal static class WrittenSchema
     {
         try
         {
-            using var json = JsonDocument.Parse(text);
+            using var json = JsonDocument.Parse(text, PlainJsonFormat.Lenient);
             var schema = Read(json.RootElement, "the schema");
             return schema.Type == SchemaType.Struct ? schema : throw new DataException($"The schema must be of the type STRUCT, and it is {schema}.");
         }

@@ -1,0 +1,121 @@
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Files;
+
+internal enum CellKind
+{
+    Text,
+    Boolean,
+    Whole,
+    Number,
+    Date,
+    Timestamp,
+}
+
+/// <summary>How the cells of a column are read.</summary>
+/// <param name="Point">The decimal sign of a column of numbers.</param>
+/// <param name="Spelling">The spelling of a column of dates or times; null if each cell must be unambiguous by itself.</param>
+/// <param name="Doubt">The rest of a notice that begins with the column's name; null if there is only one reading.</param>
+internal sealed record CellType(CellKind Kind, char Point = '.', DateSpelling? Spelling = null, string? Doubt = null)
+{
+    public static readonly CellType Text = new(CellKind.Text);
+}
+
+/// <summary>Decides how each column of a file is read. What one column leaves unclear, the others may show.</summary>
+internal sealed class ColumnTypes(CsvTable table, CsvSettings settings, SchemaSettings schemas, ReadingRules rules)
+{
+    private readonly char? _point = settings.Point ?? OnlyOne(table.Columns.Select(column => column.Cells.Point));
+    private readonly DateOrder? _order = OnlyOne(table.Columns.Select(column => column.Cells.Order));
+
+    /// <summary>The type of a column that no schema describes. It stays a text unless all of its cells have one other type.</summary>
+    public CellType Of(ColumnGuess cells)
+    {
+        if (schemas.Types == FieldTypes.None)
+        {
+            return CellType.Text;
+        }
+
+        if (cells.IsText)
+        {
+            // Digits that are no number are a code, such as a postal code, and are meant as text.
+            return cells.Usual is { Misfit: { } misfit } usual && !misfit.Text.All(char.IsAsciiDigit)
+                ? AsText($"{misfit} is no plain {(usual == cells.Numbers ? "number" : usual == cells.Dates ? "date" : "boolean")}, or is spelled "
+                    + $"differently from the other cells. Change the cell, or set the type in {SchemaConfig.Value}")
+                : CellType.Text;
+        }
+
+        return cells.Booleans.IsAll ? new CellType(CellKind.Boolean) : cells.Numbers.IsAll ? OfNumbers(cells) : OfDates(cells);
+    }
+
+    /// <summary>The reading of a column whose type the user's schema gives.</summary>
+    public CellType Of(ColumnGuess cells, Schema field)
+    {
+        if (field.Name is LogicalTypes.Date or LogicalTypes.Timestamp)
+        {
+            return OfDates(cells) is { Spelling: not null } dates ? dates : new CellType(CellKind.Date);
+        }
+
+        var isWhole = field is { Name: not LogicalTypes.Time, Type: SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64 };
+        if (!isWhole && field.Name != LogicalTypes.Decimal && field.Type is not (SchemaType.Float32 or SchemaType.Float64))
+        {
+            return CellType.Text;
+        }
+
+        // Semicolons separate cells where the comma is the decimal sign, so a comma is likely there if the field's type agrees.
+        var prefersComma = rules != ReadingRules.First && table.Dialect.Separator == ';' && cells.Ambiguous?.Text.Contains(',') == !isWhole;
+        var sign = cells.Point ?? _point ?? (prefersComma ? ',' : '.');
+        return new CellType(CellKind.Number, sign, Doubt: DoubtAbout(cells, sign));
+    }
+
+    private static CellType AsText(string reason) => CellType.Text with { Doubt = $"stays as it is written: {reason}." };
+
+    private static T? OnlyOne<T>(IEnumerable<T?> values)
+        where T : struct
+    {
+        var found = values.Where(value => value is not null).Distinct().Take(2).ToList();
+        return found.Count == 1 ? found[0] : null;
+    }
+
+    private CellType OfNumbers(ColumnGuess cells)
+    {
+        if (cells.IsWhole)
+        {
+            return new CellType(CellKind.Whole, Doubt: DoubtAbout(cells, '.'));
+        }
+
+        var sign = cells.Point ?? _point ?? (table.Dialect.Separator == ',' ? '.' : null);
+        var hasFractions = rules == ReadingRules.First || cells.HasFractions(sign);
+        if (cells.HasSpaces && !hasFractions)
+        {
+            // Company, account and telephone numbers are written with spaces too.
+            return AsText($"groups of digits such as {cells.Formatted} may be codes or whole numbers. {SchemaConfig.Value} decides");
+        }
+
+        return sign is { } known
+            ? new CellType(hasFractions ? CellKind.Number : CellKind.Whole, known, Doubt: DoubtAbout(cells, known))
+            : AsText($"no cell shows whether the decimal sign is a point or a comma, for {cells.Ambiguous ?? cells.Formatted}. "
+                + $"{CsvConfig.Point} decides");
+    }
+
+    private string? DoubtAbout(ColumnGuess cells, char sign) =>
+        cells.Ambiguous is { } number && (cells.Point ?? _point) is null
+            ? $"has numbers such as {number}, and no cell shows whether these are decimals or thousands. "
+                + $"They are read as {(number.Text.Contains(sign) ? "decimals" : "thousands")}: {CsvConfig.Point} decides."
+        : cells.TrailingMinus is { } negative && schemas.Value is null
+            ? $"has {negative}, which is read as a negative number and may be a code: {SchemaConfig.Value} decides."
+        : null;
+
+    private CellType OfDates(ColumnGuess cells)
+    {
+        if (cells.SpellingOf(_order) is not { } spelling)
+        {
+            return AsText($"day and month are unclear in {cells.First}. {SchemaConfig.DateFormats} decides, such as dd/MM/yyyy");
+        }
+
+        var doubt = spelling.HasShortYear && !schemas.Dates.IsGiven(spelling)
+            ? $"has no year of four digits in {cells.First}. It is read as {spelling.Format}, with years from 1950 to 2049: "
+                + $"{SchemaConfig.DateFormats} decides."
+            : null;
+        return new CellType(spelling.HasTime ? CellKind.Timestamp : CellKind.Date, Spelling: spelling, Doubt: doubt);
+    }
+}

@@ -1,0 +1,160 @@
+using System.Collections.Frozen;
+using System.Globalization;
+using System.Text;
+
+namespace Milena.Connectors.Files;
+
+/// <summary>Decides whether a row has the names of the columns. Each cell is compared with the column below it, and has one vote.</summary>
+/// <param name="fields">The names in the user's schema; empty if there is none.</param>
+internal sealed class HeaderGuess(IReadOnlyList<string> fields, DateSpellings dates, ReadingRules rules)
+{
+    /// <summary>In a table of texts, only the words can show a header.</summary>
+    private static readonly FrozenSet<string> UsualNames = FrozenSet.Create(
+        "id", "key", "value", "code", "name", "firstname", "lastname", "fullname", "surname", "user", "username", "email", "phone", "address",
+        "street", "zip", "postcode", "city", "state", "region", "country", "company", "customer", "department", "role", "product", "item", "sku",
+        "category", "type", "status", "title", "description", "text", "comment", "url", "date", "amount", "price", "quantity");
+
+    /// <param name="rows">The first rows of the file.</param>
+    /// <param name="at">The index of the row in question.</param>
+    public (bool IsHeader, bool IsSure) Of(IReadOnlyList<string[]> rows, int at)
+    {
+        var row = rows[at];
+        var filled = row.Count(cell => cell.Length > 0);
+        var known = row.Count(IsField);
+        var least = Math.Min(fields.Count, filled);
+        if (known * 2 > least)
+        {
+            return (true, true);
+        }
+
+        // Concatenated files repeat their header.
+        var isUnique = row.Distinct().Count() == row.Length;
+        var votes = Count(row, [.. rows.Skip(at + 1).Where(other => !isUnique || !other.SequenceEqual(row))]);
+        var isUnopposed = votes.Repeats + votes.Values.Count + votes.OtherKinds == 0 && votes.HasUniqueYears;
+        var guess = rules == ReadingRules.First ? (isUnopposed, !isUnopposed || votes.Names > 0)
+            : HasKnownNames(row) ? (true, true)
+            : Weigh(row, votes);
+        if (fields.Count == 0)
+        {
+            return guess;
+        }
+
+        // With a schema, a row that has none of its names is data unless the types show otherwise.
+        var isHeader = (known > 0 && known * 2 == least) || (rules != ReadingRules.First && guess == (true, true));
+        return (isHeader, guess == (isHeader, true));
+    }
+
+    /// <summary>Whether most cells of a row are usual names of columns, or fields of the schema.</summary>
+    public bool HasKnownNames(string[] row) => row.Count(cell => IsUsualName(cell) || IsField(cell)) * 2 > row.Count(cell => cell.Length > 0);
+
+    /// <summary>Whether a row is a word and a date, as reports have above their tables.</summary>
+    public bool IsDateline(string[] row) =>
+        row.Where(cell => cell.Length > 0).ToList() is [_, var date] && dates.Match(dates.All, Encoding.UTF8.GetBytes(date)) != 0;
+
+    private static (bool IsHeader, bool IsSure) Weigh(string[] row, Votes votes)
+    {
+        var areYearsInOrder = votes.Years is [var year, var next, ..] && Math.Abs(next - year) == 1;
+        var pro = votes.Names + votes.OtherKinds + (areYearsInOrder ? votes.Years.Count : 0);
+        var contra = votes.Repeats + votes.Codes + votes.Values.Count + (votes.HasUniqueYears ? 0 : votes.Years.Count);
+        if (contra == 0)
+        {
+            return (true, pro > 0);
+        }
+
+        if (pro > contra)
+        {
+            return (true, votes.Values.Count == 0);
+        }
+
+        // Sizes, weeks and hours are names too. They are sorted, and stand behind a column of labels.
+        var steps = votes.Values.Contains(0) ? null : StepsOf(row, votes.Values);
+        var isSorted = steps is not null && (steps.All(step => step > 0) || steps.All(step => step < 0));
+        var isSeries = isSorted && steps!.Count > 0
+            && (pro > 0 || (IsEven(steps) && votes.Below.Count(other => IsEven(StepsOf(other, votes.Values))) * 4 <= votes.Below.Count));
+        return isSeries ? (true, false) : (false, pro == 0 && votes.Years.Count < 2 && !isSorted);
+
+        static bool IsEven(List<double>? steps) => steps is [_, _, ..] && steps.Distinct().Count() == 1;
+    }
+
+    /// <returns>The differences between the numbers in the given cells; null if one of the cells is no number.</returns>
+    private static List<double>? StepsOf(string[] row, List<int> cells)
+    {
+        var numbers = new List<double>();
+        foreach (var at in cells)
+        {
+            if (!double.TryParse(row.ElementAtOrDefault(at)?.Replace(',', '.'), NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+            {
+                return null;
+            }
+
+            numbers.Add(number);
+        }
+
+        return [.. numbers.Zip(numbers.Skip(1), (one, next) => next - one)];
+    }
+
+    private static bool IsUsualName(string cell) => UsualNames.Contains(FieldNames.Simplify(cell));
+
+    private static bool IsYear(long number) => number is >= 1800 and <= 2200;
+
+    private bool IsField(string cell) => fields.Any(field =>
+        field.Equals(cell, StringComparison.OrdinalIgnoreCase) || (rules != ReadingRules.First && FieldNames.AreAlike(field, cell)));
+
+    private Votes Count(string[] row, List<string[]> below)
+    {
+        var votes = new Votes(below);
+        for (var i = 0; i < row.Length; i++)
+        {
+            var (text, cell, column) = (row[i], new ColumnGuess(dates, rules), new ColumnGuess(dates, rules));
+            var others = below.Where(other => i < other.Length).Select(other => other[i]).ToList();
+            cell.Add(Encoding.UTF8.GetBytes(text), 0);
+            others.ForEach(other => column.Add(Encoding.UTF8.GetBytes(other), 0));
+            if (cell.IsText)
+            {
+                var (isRepeated, hasLetters) = (text.Length > 0 && column.IsText && others.Contains(text), text.Any(char.IsLetter));
+                votes.Repeats += isRepeated && (rules == ReadingRules.First || !IsUsualName(text)) ? 1 : 0;
+                var isWord = hasLetters && cell.First is not null && text is not ['#', .., '!' or '?'];
+                votes.Names += isWord && !isRepeated && column.Usual is not null ? 1 : 0;
+                votes.Codes += !isRepeated && !hasLetters && text.Any(char.IsAsciiDigit) && others.Any(other => other.Length == text.Length)
+                    && column.IsText ? 1 : 0;
+            }
+            else if (long.TryParse(text, CultureInfo.InvariantCulture, out var year) && IsYear(year) && !IsYear(column.Least))
+            {
+                votes.Years.Add(year);
+            }
+            else if (cell.Dates.IsAll && !cell.Numbers.IsAll && column.Usual is not null && !column.Dates.IsMost)
+            {
+                votes.OtherKinds++;
+            }
+            else
+            {
+                votes.Values.Add(i);
+            }
+        }
+
+        return votes;
+    }
+
+    private sealed record Votes(List<string[]> Below)
+    {
+        /// <summary>Words above numbers, dates or booleans. They speak for a header.</summary>
+        public int Names { get; set; }
+
+        /// <summary>Dates above numbers or booleans. They speak for a header.</summary>
+        public int OtherKinds { get; set; }
+
+        /// <summary>Years above numbers that are no years: statistics have a column for each year.</summary>
+        public List<long> Years { get; } = [];
+
+        public bool HasUniqueYears => Years.Distinct().Count() == Years.Count;
+
+        /// <summary>Texts that occur again in their column. They speak for data.</summary>
+        public int Repeats { get; set; }
+
+        /// <summary>Digits that are no number, such as postal codes, above texts of the same length. They speak for data.</summary>
+        public int Codes { get; set; }
+
+        /// <summary>The positions of all other numbers, dates and booleans. They speak for data.</summary>
+        public List<int> Values { get; } = [];
+    }
+}

@@ -1,0 +1,70 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using CsvHelper;
+
+namespace Milena.Connectors.Files;
+
+/// <summary>Watches for rows that may be no data, such as totals. They are sent all the same: a wrong guess would lose a record.</summary>
+/// <param name="width">How many columns the table has.</param>
+internal sealed partial class OddRows(int width)
+{
+    private const int LongestLabel = 32;
+
+    private long? _totals;
+    private long? _unlabeled;
+    private long? _footer;
+    private long? _padded;
+    private long _unlabeledCount;
+    private bool _hasLabels;
+    private bool _hasExactRows;
+
+    /// <param name="last">The index of the last cell that is not empty.</param>
+    /// <param name="followsGap">Whether the row before this one is empty.</param>
+    public void Add(CsvReader row, int last, long line, bool followsGap)
+    {
+        _hasExactRows |= row.FieldCount == width;
+        _padded ??= row.FieldCount > width && last < width ? line : null;
+        if (last == 0)
+        {
+            _footer ??= width > 1 && (followsGap || row.FieldCount == 1) ? line : null;
+            return;
+        }
+
+        var hasLabel = !row.IsEmpty(0);
+        (_footer, _unlabeled) = (null, hasLabel ? null : line);
+        _unlabeledCount += hasLabel ? 0 : 1;
+        _hasLabels |= hasLabel;
+        _totals ??= IsTotals(row.GetSpan(hasLabel ? 0 : 1)) ? line : null;
+    }
+
+    public IEnumerable<string> Doubts()
+    {
+        // A row of units and a row of totals may lack the first cell. If more rows do, that is usual in this table.
+        if ((_totals ?? (_hasLabels && _unlabeledCount <= 2 ? _unlabeled : null)) is { } totals)
+        {
+            yield return $"Line {totals} looks like a row of totals, and is read as a record. Remove it if it is no data.";
+        }
+
+        if (_footer is { } footer)
+        {
+            yield return $"Line {footer} looks like a note below the table, and is read as a record. Remove it if it is no data.";
+        }
+
+        if (_hasExactRows && _padded is { } padded)
+        {
+            yield return $"Line {padded} has more cells than the table has columns. The extra cells are empty and are left out, "
+                + "but a separator without quotes may have shifted the others.";
+        }
+    }
+
+    private static bool IsTotals(ReadOnlySpan<byte> cell)
+    {
+        Span<char> label = stackalloc char[LongestLabel];
+        return cell is [> (byte)'9', ..] && Encoding.UTF8.TryGetChars(cell, label, out var count) && TotalsLabel().IsMatch(label[..count]);
+    }
+
+    [GeneratedRegex(
+        "^(grand |sub-?|zwischen|gesamt)?(total[est]?|totaal|sum|summ[ae]|suma|gesamt|ergebnis|insgesamt|i alt|razem|итого|всего|合計|合计):?$",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex TotalsLabel();
+}

@@ -1,0 +1,63 @@
+using System.Text;
+
+namespace Milena.Connectors.Files;
+
+/// <summary>A cell that a message quotes.</summary>
+internal sealed record Example(string Text, long Line)
+{
+    private const int Longest = 50;
+
+    public static Example Of(ReadOnlySpan<byte> cell, long line) => new(Encoding.UTF8.GetString(cell[..Math.Min(cell.Length, Longest)]), line);
+
+    public override string ToString() => $"'{Text}' in line {Line}";
+}
+
+/// <summary>How a cell relates to a kind of value.</summary>
+internal enum Fit
+{
+    Yes,
+
+    /// <summary>A value of the kind, in another spelling than the cells before it, or with a currency sign.</summary>
+    Similar,
+
+    /// <summary>A dash, a question mark or a spreadsheet's error. It says nothing about the column.</summary>
+    Placeholder,
+
+    No,
+}
+
+/// <summary>Counts how many cells of a column are of one kind: numbers, dates or booleans.</summary>
+internal sealed class Tally
+{
+    /// <summary>After so many more misfits than fits, the column is not examined further: parsing each cell as each kind is slow.</summary>
+    private const int Patience = 20;
+
+    private long _fits;
+    private long _similar;
+    private long _others;
+
+    /// <summary>The first cell that does not fit; null if all do.</summary>
+    public Example? Misfit { get; private set; }
+
+    public bool IsOpen => _others + _similar < _fits + Patience;
+
+    public bool IsAll => _fits > 0 && Misfit is null;
+
+    public bool IsMost => _fits + _similar > 0 && _fits + _similar >= _others;
+
+    /// <summary>Whether the values of this kind all have one spelling.</summary>
+    public bool IsUniform => _similar == 0;
+
+    public void Add(Fit fit, ReadOnlySpan<byte> cell, long line)
+    {
+        if (fit == Fit.Yes)
+        {
+            _fits++;
+            return;
+        }
+
+        _similar += fit == Fit.Similar ? 1 : 0;
+        _others += fit == Fit.No ? 1 : 0;
+        Misfit ??= Example.Of(cell, line);
+    }
+}

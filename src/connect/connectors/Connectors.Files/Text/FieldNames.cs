@@ -1,0 +1,14 @@
+namespace Milena.Connectors.Files;
+
+/// <summary>Compares the names that people write with those that programmers write.</summary>
+internal static class FieldNames
+{
+    /// <summary>Only the letters and digits, in lower case: the same for <c>Unit Price</c>, <c>unitPrice</c> and <c>unit_price</c>.</summary>
+    public static string Simplify(string name) => string.Concat(name.Where(char.IsLetterOrDigit)).ToLowerInvariant();
+
+    public static bool AreAlike(string one, string other) => Simplify(one) is { Length: > 0 } simple && simple == Simplify(other);
+
+    /// <summary>Lists the first few names, in quotes.</summary>
+    public static string List(IReadOnlyCollection<string> names) =>
+        string.Join(", ", names.Take(10).Select(name => $"'{name}'")) + (names.Count > 10 ? ", …" : "");
+}
