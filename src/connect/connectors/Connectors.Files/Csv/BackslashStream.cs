@@ -1,6 +1,6 @@
 namespace Milena.Connectors.Files;
 
-/// <summary>Writes quotes that stand behind a backslash in the usual way, as two quotes, and two backslashes within quotes as one.</summary>
+/// <summary>Translates backslash escapes in quoted cells to RFC 4180: an escaped quote becomes two quotes, and two backslashes become one.</summary>
 internal sealed class BackslashStream(Stream inner, byte escape, byte quote) : Stream
 {
     private readonly byte[] _input = new byte[32 << 10];
@@ -8,7 +8,7 @@ internal sealed class BackslashStream(Stream inner, byte escape, byte quote) : S
     private int _end;
     private bool _isQuoted;
 
-    /// <summary>The second of two quotes that has not found room; 0 for none.</summary>
+    /// <summary>The second quote of a pair, until it is written; 0 for none.</summary>
     private byte _pending;
 
     public override bool CanRead => true;
@@ -36,7 +36,7 @@ internal sealed class BackslashStream(Stream inner, byte escape, byte quote) : S
                 continue;
             }
 
-            // Two bytes are looked at together.
+            // An escape has two bytes, so both must be in the buffer.
             if (_end - _start < 2 && !Fill() && _start == _end)
             {
                 break;
@@ -81,7 +81,7 @@ internal sealed class BackslashStream(Stream inner, byte escape, byte quote) : S
         base.Dispose(disposing);
     }
 
-    /// <returns>False at the end.</returns>
+    /// <returns>False at the end of the input.</returns>
     private bool Fill()
     {
         _input.AsSpan(_start, _end - _start).CopyTo(_input);

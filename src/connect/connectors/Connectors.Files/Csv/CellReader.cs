@@ -5,14 +5,14 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Makes values of cells.</summary>
+/// <summary>Converts cells to the values of fields.</summary>
 internal sealed class CellReader(DateSpellings dates)
 {
     private const int LongestNumber = 48;
 
     public delegate bool TryRead(ReadOnlySpan<byte> cell, out object? value);
 
-    /// <summary>The type of a field that is made from a column.</summary>
+    /// <summary>The schema of a field that is generated from a column.</summary>
     public static Schema SchemaOf(CellType type, FieldTypes types) => (type.Kind switch
     {
         CellKind.Boolean => Schema.Boolean,
@@ -24,7 +24,7 @@ internal sealed class CellReader(DateSpellings dates)
         _ => Schema.String,
     }).Optional();
 
-    /// <param name="type">What was found out about the column.</param>
+    /// <param name="type">How the column's cells are spelled.</param>
     /// <exception cref="DataException">No cell can have a value of this type.</exception>
     public TryRead Of(Field field, CellType type)
     {
@@ -136,7 +136,7 @@ internal sealed class CellReader(DateSpellings dates)
             return false;
         }
 
-        // Decimals that the schema has no room for may only be zeros.
+        // Digits beyond the schema's scale must be zeros: rounding would lose data.
         if (number.Scale > scale && !BigInteger.Remainder(number.Unscaled, BigInteger.Pow(10, number.Scale - scale)).IsZero)
         {
             return false;

@@ -21,7 +21,8 @@ internal static class ColumnMatch
         }
 
         var inOrder = value.Fields.Select((_, i) => table.Columns.ElementAtOrDefault(i)).ToList();
-        if (!hasSameNames && !found.SequenceEqual(inOrder) && found.Select((column, i) => column is null || column == inOrder[i]).All(agrees => agrees))
+        if (!hasSameNames && !found.SequenceEqual(inOrder)
+            && found.Select((column, i) => column is null || column == inOrder[i]).All(agrees => agrees))
         {
             found = inOrder;
             if (table.HeaderRow.Length > 0)

@@ -3,7 +3,7 @@ using Milena.TextFiles;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>The settings about CSV files.</summary>
+/// <summary>The names and definitions of the CSV settings.</summary>
 internal static class CsvConfig
 {
     public const string SkippedLines = "csv.skip.lines";
@@ -28,24 +28,96 @@ internal static class CsvConfig
     [
         .. SpoolConfig.Keys(),
         .. SchemaConfig.Keys(),
-        new(SkippedLines, ConfigType.Int, "How many lines at the start of each file are no part of the table. Left out, titles above the header are found.") { Importance = ConfigImportance.Low, Group = Group, FindProblem = SpoolConfig.AtLeast(0) },
-        new(Separator, ConfigType.String, "What stands between two cells: a character or its number, such as 59 for a semicolon. Left out, it is found.") { Importance = ConfigImportance.Low, Group = Group, FindProblem = FindCharacterProblem },
-        new(Quote, ConfigType.String, "What stands around cells with separators or line breaks in them: a character or its number.") { Default = "34", Importance = ConfigImportance.Low, Group = Group, FindProblem = FindCharacterProblem },
-        new(Escape, ConfigType.String, "What stands before a quote within quotes, besides another quote: a character or its number; 0 for nothing. Left out, a backslash is found where it is used.") { Importance = ConfigImportance.Low, Group = Group, FindProblem = FindCharacterProblem },
-        new(StrictQuotes, ConfigType.Boolean, "Not supported: what stands outside of quotes is always read.") { Default = "false", Importance = ConfigImportance.Low, Group = Group, FindProblem = MustBeFalse },
-        new(TrimsSpaces, ConfigType.Boolean, "Whether spaces around cells are left out. Those within quotes stay.") { Default = "true", Importance = ConfigImportance.Low, Group = Group },
-        new(IgnoresQuotes, ConfigType.Boolean, "Whether quotes are characters like others.") { Default = "false", Importance = ConfigImportance.Low, Group = Group },
-        new(KeepsReturns, ConfigType.Boolean, "Not supported: a carriage return at the end of a line is never part of a cell.") { Default = "false", Importance = ConfigImportance.Low, Group = Group, FindProblem = MustBeFalse },
+        new(SkippedLines, ConfigType.Int,
+            "How many lines at the start of each file are no part of the table. Left out, titles above the header are found.")
+        {
+            Importance = ConfigImportance.Low,
+            Group = Group,
+            FindProblem = SpoolConfig.AtLeast(0),
+        },
+        new(Separator, ConfigType.String,
+            "What stands between two cells: a character or its number, such as 59 for a semicolon. Left out, it is found.")
+        {
+            Importance = ConfigImportance.Low,
+            Group = Group,
+            FindProblem = FindCharacterProblem,
+        },
+        new(Quote, ConfigType.String, "What stands around cells with separators or line breaks in them: a character or its number.")
+        {
+            Default = "34",
+            Importance = ConfigImportance.Low,
+            Group = Group,
+            FindProblem = FindCharacterProblem,
+        },
+        new(Escape, ConfigType.String, "What stands before a quote within quotes, besides another quote: a character or its number; 0 for nothing. "
+            + "Left out, a backslash is found where it is used.")
+        {
+            Importance = ConfigImportance.Low,
+            Group = Group,
+            FindProblem = FindCharacterProblem,
+        },
+        new(StrictQuotes, ConfigType.Boolean, "Not supported: what stands outside of quotes is always read.")
+        {
+            Default = "false",
+            Importance = ConfigImportance.Low,
+            Group = Group,
+            FindProblem = MustBeFalse,
+        },
+        new(TrimsSpaces, ConfigType.Boolean, "Whether spaces around cells are left out. Those within quotes stay.")
+        {
+            Default = "true",
+            Importance = ConfigImportance.Low,
+            Group = Group,
+        },
+        new(IgnoresQuotes, ConfigType.Boolean, "Whether quotes are characters like others.")
+        {
+            Default = "false",
+            Importance = ConfigImportance.Low,
+            Group = Group,
+        },
+        new(KeepsReturns, ConfigType.Boolean, "Not supported: a carriage return at the end of a line is never part of a cell.")
+        {
+            Default = "false",
+            Importance = ConfigImportance.Low,
+            Group = Group,
+            FindProblem = MustBeFalse,
+        },
         new(Verify, ConfigType.Boolean, "Has no effect.") { Default = "true", Importance = ConfigImportance.Low, Group = Group },
-        new(Nulls, ConfigType.String, "Which empty cells of text columns are null, and not empty texts.") { Default = "NEITHER", Importance = ConfigImportance.Low, Group = Group, AllowedValues = Enum.GetNames<EmptyCells>() },
+        new(Nulls, ConfigType.String, "Which empty cells of text columns are null, and not empty texts.")
+        {
+            Default = "NEITHER",
+            Importance = ConfigImportance.Low,
+            Group = Group,
+            AllowedValues = Enum.GetNames<EmptyCells>(),
+        },
         new(Header, ConfigType.Boolean, "Whether the first row has the names of the columns. Left out, that is found out.") { Group = Group },
-        new(Charset, ConfigType.String, "The character set, such as UTF-8 or windows-1252. Left out, it is found.") { Importance = ConfigImportance.Low, Group = Group, FindProblem = value => Encodings.Find((string)value) is null ? "There is no such character set" : null },
-        new(CaseSensitive, ConfigType.Boolean, "Whether names in the header must have the letter case of the schema.") { Default = "false", Importance = ConfigImportance.Low, Group = Group },
-        new(Rfc, ConfigType.Boolean, "Whether a backslash is a character like others.") { Default = "false", Importance = ConfigImportance.Low, Group = Group },
-        new(Point, ConfigType.String, "What stands before decimals: a point or a comma. Left out, it is found.") { Importance = ConfigImportance.Low, Group = Group, FindProblem = value => CharacterOf((string)value) is '.' or ',' ? null : "It must be a point or a comma" },
+        new(Charset, ConfigType.String, "The character set, such as UTF-8 or windows-1252. Left out, it is found.")
+        {
+            Importance = ConfigImportance.Low,
+            Group = Group,
+            FindProblem = value => Encodings.Find((string)value) is null ? "There is no such character set" : null,
+        },
+        new(CaseSensitive, ConfigType.Boolean, "Whether names in the header must have the letter case of the schema.")
+        {
+            Default = "false",
+            Importance = ConfigImportance.Low,
+            Group = Group,
+        },
+        new(Rfc, ConfigType.Boolean, "Whether a backslash is a character like others.")
+        {
+            Default = "false",
+            Importance = ConfigImportance.Low,
+            Group = Group,
+        },
+        new(Point, ConfigType.String, "What stands before decimals: a point or a comma. Left out, it is found.")
+        {
+            Importance = ConfigImportance.Low,
+            Group = Group,
+            FindProblem = value => CharacterOf((string)value) is '.' or ',' ? null : "It must be a point or a comma",
+        },
     ];
 
-    /// <returns>Null where the text is neither a character nor the number of one.</returns>
+    /// <returns>Null if the text is neither a character nor the code of an ASCII character.</returns>
     public static char? CharacterOf(string text) => text switch
     {
         @"\t" or "TAB" or "tab" => '\t',
@@ -54,7 +126,8 @@ internal static class CsvConfig
         _ => null,
     };
 
-    private static string? FindCharacterProblem(object value) => CharacterOf((string)value) is null ? "It must be one ASCII character, or its number, such as 59 for a semicolon" : null;
+    private static string? FindCharacterProblem(object value) =>
+        CharacterOf((string)value) is null ? "It must be one ASCII character, or its number, such as 59 for a semicolon" : null;
 
     private static string? MustBeFalse(object value) => value is true ? "This is not supported" : null;
 }

@@ -4,15 +4,18 @@ using CsvHelper;
 namespace Milena.Connectors.Files;
 
 /// <summary>How a file is split into rows and cells.</summary>
-/// <param name="Escape">What stands before quotes within quotes; 0 for another quote only.</param>
-/// <param name="HasLineBreaks">Whether cells in quotes may have several lines. Not where a quote is never closed: it would take in the rest of the file.</param>
+/// <param name="Escape">The character that escapes a quote in a quoted cell; 0 if quotes are only escaped by doubling them.</param>
+/// <param name="HasLineBreaks">
+/// Whether quoted cells may contain line breaks. False for a file with an unclosed quote, which would swallow the rest of the file.
+/// </param>
 /// <param name="SkippedLines">How many lines stand before the first row.</param>
-internal sealed record CsvDialect(Encoding Encoding, char Separator, char Quote, char Escape, bool HasQuotes, bool HasLineBreaks, bool TrimsSpaces, int SkippedLines)
+internal sealed record CsvDialect(
+    Encoding Encoding, char Separator, char Quote, char Escape, bool HasQuotes, bool HasLineBreaks, bool TrimsSpaces, int SkippedLines)
 {
     /// <summary>The longest row, in bytes.</summary>
     public const int LongestRow = 16 << 20;
 
-    /// <param name="malformed">Called before a row is handed out whose quotes are wrong.</param>
+    /// <param name="malformed">Called before the reader returns a row whose quotes are wrong.</param>
     public CsvReader Open(OpenedFile file, Action<CsvMalformedRecord>? malformed = null)
     {
         var text = Charsets.OpenText(file, Encoding);

@@ -5,7 +5,8 @@ namespace Milena.Connectors.Files;
 /// <summary>Which cell of a row becomes which field.</summary>
 /// <param name="Doubts">The notices about the file and its columns.</param>
 internal sealed record CsvLayout(
-    CsvTable Table, Schema Value, Schema? Key, IReadOnlyList<CsvLayout.Cell> Cells, CellReader Reader, RecordClock? Clock, IReadOnlyList<string> Doubts)
+    CsvTable Table, Schema Value, Schema? Key, IReadOnlyList<CsvLayout.Cell> Cells, CellReader Reader, RecordClock? Clock,
+    IReadOnlyList<string> Doubts)
 {
     /// <summary>The status names so many doubtful columns of a file, and counts the others.</summary>
     private const int MostDoubts = 10;
@@ -28,7 +29,8 @@ internal sealed record CsvLayout(
 
         var value = schemas.Value ?? Schema.OfStruct(schemas.ValueName, [.. read.Select(one => one.Field)]);
         var cells = read.Select(one => new Cell(
-            one.Column.Index, one.Field, one.Field.Schema.Type == SchemaType.String && one.Type.Kind == CellKind.Text, reader.Of(one.Field, one.Type)));
+            one.Column.Index, one.Field, one.Field.Schema.Type == SchemaType.String && one.Type.Kind == CellKind.Text,
+            reader.Of(one.Field, one.Type)));
         return new CsvLayout(table, value, schemas.KeyOf(value), [.. cells], reader, RecordClock.Of(schemas, value), doubts);
 
         (Field, CsvColumn, CellType) Generate(CsvColumn column)

@@ -32,7 +32,8 @@ internal sealed class CsvRecordReader : RecordReader
             var number = ++_row - _table.FirstRow;
             var wrong = _wrong;
             _wrong = null;
-            if (number <= _readBefore || CsvRows.LastFilled(_reader) is not (>= 0 and var last) || (_table.HeaderRow.Length > 0 && _reader.RawRecord.SequenceEqual(_table.HeaderRow)))
+            if (number <= _readBefore || CsvRows.LastFilled(_reader) is not (>= 0 and var last)
+                || (_table.HeaderRow.Length > 0 && _reader.RawRecord.SequenceEqual(_table.HeaderRow)))
             {
                 continue;
             }
@@ -99,7 +100,8 @@ internal sealed class CsvRecordReader : RecordReader
             value[cell.Field.Name] = read;
         }
 
-        return new FileRecord(number, _reader.RawRecord.Length, _layout.Value, value, _layout.Key, SchemaSettings.KeyOf(_layout.Key, value), TimeOf(value));
+        return new FileRecord(number, _reader.RawRecord.Length, _layout.Value, value, _layout.Key, SchemaSettings.KeyOf(_layout.Key, value),
+            TimeOf(value));
     }
 
     private DateTimeOffset? TimeOf(Struct value)
@@ -114,7 +116,7 @@ internal sealed class CsvRecordReader : RecordReader
         }
     }
 
-    /// <summary>Whether an empty cell has no value at all. Rows may end before their last cells.</summary>
+    /// <summary>Whether an empty cell is null rather than an empty string. The cells that a short row lacks are null.</summary>
     private bool IsNull(CsvLayout.Cell cell) => !cell.IsText || cell.Index >= _reader.FieldCount || _settings.Nulls switch
     {
         EmptyCells.NEITHER => false,
@@ -122,10 +124,12 @@ internal sealed class CsvRecordReader : RecordReader
         var one => one == EmptyCells.EMPTY_QUOTES == !_reader.GetRawSpan(cell.Index).IsEmpty,
     };
 
-    /// <summary>A text that only begins with a quote was never in quotes: "Big" Joe.</summary>
+    /// <summary>Keeps the quotes of a cell that begins with a quote and does not end with one, such as "Big" Joe.</summary>
     private ReadOnlySpan<byte> Raw(int index, ReadOnlySpan<byte> text)
     {
         var raw = _reader.GetRawSpan(index);
-        return _settings.HasQuotes && raw.Length > text.Length && raw[0] == _settings.Quote && raw.TrimEnd((byte)' ')[^1] != _settings.Quote ? raw : text;
+        return _settings.HasQuotes && raw.Length > text.Length && raw[0] == _settings.Quote && raw.TrimEnd((byte)' ')[^1] != _settings.Quote
+            ? raw
+            : text;
     }
 }

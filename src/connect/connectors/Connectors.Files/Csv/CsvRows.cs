@@ -2,10 +2,11 @@ using CsvHelper;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>What is said and found out about single rows.</summary>
+/// <summary>Checks of single rows, and the messages about them.</summary>
 internal static class CsvRows
 {
-    public static string At(OpenedFile file, CsvDialect dialect, CsvReader reader, string sentence) => $"{file.Name}, line {reader.LineNumber + dialect.SkippedLines}: {sentence}";
+    public static string At(OpenedFile file, CsvDialect dialect, CsvReader reader, string sentence) =>
+        $"{file.Name}, line {reader.LineNumber + dialect.SkippedLines}: {sentence}";
 
     public static string TooLong(CsvReader reader, int columns)
     {
@@ -15,12 +16,13 @@ internal static class CsvRows
             + $"{CsvConfig.Separator}, {CsvConfig.SkippedLines} and {CsvConfig.Header} decide how the table is read.";
     }
 
-    /// <returns>Null for quotes that can be understood all the same.</returns>
-    public static string? FindQuoteProblem(CsvMalformedReason reason) => reason is CsvMalformedReason.LineBreakInQuotes or CsvMalformedReason.UnterminatedQuote
+    /// <returns>Null if the row can be read although its quotes are wrong.</returns>
+    public static string? FindQuoteProblem(CsvMalformedReason reason) =>
+        reason is CsvMalformedReason.LineBreakInQuotes or CsvMalformedReason.UnterminatedQuote
         ? $"a quote is opened and not closed. {CsvConfig.Quote} and {CsvConfig.IgnoresQuotes} decide about quotes."
         : null;
 
-    /// <returns>The index of the last cell with something in it; -1 for none.</returns>
+    /// <returns>The index of the last cell that is not empty; -1 for none.</returns>
     public static int LastFilled(CsvReader reader)
     {
         var last = reader.FieldCount - 1;

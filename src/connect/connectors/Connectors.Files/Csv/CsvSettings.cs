@@ -4,7 +4,7 @@ using Milena.TextFiles;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>What the user says about CSV files. Null stands for what is to be found out from each file.</summary>
+/// <summary>The user's CSV settings. A setting that is null is guessed for each file.</summary>
 internal sealed record CsvSettings(Encoding? Charset, char? Separator, char Quote, char? Escape, int? SkippedLines, bool? HasHeader, char? Point)
 {
     public required bool HasQuotes { get; init; }

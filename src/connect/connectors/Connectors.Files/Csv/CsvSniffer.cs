@@ -12,13 +12,13 @@ internal sealed record CsvSample(CsvDialect Dialect, IReadOnlyList<string[]> Row
     public IReadOnlyList<string> Doubts { get; init; } = [];
 }
 
-/// <summary>Finds out from the start of a file how it is split into cells.</summary>
+/// <summary>Guesses the separator and the escape character from the start of a file.</summary>
 internal static class CsvSniffer
 {
     private const int SampleBytes = 64 << 10;
     private const int SampleRows = 200;
 
-    /// <summary>The share of rows with as many cells as most that makes a separator sure.</summary>
+    /// <summary>A separator is certain if this share of the rows has the table's number of cells.</summary>
     private const double SureShare = 0.9;
 
     /// <summary>The comma stands last, because it is also found in numbers and sentences.</summary>
@@ -40,7 +40,8 @@ internal static class CsvSniffer
             sample = end < 0 ? [] : sample[(end + 1)..];
         }
 
-        var dialect = new CsvDialect(encoding, separator ?? ',', settings.Quote, settings.Escape ?? (HasBackslashes(sample, (byte)settings.Quote) ? '\\' : '\0'), settings.HasQuotes, HasLineBreaks: true, settings.TrimsSpaces, skipped);
+        var dialect = new CsvDialect(encoding, separator ?? ',', settings.Quote, settings.Escape
+            ?? (HasBackslashes(sample, (byte)settings.Quote) ? '\\' : '\0'), settings.HasQuotes, HasLineBreaks: true, settings.TrimsSpaces, skipped);
         return separator is null
             ? Choose([.. Separators.Select(one => Split(dialect with { Separator = one }, sample, isWhole))], file.Rules)
             : Split(dialect, sample, isWhole);
@@ -78,14 +79,19 @@ internal static class CsvSniffer
         static string NameOf(CsvSample split) => split.Dialect.Separator == '\t' ? "tabs" : $"'{split.Dialect.Separator}'";
     }
 
-    /// <summary>How many cells the rows of the table have: those that hold the most cells together. There may be more lines above a table than in it.</summary>
+    /// <summary>
+    /// The width of the table: the row length that accounts for the most cells. Rows are not simply counted, because titles may outnumber the rows of
+    /// data.
+    /// </summary>
     private static int WidthOf(IReadOnlyList<string[]> rows) =>
         rows.Where(row => row.Any(cell => cell.Length > 0)).GroupBy(row => row.Length).MaxBy(group => group.Count() * group.Key)?.Key ?? 0;
 
     private static CsvSample Split(CsvDialect dialect, byte[] sample, bool isWhole)
     {
         var (rows, quotesFirstCells) = (new List<string[]>(), true);
-        var text = dialect.Escape == '\0' ? new MemoryStream(sample) : (Stream)new BackslashStream(new MemoryStream(sample), (byte)dialect.Escape, (byte)dialect.Quote);
+        var text = dialect.Escape == '\0'
+            ? new MemoryStream(sample)
+            : (Stream)new BackslashStream(new MemoryStream(sample), (byte)dialect.Escape, (byte)dialect.Quote);
         using var reader = CsvReader.Create(text, dialect.Options());
         while (rows.Count < SampleRows && reader.Read())
         {
@@ -101,7 +107,7 @@ internal static class CsvSniffer
 
         if (!isWhole && rows.Count is > 1 and < SampleRows)
         {
-            // The sample ends somewhere in it.
+            // The end of the sample may have cut the last row.
             rows.RemoveAt(rows.Count - 1);
         }
 
@@ -123,7 +129,7 @@ internal static class CsvSniffer
     private static char? HintOf(ReadOnlySpan<byte> text) =>
         text.Length > 5 && Ascii.EqualsIgnoreCase(text[..4], "sep="u8) && text[4] < 128 && text[5] is (byte)'\r' or (byte)'\n' ? (char)text[4] : null;
 
-    /// <summary>A quote behind a backslash ends its cell, unless the cell goes on: then the backslash belongs to the quote.</summary>
+    /// <summary>Whether backslashes escape quotes. If text follows a backslash and a quote, that quote cannot have ended its cell.</summary>
     private static bool HasBackslashes(ReadOnlySpan<byte> text, byte quote)
     {
         while (text.IndexOf([(byte)'\\', quote]) is var at and >= 0 && at + 2 < text.Length)

@@ -25,13 +25,13 @@ internal sealed record CsvTable(
     IReadOnlyList<string> Doubts,
     string? Problem);
 
-/// <summary>Looks at all rows of a file, so that the types of its columns are sure.</summary>
+/// <summary>Reads all rows of a file before any is sent, so that the type of a column fits all of its cells.</summary>
 internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaSettings schemas)
 {
-    /// <summary>So many lines below a table may be notes.</summary>
+    /// <summary>The most lines below a table that are taken for notes.</summary>
     private const int MostNotes = 100;
 
-    /// <exception cref="DataException">The file is no table.</exception>
+    /// <exception cref="DataException">The file is not a table.</exception>
     public CsvTable Examine(CancellationToken cancellation)
     {
         var encoding = Charsets.Of(file, settings.Charset, CsvConfig.Charset, out var notices, cancellation);
@@ -57,7 +57,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         return new CsvTable(rows.Dialect, header.FirstRow, rows.Header, rows.End, rows.Guesses.Count, columns, doubts, rows.Problem);
     }
 
-    /// <returns>Null where a quote takes in lines that do not belong to it.</returns>
+    /// <returns>Null if an unclosed quote swallows the following lines. The caller then scans again without line breaks in cells.</returns>
     private Rows? Scan(CsvDialect dialect, CsvHeader header, CancellationToken cancellation)
     {
         var guesses = header.Names.Select(_ => new ColumnGuess(schemas.Dates, file.Rules)).ToList();

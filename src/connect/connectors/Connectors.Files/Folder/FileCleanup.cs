@@ -2,11 +2,11 @@ using System.Globalization;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Puts files away that have been read, or that cannot be.</summary>
+/// <summary>Moves or deletes files that have been read, and moves rejected files to the error folder.</summary>
 internal sealed class FileCleanup(SpoolSettings settings)
 {
-    /// <exception cref="IOException">It cannot be moved or deleted.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be moved or deleted.</exception>
+    /// <exception cref="IOException">The file cannot be moved or deleted.</exception>
+    /// <exception cref="UnauthorizedAccessException">The file may not be moved or deleted.</exception>
     public void Finish(FoundFile file)
     {
         switch (settings.Cleanup)
@@ -27,7 +27,9 @@ internal sealed class FileCleanup(SpoolSettings settings)
     /// <inheritdoc cref="Finish"/>
     public void Reject(FoundFile file) => Move(file, settings.Error);
 
-    /// <summary>Tries whether files can be put away, before any is read: otherwise each would be read again after every restart.</summary>
+    /// <summary>
+    /// Checks that the folders are writable before any file is read. A file that cannot be moved or deleted would be read again after every restart.
+    /// </summary>
     /// <exception cref="IOException">The folder cannot be written to.</exception>
     /// <exception cref="UnauthorizedAccessException">The folder may not be written to.</exception>
     public void Prepare()
@@ -55,8 +57,9 @@ internal sealed class FileCleanup(SpoolSettings settings)
         Directory.CreateDirectory(Path.GetDirectoryName(to)!);
         if (File.Exists(to))
         {
-            // The same name comes every day in many folders, and no earlier file may be lost.
-            var start = Path.Combine(Path.GetDirectoryName(to)!, $"{Path.GetFileNameWithoutExtension(to)}.{file.Modified.ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture)}");
+            // Daily exports often have the same name, and the earlier file must not be overwritten.
+            var start = Path.Combine(Path.GetDirectoryName(to)!,
+                $"{Path.GetFileNameWithoutExtension(to)}.{file.Modified.ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture)}");
             to = start + Path.GetExtension(to);
             for (var number = 2; File.Exists(to); number++)
             {
@@ -83,7 +86,7 @@ internal sealed class FileCleanup(SpoolSettings settings)
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // There is something in it, or it is not ours to delete.
+                // The folder is not empty, or the node may not delete it.
                 return;
             }
         }

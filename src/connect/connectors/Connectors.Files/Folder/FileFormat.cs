@@ -2,16 +2,18 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Finds the records in files. One for each task.</summary>
+/// <summary>Splits files into records. Each task has its own instance.</summary>
 internal abstract class FileFormat
 {
-    /// <summary>What the names of such files mostly end in; empty for anything.</summary>
+    /// <summary>The usual extensions of such files; empty if any file is read.</summary>
     public abstract IReadOnlyList<string> Endings { get; }
 
-    /// <summary>Whether records end with their lines, so that the last one may be half there.</summary>
+    /// <summary>Whether a line break ends a record. The last record of a growing file may then be incomplete.</summary>
     public virtual bool HasLines => false;
 
-    /// <summary>Reads a file from its start. Where bad records are not tolerated, it looks for them before it hands out the first good one.</summary>
+    /// <summary>
+    /// Opens a file at its start. Unless bad records are tolerated, CSV and JSON files are checked whole before the first record is returned.
+    /// </summary>
     /// <exception cref="DataException">The file cannot be read, or has a bad record.</exception>
     public abstract RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation);
 }
@@ -19,7 +21,7 @@ internal abstract class FileFormat
 /// <summary>The records of one file.</summary>
 internal abstract class RecordReader : IDisposable
 {
-    /// <summary>Passes over records that were read before.</summary>
+    /// <summary>Skips the records that were read before.</summary>
     /// <param name="count">As <see cref="FileRecord.Number"/> counts them.</param>
     public abstract void Skip(long count);
 
@@ -30,7 +32,8 @@ internal abstract class RecordReader : IDisposable
     public abstract void Dispose();
 }
 
-/// <param name="Number">How many records the file has up to this one, bad ones too.</param>
-/// <param name="Bytes">About how much memory it takes.</param>
-/// <param name="Timestamp">Of the field that the user has named; null for none.</param>
-internal readonly record struct FileRecord(long Number, int Bytes, Schema? ValueSchema, object? Value, Schema? KeySchema = null, object? Key = null, DateTimeOffset? Timestamp = null);
+/// <param name="Number">The number of the record in its file, from 1. Bad records count too.</param>
+/// <param name="Bytes">Roughly how much memory the record takes.</param>
+/// <param name="Timestamp">The value of the user's timestamp field; null if there is no such field.</param>
+internal readonly record struct FileRecord(
+    long Number, int Bytes, Schema? ValueSchema, object? Value, Schema? KeySchema = null, object? Key = null, DateTimeOffset? Timestamp = null);

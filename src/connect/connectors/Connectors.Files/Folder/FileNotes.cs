@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Tells in the status what was found out about files: about the newest only, so that the status stays short.</summary>
+/// <summary>Reports notices about files in the task's status. Only the newest files are kept, so that the status stays short.</summary>
 internal sealed class FileNotes(IPluginContext context)
 {
     private const int Most = 10;
@@ -10,7 +10,7 @@ internal sealed class FileNotes(IPluginContext context)
     private readonly LinkedList<string> _names = [];
     private (string File, string? Sentences) _last;
 
-    /// <param name="sentences">Null takes the last ones back.</param>
+    /// <param name="sentences">Null removes the file's notice.</param>
     public void Tell(string file, string? sentences)
     {
         // A file is read several times, and a preview prints each notice that it gets.

@@ -2,11 +2,11 @@ using System.Collections;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>The offset behind a record of a file, with what tells this file from a later one of the same name.</summary>
+/// <summary>The source offset after a record. It also identifies the file, to distinguish it from a later file of the same name.</summary>
 /// <param name="Offset">How many records of the file have been read.</param>
-/// <param name="Length">Of the file when it was read, in bytes.</param>
-/// <param name="Modified">In milliseconds since 1970.</param>
-/// <param name="Print">Of the first and last bytes.</param>
+/// <param name="Length">The length of the file when it was read, in bytes.</param>
+/// <param name="Modified">When the file was last written, in milliseconds since 1970.</param>
+/// <param name="Print">A fingerprint of the file's first and last bytes.</param>
 /// <param name="IsFinished">Whether no more records follow.</param>
 internal sealed record FilePlace(long Offset, long Length, long Modified, string Print, bool IsFinished) : IReadOnlyDictionary<string, object?>
 {
@@ -18,12 +18,12 @@ internal sealed record FilePlace(long Offset, long Length, long Modified, string
     private const string FinishedKey = "finished";
     private const string RulesKey = "rules";
 
-    /// <summary>Whether the last record was taken because the file ended there. More of it may have come since.</summary>
+    /// <summary>Whether the end of the file ended the last record. The rest of that record may have been appended since.</summary>
     public bool IsAtEnd { get; init; } = IsFinished;
 
     public ReadingRules Rules { get; init; } = ReadingRules.Latest;
 
-    // Not kept: few of them are ever stored.
+    // Built on demand: every record has an offset, but few offsets are stored.
     private Dictionary<string, object?> Map => new()
     {
         [OffsetKey] = Offset,
@@ -42,12 +42,13 @@ internal sealed record FilePlace(long Offset, long Length, long Modified, string
 
     object? IReadOnlyDictionary<string, object?>.this[string key] => Map[key];
 
-    /// <returns>Null where the offset does not tell which file it is about, as those of other connectors.</returns>
+    /// <returns>Null if the offset does not identify its file. The offsets of the Java connector do not.</returns>
     public static FilePlace? Read(IReadOnlyDictionary<string, object?>? offset) =>
         offset is not null && offset.GetValueOrDefault(OffsetKey) is long count && offset.GetValueOrDefault(LengthKey) is long length
-            ? new FilePlace(count, length, offset.GetValueOrDefault(ModifiedKey) as long? ?? 0, offset.GetValueOrDefault(PrintKey) as string ?? "", offset.GetValueOrDefault(FinishedKey) is true)
+            ? new FilePlace(count, length, offset.GetValueOrDefault(ModifiedKey) as long? ?? 0, offset.GetValueOrDefault(PrintKey) as string ?? "",
+                offset.GetValueOrDefault(FinishedKey) is true)
             {
-                // An offset that a user has set has neither rules nor a print.
+                // An offset that a user has set has neither rules nor a fingerprint.
                 Rules = offset.GetValueOrDefault(RulesKey) is 1L || (!offset.ContainsKey(RulesKey) && offset.ContainsKey(PrintKey))
                     ? ReadingRules.First
                     : ReadingRules.Latest,

@@ -2,7 +2,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Makes records of a file's, each with its offset and headers. The last one is held back until the file has ended, because its offset says so.</summary>
+/// <summary>
+/// Turns the records of a file into source records with offsets and headers. One record is always held back, because the offset of the last record
+/// must mark the file as finished.
+/// </summary>
 internal sealed class FileReading : IDisposable
 {
     private readonly RecordReader _reader;
@@ -26,10 +29,10 @@ internal sealed class FileReading : IDisposable
 
     public OpenedFile File { get; }
 
-    /// <summary>Behind the last record that was handed out.</summary>
+    /// <summary>The offset after the last record that was returned.</summary>
     public FilePlace Place { get; private set; }
 
-    /// <summary>About the memory that records take.</summary>
+    /// <summary>Roughly how much memory the records of the current batch take.</summary>
     public long TakenBytes { get; set; }
 
     /// <returns>False at the end of the file, with one record still held.</returns>
@@ -50,7 +53,7 @@ internal sealed class FileReading : IDisposable
         return true;
     }
 
-    /// <summary>Hands out the last record.</summary>
+    /// <summary>Adds the record that was held back, as the last one of the file.</summary>
     public void Finish(List<SourceRecord> records)
     {
         if (_held is { } record)
@@ -67,7 +70,7 @@ internal sealed class FileReading : IDisposable
         File.Dispose();
     }
 
-    /// <summary>The names are those that transforms of existing configurations look for.</summary>
+    /// <summary>The headers have the Java connector's names, which transforms in existing configurations use.</summary>
     private static Header[] HeadersOf(FoundFile file)
     {
         var folder = Path.GetDirectoryName(file.Name.Replace('/', Path.DirectorySeparatorChar));
@@ -100,6 +103,8 @@ internal sealed class FileReading : IDisposable
             headers[0] = new Header("file.offset", Schema.Int64, record.Number);
         }
 
-        return new SourceRecord(_partition, Place, _settings.Topic, record.ValueSchema, record.Value, record.KeySchema, record.Key, Timestamp: timestamp) { Headers = headers };
+        return new SourceRecord(_partition, Place, _settings.Topic, record.ValueSchema, record.Value, record.KeySchema, record.Key,
+            Timestamp: timestamp)
+        { Headers = headers };
     }
 }

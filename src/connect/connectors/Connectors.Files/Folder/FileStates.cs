@@ -1,6 +1,6 @@
 namespace Milena.Connectors.Files;
 
-/// <summary>What a task remembers of the files in its folder, so that it opens none for nothing.</summary>
+/// <summary>What a task remembers about the files in its folder, so that it does not open unchanged files again.</summary>
 internal sealed class FileStates
 {
     private readonly Dictionary<string, State> _states = [];
@@ -9,14 +9,15 @@ internal sealed class FileStates
     public bool MayRead(FoundFile file, DateTime now) =>
         !_states.TryGetValue(file.Name, out var state) || state.Length != file.Length || state.Modified != file.Modified || now >= state.Until;
 
-    /// <summary>Where this task has come to in the file; null where it has not begun.</summary>
+    /// <summary>How far this task has read the file; null if it has not begun.</summary>
     public FilePlace? PlaceOf(string name) => _states.GetValueOrDefault(name)?.Place;
 
-    /// <summary>The file is done with until it changes.</summary>
+    /// <summary>Skips the file until it changes.</summary>
     public void Finish(FoundFile file, FilePlace? place) => _states[file.Name] = new State(file.Length, file.Modified, DateTime.MaxValue, place);
 
-    /// <summary>The file is to be looked at again.</summary>
-    public void Postpone(FoundFile file, FilePlace? place, DateTime until) => _states[file.Name] = new State(file.Length, file.Modified, until, place);
+    /// <summary>Skips the file until it changes, or until the given time.</summary>
+    public void Postpone(FoundFile file, FilePlace? place, DateTime until) =>
+        _states[file.Name] = new State(file.Length, file.Modified, until, place);
 
     public void Forget(string name) => _states.Remove(name);
 
@@ -33,6 +34,6 @@ internal sealed class FileStates
         }
     }
 
-    /// <param name="Until">When to look again although nothing has changed.</param>
+    /// <param name="Until">When to open the file again even if it has not changed.</param>
     private sealed record State(long Length, DateTime Modified, DateTime Until, FilePlace? Place);
 }

@@ -3,27 +3,29 @@ using System.IO.Enumeration;
 namespace Milena.Connectors.Files;
 
 /// <summary>Finds the files that a task is to read.</summary>
-/// <param name="endings">Of the names that are read where the user gives no pattern; empty for all.</param>
+/// <param name="endings">The extensions that are read if the user gives no pattern; empty for all.</param>
 internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> endings)
 {
     private const string Compressed = ".gz";
 
-    /// <summary>What editors, browsers and copying programs write before a file is complete.</summary>
+    /// <summary>The extensions that editors, browsers and copying programs give to incomplete files.</summary>
     private static readonly string[] Unfinished = [".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload", ".download", ".swp", ".lock"];
 
-    /// <summary>A file that the last look has found and whose name is not meant; null for none.</summary>
+    /// <summary>A file that the last listing skipped because its name does not match; null for none.</summary>
     public string? PassedOver { get; private set; }
 
-    /// <returns>In the order in which they are to be read.</returns>
+    /// <returns>The files, in the order in which they are to be read.</returns>
     /// <exception cref="IOException">The folder cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">The folder may not be read.</exception>
     public IReadOnlyList<FoundFile> List()
     {
         PassedOver = null;
-        var entries = new FileSystemEnumerable<FoundFile>(settings.Input, Find, new EnumerationOptions { RecurseSubdirectories = settings.WalksFolders, AttributesToSkip = default })
+        var entries = new FileSystemEnumerable<FoundFile>(settings.Input, Find,
+            new EnumerationOptions { RecurseSubdirectories = settings.WalksFolders, AttributesToSkip = default })
         {
             ShouldIncludePredicate = (ref FileSystemEntry entry) => !entry.IsDirectory && IsWanted(entry.FileName.ToString()),
-            ShouldRecursePredicate = (ref FileSystemEntry entry) => (entry.Attributes & FileAttributes.ReparsePoint) == 0 && entry.ToFullPath() is var path && path != settings.Finished && path != settings.Error,
+            ShouldRecursePredicate = (ref FileSystemEntry entry) => (entry.Attributes & FileAttributes.ReparsePoint) == 0
+                && entry.ToFullPath() is var path && path != settings.Finished && path != settings.Error,
         };
         var files = entries.ToList();
         files.Sort(Compare);
@@ -38,14 +40,15 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
         }
 
         var isUnfinished = name[0] is '.' or '~' || Unfinished.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
-        var isMeant = settings.Pattern?.IsMatch(name) ?? (!isUnfinished && HasEnding(name.EndsWith(Compressed, StringComparison.OrdinalIgnoreCase) ? name[..^Compressed.Length] : name));
+        var isMeant = settings.Pattern?.IsMatch(name)
+            ?? (!isUnfinished && HasEnding(name.EndsWith(Compressed, StringComparison.OrdinalIgnoreCase) ? name[..^Compressed.Length] : name));
         PassedOver = isMeant || isUnfinished ? PassedOver : name;
         return isMeant;
     }
 
     private bool HasEnding(string name) => endings.Count == 0 || endings.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>By a hash that every task computes alike.</summary>
+    /// <summary>Divides the files among the tasks by a hash (FNV-1a) that is the same in every process.</summary>
     private bool IsOfThisTask(string name)
     {
         var hash = 2166136261;
@@ -61,7 +64,8 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
     {
         var path = entry.ToFullPath();
         var name = Path.GetRelativePath(settings.Input, path).Replace(Path.DirectorySeparatorChar, '/');
-        if ((entry.Attributes & FileAttributes.ReparsePoint) != 0 && File.ResolveLinkTarget(path, returnFinalTarget: true) is FileInfo { Exists: true } target)
+        if ((entry.Attributes & FileAttributes.ReparsePoint) != 0
+            && File.ResolveLinkTarget(path, returnFinalTarget: true) is FileInfo { Exists: true } target)
         {
             return new FoundFile(name, path, target.Length, target.LastWriteTimeUtc);
         }

@@ -5,16 +5,16 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>A file that is being read, as it was when it was opened: it can be read several times, and what is added meanwhile is not seen.</summary>
+/// <summary>An open file that can be read several times. Bytes that are appended after it was opened are not visible.</summary>
 internal sealed class OpenedFile : IDisposable
 {
-    /// <summary>How many bytes at the start and at the end are compared.</summary>
+    /// <summary>How many bytes at the start and at the end make the fingerprint.</summary>
     private const int PrintBytes = 4096;
 
     private readonly SafeFileHandle _handle;
 
-    /// <exception cref="IOException">It cannot be read, or is gone.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be read.</exception>
+    /// <exception cref="IOException">The file cannot be read, or is gone.</exception>
+    /// <exception cref="UnauthorizedAccessException">The file may not be read.</exception>
     public OpenedFile(FoundFile found)
     {
         _handle = File.OpenHandle(found.Path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, FileOptions.SequentialScan);
@@ -31,23 +31,24 @@ internal sealed class OpenedFile : IDisposable
     public long ModifiedMs => new DateTimeOffset(Found.Modified).ToUnixTimeMilliseconds();
 
     /// <summary>The bytes, unpacked where the name ends in <c>.gz</c>.</summary>
-    /// <exception cref="DataException">It is packed in a way that is not known.</exception>
+    /// <exception cref="DataException">The file's compression is not supported.</exception>
     public Stream OpenContent()
     {
         var window = new FileWindow(_handle, Found.Length);
         return Path.GetExtension(Name).ToLowerInvariant() switch
         {
             ".gz" => new GZipStream(window, CompressionMode.Decompress),
-            ".bz2" or ".lz4" or ".snappy" or ".z" or ".zst" or ".xz" => throw new DataException($"{Name} is packed in a format that is not supported. Pack it as .gz, or not at all."),
+            ".bz2" or ".lz4" or ".snappy" or ".z" or ".zst" or ".xz" =>
+                throw new DataException($"{Name} is packed in a format that is not supported. Pack it as .gz, or not at all."),
             _ => window,
         };
     }
 
-    /// <summary>Whether the file has been written to since it was opened. One that took its place does not count.</summary>
+    /// <summary>Whether the file has been written to since it was opened. Another file that has replaced it does not count.</summary>
     public bool HasChanged() => RandomAccess.GetLength(_handle) != Found.Length || File.GetLastWriteTimeUtc(_handle) != Found.Modified;
 
-    /// <summary>Tells whether the first bytes are still those that were read.</summary>
-    /// <param name="length">How many; no more than there are.</param>
+    /// <summary>A fingerprint of the file's first bytes. It shows whether they are still the bytes that were read.</summary>
+    /// <param name="length">How many bytes it covers; at most the length of the file.</param>
     public string PrintOf(long length)
     {
         var count = (int)Math.Min(length, PrintBytes);
@@ -57,7 +58,7 @@ internal sealed class OpenedFile : IDisposable
         return Convert.ToHexStringLower(SHA256.HashData(bytes.AsSpan(0, read)).AsSpan(0, 8));
     }
 
-    /// <summary>Whether a line begins before this byte and ends behind it. Letters of UTF-16 have two bytes, of which one is 0 in a line's end.</summary>
+    /// <summary>Whether a position lies in the middle of a line. In UTF-16, a line break has two bytes, one of which is 0.</summary>
     public bool HasLineAcross(long at)
     {
         Span<byte> around = stackalloc byte[4];
@@ -67,12 +68,13 @@ internal sealed class OpenedFile : IDisposable
         }
 
         var read = RandomAccess.Read(_handle, around, at - 2);
-        return !(around[1] == '\n' || (around[0] == '\n' && around[1] == 0) || around[2] is (byte)'\n' or (byte)'\r' || (read == 4 && around[2] == 0 && around[3] is (byte)'\n' or (byte)'\r'));
+        return !(around[1] == '\n' || (around[0] == '\n' && around[1] == 0) || around[2] is (byte)'\n' or (byte)'\r'
+            || (read == 4 && around[2] == 0 && around[3] is (byte)'\n' or (byte)'\r'));
     }
 
     public void Dispose() => _handle.Dispose();
 
-    /// <summary>The first bytes of a file, which others may go on writing to.</summary>
+    /// <summary>A stream over a fixed number of bytes at the start of a file, to which other programs may still append.</summary>
     private sealed class FileWindow(SafeFileHandle handle, long length) : Stream
     {
         private long _position;

@@ -37,7 +37,8 @@ public abstract class SpoolDirSourceConnector : SourceConnector
 
         if (settings.MovesFiles && config.Find(SpoolConfig.Finished) is null or "")
         {
-            context.Tell(SpoolConfig.Finished, $"Files that have been read go to {settings.Finished}. {SpoolConfig.Cleanup}=NONE leaves them where they are.");
+            context.Tell(SpoolConfig.Finished,
+                $"Files that have been read go to {settings.Finished}. {SpoolConfig.Cleanup}=NONE leaves them where they are.");
         }
 
         if (settings.FinishesInPlace)
@@ -53,13 +54,17 @@ public abstract class SpoolDirSourceConnector : SourceConnector
     [
         .. Enumerable.Range(0, max).Select(index => new Dictionary<string, string?>(_settings)
         {
-            [SpoolConfig.TaskIndex] = index.ToString(CultureInfo.InvariantCulture), [SpoolConfig.TaskCount] = max.ToString(CultureInfo.InvariantCulture),
+            [SpoolConfig.TaskIndex] = index.ToString(CultureInfo.InvariantCulture),
+            [SpoolConfig.TaskCount] = max.ToString(CultureInfo.InvariantCulture),
         }),
     ]);
 
     public override SourceTask CreateTask() => new SpoolTask(CreateFormat);
 
-    /// <summary>A file that is still there after a crash, and should have been put away, cannot be told from one that came back to be read again.</summary>
+    /// <summary>
+    /// Only if files stay in place. Otherwise a file that a crash left in the folder cannot be distinguished from a file that was put back to be read
+    /// again.
+    /// </summary>
     public override bool? IsExactlyOnce(ConfigValues config) => SpoolSettings.Of(config, "").Cleanup == CleanupPolicy.NONE;
 
     public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
@@ -71,7 +76,8 @@ public abstract class SpoolDirSourceConnector : SourceConnector
 
         if (offset is not null && FilePlace.Read(offset) is not { Offset: >= 0, Length: >= 0 })
         {
-            throw new ConnectException($"The offset of this connector is {{\"{FilePlace.OffsetKey}\": N, \"{FilePlace.LengthKey}\": BYTES}}, with the number of records that have been read, and the length of the file.");
+            throw new ConnectException($"The offset of this connector is {{\"{FilePlace.OffsetKey}\": N, \"{FilePlace.LengthKey}\": BYTES}}, with "
+                + "the number of records that have been read, and the length of the file.");
         }
     }
 
@@ -84,7 +90,8 @@ public sealed class SpoolDirCsvSourceConnector : SpoolDirSourceConnector
 {
     public override ConfigDefinition Config { get; } = CsvConfig.Definition();
 
-    private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) => new CsvFormat(CsvSettings.Of(config), SchemaSettings.Of(config, settings.Timestamps), settings.IsTolerant);
+    private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) =>
+        new CsvFormat(CsvSettings.Of(config), SchemaSettings.Of(config, settings.Timestamps), settings.IsTolerant);
 }
 
 /// <summary>Brings the objects of JSON files into a topic, with a schema.</summary>
@@ -103,9 +110,10 @@ public sealed class SpoolDirSchemaLessJsonSourceConnector : SpoolDirSourceConnec
 {
     public override ConfigDefinition Config { get; } = SpoolConfig.OfPlainText();
 
-    /// <summary>Existing configurations have a converter for texts.</summary>
+    /// <summary>Configurations of the Java connector use a string converter, and then get the JSON as strings.</summary>
     private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) =>
-        new PlainJsonFormat(SpoolConfig.CharsetOf(config), config.Settings.GetValueOrDefault("value.converter") is { } converter && !converter.Contains("Json", StringComparison.Ordinal), settings.IsTolerant);
+        new PlainJsonFormat(SpoolConfig.CharsetOf(config), config.Settings.GetValueOrDefault("value.converter") is { } converter
+            && !converter.Contains("Json", StringComparison.Ordinal), settings.IsTolerant);
 }
 
 /// <summary>Brings the lines of text files into a topic.</summary>
@@ -114,14 +122,16 @@ public sealed class SpoolDirLineDelimitedSourceConnector : SpoolDirSourceConnect
 {
     public override ConfigDefinition Config { get; } = SpoolConfig.OfPlainText();
 
-    private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) => new LineFormat(SpoolConfig.CharsetOf(config), settings.IsTolerant);
+    private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) =>
+        new LineFormat(SpoolConfig.CharsetOf(config), settings.IsTolerant);
 }
 
 /// <summary>Brings whole files into a topic, a record each.</summary>
 [Plugin("com.github.jcustenborder.kafka.connect.spooldir.SpoolDirBinaryFileSourceConnector")]
 public sealed class SpoolDirBinaryFileSourceConnector : SpoolDirSourceConnector
 {
-    public override ConfigDefinition Config { get; } = [.. SpoolConfig.Keys(), SpoolConfig.TimestampKey(TimestampMode.PROCESS_TIME, TimestampMode.FILE_TIME)];
+    public override ConfigDefinition Config { get; } =
+        [.. SpoolConfig.Keys(), SpoolConfig.TimestampKey(TimestampMode.PROCESS_TIME, TimestampMode.FILE_TIME)];
 
     private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) => new BinaryFormat();
 }

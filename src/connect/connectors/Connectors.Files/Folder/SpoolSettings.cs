@@ -4,9 +4,9 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Files;
 
 /// <summary>What a task knows about its folder.</summary>
-/// <param name="Pattern">Null for the usual names of the format.</param>
-/// <param name="MinimumAge">Null where the user has not said any.</param>
-/// <param name="IsTolerant">Whether bad records are left out, and their file read on.</param>
+/// <param name="Pattern">Null for the usual extensions of the format.</param>
+/// <param name="MinimumAge">Null if the user has not set it.</param>
+/// <param name="IsTolerant">Whether bad records are left out and the rest of their file is read.</param>
 internal sealed record SpoolSettings(
     string Topic,
     string Input,
@@ -85,7 +85,8 @@ internal sealed record SpoolSettings(
 
         string? Given(string name) => config.Find(name) is { Length: > 0 } value ? value : null;
 
-        string FolderOf(string name, string otherwise) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(Given(name) ?? Path.Combine(input, otherwise)));
+        string FolderOf(string name, string otherwise) =>
+            Path.TrimEndingDirectorySeparator(Path.GetFullPath(Given(name) ?? Path.Combine(input, otherwise)));
     }
 
     /// <summary>A folder's path without links.</summary>

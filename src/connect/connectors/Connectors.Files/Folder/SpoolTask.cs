@@ -4,12 +4,12 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Reads the files of a folder one after the other, and puts each away when all of its records have arrived.</summary>
+/// <summary>Reads the files of a folder one after the other. Each is moved or deleted when all of its records are in the topic.</summary>
 internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFormat> createFormat) : SourceTask
 {
     private const int MostBytesAtOnce = 8 << 20;
 
-    /// <summary>A file that seems bad may still be on its way: it is looked at again until it has not changed for so long.</summary>
+    /// <summary>A file that seems bad may still be being copied. It is rejected only when it has been unchanged for this long.</summary>
     private static readonly TimeSpan Suspicion = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan EmptyFileAge = TimeSpan.FromMinutes(1);
@@ -55,7 +55,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             }
         }
 
-        // Looking at very many files takes time too: no more than a tenth goes into it.
+        // Listing a large folder is slow. The pause keeps it to a tenth of the task's time.
         await Task.Delay(_listingTime * 9 > _settings.EmptyWait ? _listingTime * 9 : _settings.EmptyWait, cancellation);
         return [];
     }
@@ -73,7 +73,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         return base.DisposeAsync();
     }
 
-    /// <returns>False where there is nothing to read now.</returns>
+    /// <returns>False if there is no file to read now.</returns>
     private async ValueTask<bool> FindNextAsync(CancellationToken cancellation)
     {
         if (_found.Count == 0 && !Look())
@@ -131,7 +131,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         }
     }
 
-    /// <summary>A time in the future is that of another clock.</summary>
+    /// <summary>Whether a file is old enough to read. A time far in the future counts as old: it comes from another machine's clock.</summary>
     private bool IsOld(FoundFile file, DateTime now) =>
         (now - file.Modified).Duration() >= (file.Length == 0 && EmptyFileAge > _settings.AgeToRead ? EmptyFileAge : _settings.AgeToRead);
 
@@ -144,7 +144,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             file = new OpenedFile(found);
             var partition = new Dictionary<string, object?> { [FilePlace.PartitionKey] = found.Name };
             place ??= FilePlace.Read(await _context.FindOffsetAsync(partition, cancellation));
-            // Where files are put away, one that was finished is gone: this is another.
+            // If finished files are moved or deleted, a file with the name of a finished one is a new file.
             place = place is { IsFinished: true } && _settings.Cleanup != CleanupPolicy.NONE ? null : place;
             if (place is { IsFinished: true } && place.Length == file.Found.Length && place.Modified == file.ModifiedMs)
             {
@@ -184,12 +184,15 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         return false;
     }
 
-    /// <summary>An offset that a user has set has no print.</summary>
+    /// <summary>Whether the offset belongs to this file. An offset that a user has set has no fingerprint, so only the length is compared.</summary>
     private static bool IsSameFile(FilePlace place, OpenedFile file) =>
         (place.Length == file.Found.Length && (place.Modified == file.ModifiedMs || place.Print.Length == 0))
         || (place.Length <= file.Found.Length && place.Print == file.PrintOf(place.Length));
 
-    /// <summary>Programs that collect what they write end in the middle of a line, and go on there much later: the last record comes again, whole.</summary>
+    /// <summary>
+    /// How many records to skip. A program that buffers its output may stop in the middle of a line and continue much later. That line is then sent
+    /// again, whole.
+    /// </summary>
     private long StartAfter(FilePlace place, OpenedFile file) =>
         place is { IsAtEnd: true, Offset: > 0 } && _format.HasLines && file.HasLineAcross(place.Length) ? place.Offset - 1 : place.Offset;
 
@@ -230,7 +233,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         var file = reading.File.Found;
         if (reading.File.HasChanged())
         {
-            // Its last record may be half a one. It is read again with what follows it.
+            // The file has changed, so its last record may be incomplete. That record is held back until the file is opened again.
             _states.Postpone(file, reading.Place, DateTime.UtcNow);
         }
         else
@@ -261,7 +264,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             _finished.Dequeue();
             try
             {
-                // Otherwise there is more in it, or it is another one: the next look finds it.
+                // A file that has grown or was replaced stays, and the next listing finds it.
                 if (next.File.IsUnchanged())
                 {
                     _cleanup.Finish(next.File);

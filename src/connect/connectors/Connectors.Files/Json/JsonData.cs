@@ -5,7 +5,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Makes values of JSON.</summary>
+/// <summary>Converts JSON to the values of records.</summary>
 internal sealed class JsonData(DateSpellings dates)
 {
     private const int LongestExample = 100;
@@ -27,7 +27,7 @@ internal sealed class JsonData(DateSpellings dates)
         }
     }
 
-    /// <summary>Without a schema: dictionaries, lists, texts, numbers and booleans.</summary>
+    /// <summary>Reads a value without a schema, as dictionaries, lists, strings, numbers and booleans.</summary>
     public static object? ReadPlain(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Object => ReadMap(json, ReadPlain),
@@ -35,28 +35,32 @@ internal sealed class JsonData(DateSpellings dates)
         JsonValueKind.String => json.GetString(),
         JsonValueKind.Number when json.TryGetInt64(out var whole) => whole,
 
-        // Whole numbers are mostly names of something, and keep their digits.
+        // A whole number beyond 64 bits is usually an id. It becomes a string, so that it keeps its digits.
         JsonValueKind.Number => json.GetRawText() is var text && text.AsSpan().IndexOfAny('.', 'e', 'E') < 0 ? text : json.GetDouble(),
         JsonValueKind.True => true,
         JsonValueKind.False => false,
         _ => null,
     };
 
-    /// <param name="place">Of the value, for messages.</param>
+    /// <param name="place">What error messages call the value.</param>
     /// <exception cref="DataException">The value is of another type.</exception>
     public object? Read(Schema schema, JsonElement json, string place)
     {
         if (json.ValueKind == JsonValueKind.Null)
         {
-            return schema.IsOptional || schema.Default is not null ? null : throw new DataException($"{place} is null, and {SchemaConfig.Value} requires a value.");
+            return schema.IsOptional || schema.Default is not null
+                ? null
+                : throw new DataException($"{place} is null, and {SchemaConfig.Value} requires a value.");
         }
 
         return (schema.Name, schema.Type, json.ValueKind) switch
         {
             (LogicalTypes.Timestamp, _, _) => ReadTime(),
             (LogicalTypes.Date, _, _) => DateOnly.FromDateTime(ReadTime()),
-            (LogicalTypes.Time, _, JsonValueKind.String) => TimeOnly.TryParse(json.GetString(), CultureInfo.InvariantCulture, out var time) ? time : throw Misfit(),
-            (LogicalTypes.Decimal, _, _) => BigDecimal.TryParse(json.ToString(), out var number) ? number.WithScale(LogicalTypes.ScaleOf(schema)) : throw Misfit(),
+            (LogicalTypes.Time, _, JsonValueKind.String) =>
+                TimeOnly.TryParse(json.GetString(), CultureInfo.InvariantCulture, out var time) ? time : throw Misfit(),
+            (LogicalTypes.Decimal, _, _) =>
+                BigDecimal.TryParse(json.ToString(), out var number) ? number.WithScale(LogicalTypes.ScaleOf(schema)) : throw Misfit(),
             (_, SchemaType.String, JsonValueKind.String) => json.GetString(),
             (_, SchemaType.String, _) => TextOf(json),
             (_, SchemaType.Boolean, JsonValueKind.True or JsonValueKind.False) => json.GetBoolean(),
@@ -74,15 +78,19 @@ internal sealed class JsonData(DateSpellings dates)
         };
 
         DateTime ReadTime() =>
-            json.ValueKind == JsonValueKind.Number && json.TryGetInt64(out var milliseconds) && Math.Abs(milliseconds) < 62_000_000_000_000 ? DateTime.UnixEpoch.AddMilliseconds(milliseconds)
+            json.ValueKind == JsonValueKind.Number && json.TryGetInt64(out var milliseconds) && Math.Abs(milliseconds) < 62_000_000_000_000
+                ? DateTime.UnixEpoch.AddMilliseconds(milliseconds)
             : json.ValueKind == JsonValueKind.String ? ParseTime(Encoding.UTF8.GetBytes(json.GetString()!))
             : throw Misfit();
 
         DateTime ParseTime(byte[] text) => dates.TryParse(null, text, out var time) ? time : throw Misfit(dates.ExplainFailure(text));
 
-        long ReadWhole(long least, long greatest) => long.TryParse(json.ToString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= least && number <= greatest ? number : throw Misfit();
+        long ReadWhole(long least, long greatest) =>
+            long.TryParse(json.ToString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= least
+                && number <= greatest ? number : throw Misfit();
 
-        double ReadNumber() => json.ValueKind is JsonValueKind.Number or JsonValueKind.String && double.TryParse(json.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : throw Misfit();
+        double ReadNumber() => json.ValueKind is JsonValueKind.Number or JsonValueKind.String
+            && double.TryParse(json.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : throw Misfit();
 
         DataException Misfit(string? reason = null)
         {
@@ -96,7 +104,8 @@ internal sealed class JsonData(DateSpellings dates)
     public static string TextOf(JsonElement json)
     {
         using var text = new MemoryStream();
-        using (var writer = new Utf8JsonWriter(text, new JsonWriterOptions { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+        using (var writer =
+            new Utf8JsonWriter(text, new JsonWriterOptions { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
         {
             json.WriteTo(writer);
         }

@@ -16,7 +16,7 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
         var (key, clock, data) = (schemas.KeyOf(value), RecordClock.Of(schemas, value), new JsonData(schemas.Dates));
         if (!isTolerant && (schemas.Value is not null || clock is not null))
         {
-            // Nothing is sent of a file that has a bad record: it can be mended, and read once.
+            // Nothing is sent from a file with a bad record, so that the corrected file creates no duplicates.
             using var trial = Read();
             while (trial.TryRead(out _))
             {
@@ -63,8 +63,8 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
     }
 }
 
-/// <summary>Values in JSON as they are.</summary>
-/// <param name="areTexts">Whether the user's converter takes texts: then they are the JSON itself.</param>
+/// <summary>JSON values of any kind, without a schema.</summary>
+/// <param name="areTexts">Whether the user's converter expects strings. Each value is then sent as its JSON text.</param>
 internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isTolerant) : FileFormat
 {
     public static readonly IReadOnlyList<string> Names = [".json", ".jsonl", ".ndjson"];

@@ -4,7 +4,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Finds out what all values in one place of a file have in common.</summary>
+/// <summary>Infers the schema of a field from all of its values in a file.</summary>
 internal sealed class JsonGuess
 {
     private const int MostFields = 5000;
@@ -29,7 +29,7 @@ internal sealed class JsonGuess
     }
 
     /// <param name="fieldCount">How many fields the whole file has so far.</param>
-    /// <exception cref="DataException">There are too many.</exception>
+    /// <exception cref="DataException">The file has too many different fields.</exception>
     public void Add(JsonElement value, ref int fieldCount)
     {
         switch (value.ValueKind)
@@ -61,7 +61,8 @@ internal sealed class JsonGuess
                         _fields[field.Name] = guess = new JsonGuess();
                         if (++fieldCount > MostFields)
                         {
-                            throw new DataException($"There are more than {MostFields} different fields. Give them in {SchemaConfig.Value}, or use SpoolDirSchemaLessJsonSourceConnector.");
+                            throw new DataException($"There are more than {MostFields} different fields. Give them in {SchemaConfig.Value}, or use "
+                                + "SpoolDirSchemaLessJsonSourceConnector.");
                         }
                     }
 
@@ -74,9 +75,11 @@ internal sealed class JsonGuess
 
     /// <summary>The schema of the records themselves.</summary>
     public Schema ToStruct(string name, FieldTypes types) =>
-        Schema.OfStruct(name, [.. _fields.Select(field => new Field(field.Key, types == FieldTypes.None ? Schema.String.Optional() : field.Value.TypeOf($"{name}.{field.Key}")))]);
+        Schema.OfStruct(name,
+            [.. _fields.Select(
+                field => new Field(field.Key, types == FieldTypes.None ? Schema.String.Optional() : field.Value.TypeOf($"{name}.{field.Key}")))]);
 
-    /// <summary>A number that would lose digits is a text.</summary>
+    /// <summary>A number that would lose digits becomes a string.</summary>
     private static Kinds KindOf(NumberShapes shapes) => (shapes & (NumberShapes.Whole | NumberShapes.Point)) switch
     {
         NumberShapes.Whole | NumberShapes.Point => Kinds.Whole,
@@ -85,7 +88,7 @@ internal sealed class JsonGuess
         _ => Kinds.Text,
     };
 
-    /// <summary>Values of several types are texts with their JSON.</summary>
+    /// <summary>A field with values of several types becomes a string that holds their JSON.</summary>
     private Schema TypeOf(string name) => (_kinds switch
     {
         Kinds.Boolean => Schema.Boolean,

@@ -5,7 +5,7 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Files;
 
 /// <summary>Reads the values of a JSON file one by one.</summary>
-/// <param name="make">Makes the record with that number.</param>
+/// <param name="make">Makes a record from its number and its JSON.</param>
 internal sealed partial class JsonRecordReader(
     OpenedFile file, Encoding encoding, LeftOut leftOut, Func<long, ReadOnlyMemory<byte>, FileRecord> make) : RecordReader
 {

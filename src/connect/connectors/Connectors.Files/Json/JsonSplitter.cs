@@ -3,8 +3,11 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Finds the values in a text: those of an array, or values one behind the other, on lines of their own or not. It holds one of them at a time.</summary>
-/// <param name="text">In UTF-8.</param>
+/// <summary>
+/// Splits a text into JSON values: the elements of an array, or consecutive values with or without line breaks. Only one value is in memory at a
+/// time.
+/// </summary>
+/// <param name="text">The text, in UTF-8.</param>
 internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposable
 {
     private const int FirstBuffer = 64 << 10;
@@ -20,15 +23,17 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
     private bool _isInArray;
     private bool _isAtLineStart = true;
 
-    /// <summary>Where the last value begins, from 1.</summary>
+    /// <summary>The line that the reading has reached, from 1.</summary>
     public long Line { get; private set; } = 1;
 
     /// <summary>The line of the first comment so far; null if there was none.</summary>
     public long? FirstComment { get; private set; }
 
-    /// <param name="value">Stays until the next call.</param>
-    /// <returns>False at the end.</returns>
-    /// <exception cref="DataException">There is no value here. The next call goes on behind it, where that is possible, and otherwise finds the end.</exception>
+    /// <param name="value">Valid until the next call.</param>
+    /// <returns>False at the end of the input.</returns>
+    /// <exception cref="DataException">
+    /// The JSON is malformed. The next call continues with the next line if that is safe, and otherwise returns false.
+    /// </exception>
     public bool TryRead(out ReadOnlyMemory<byte> value)
     {
         value = default;
@@ -88,10 +93,10 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
         }
     }
 
-    /// <summary>The position that .NET adds is that within the value.</summary>
+    /// <summary>Removes the position from .NET's message: it counts from the start of the value, not of the file.</summary>
     private static string ReasonOf(JsonException e) => e.Message.Split(" LineNumber:")[0].TrimEnd('.', ' ');
 
-    /// <returns>0 where more is needed.</returns>
+    /// <returns>0 if the buffer does not hold the whole value or comment.</returns>
     private int LengthInBuffer(bool isComment)
     {
         var reader = new Utf8JsonReader(_buffer.AsSpan(_start, _end - _start), _isAtEnd, new JsonReaderState(Lenient));
@@ -103,7 +108,8 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
                 FirstComment ??= Line + _buffer.AsSpan(_start, (int)reader.TokenStartIndex).Count((byte)'\n');
             }
 
-            if (isComment || (reader.CurrentDepth == 0 && token is not (JsonTokenType.Comment or JsonTokenType.StartObject or JsonTokenType.StartArray)))
+            if (isComment
+                || (reader.CurrentDepth == 0 && token is not (JsonTokenType.Comment or JsonTokenType.StartObject or JsonTokenType.StartArray)))
             {
                 return (int)reader.BytesConsumed;
             }
@@ -112,7 +118,7 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
         return 0;
     }
 
-    /// <returns>False at the end.</returns>
+    /// <returns>False at the end of the input.</returns>
     private bool SkipBetween()
     {
         while (true)
@@ -149,7 +155,10 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
         _start += length;
     }
 
-    /// <summary>Goes on with the next line where each has a value of its own: elsewhere it would take parts of values for whole ones.</summary>
+    /// <summary>
+    /// Skips a malformed value. If each line has its own value, reading continues with the next line. Otherwise it ends, because parts of a value
+    /// could be mistaken for whole values.
+    /// </summary>
     private DataException Break(string reason)
     {
         var problem = new DataException($"line {Line}: {reason}.");
@@ -172,7 +181,7 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
         }
     }
 
-    /// <returns>False at the end.</returns>
+    /// <returns>False at the end of the input.</returns>
     private bool Fill()
     {
         if (_isAtEnd)

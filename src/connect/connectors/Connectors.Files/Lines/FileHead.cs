@@ -5,7 +5,7 @@ using Milena.TextFiles;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>The first bytes of a file that grows. They tell it from a later file of the same name.</summary>
+/// <summary>The first bytes of a growing file. They distinguish it from a later file of the same name.</summary>
 internal sealed class FileHead
 {
     private const int MostBytes = 4096;
@@ -24,7 +24,7 @@ internal sealed class FileHead
         return new FileHead(bytes[..RandomAccess.Read(file, bytes, 0)]);
     }
 
-    /// <summary>A hash of those of the bytes that lie before a position.</summary>
+    /// <summary>A fingerprint of these bytes, up to a position in the file.</summary>
     public string PrintBefore(long position) => position >= _bytes.Length ? _whole ??= PrintOf(_bytes) : PrintOf(_bytes.AsSpan(0, (int)position));
 
     private static string PrintOf(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 8));

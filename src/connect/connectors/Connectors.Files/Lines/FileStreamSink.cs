@@ -13,7 +13,8 @@ public sealed class FileStreamSinkConnector : SinkConnector
 
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
 
-    public override ConfigDefinition Config { get; } = [new(File, ConfigType.String, "Destination filename.") { IsRequired = true, Importance = ConfigImportance.High }];
+    public override ConfigDefinition Config { get; } =
+        [new(File, ConfigType.String, "Destination filename.") { IsRequired = true, Importance = ConfigImportance.High }];
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -21,7 +22,8 @@ public sealed class FileStreamSinkConnector : SinkConnector
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) => new([.. Enumerable.Repeat(_settings, max)]);
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+        new([.. Enumerable.Repeat(_settings, max)]);
 
     public override SinkTask CreateTask() => new FileStreamSinkTask();
 }
@@ -30,7 +32,7 @@ internal sealed class FileStreamSinkTask : SinkTask
 {
     private const int BufferBytes = 64 << 10;
 
-    /// <summary>One for each file: other tasks of the connector write to the same one, and each stream has a position of its own.</summary>
+    /// <summary>A lock for each file. Several tasks append to the same file, and each must seek to its end and write in one step.</summary>
     private static readonly ConcurrentDictionary<string, Lock> Turns = [];
 
     private Lock _turn = new();
@@ -45,7 +47,7 @@ internal sealed class FileStreamSinkTask : SinkTask
         {
             if (EndsWithinLine(path))
             {
-                // A crash or a full disk has left half a line. The next one would become a part of it.
+                // A crash or a full disk has left half a line. The next record must not be appended to it.
                 Append("\n"u8);
             }
         }
@@ -97,7 +99,7 @@ internal sealed class FileStreamSinkTask : SinkTask
         }
         catch (UnauthorizedAccessException)
         {
-            // It may be written and not read.
+            // The node may write the file but not read it.
             return false;
         }
     }

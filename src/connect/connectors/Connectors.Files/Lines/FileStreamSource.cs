@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Brings the lines of one file into a topic, and those that are added to it.</summary>
+/// <summary>Brings the lines of one file into a topic, including lines that are appended later.</summary>
 [Plugin("org.apache.kafka.connect.file.FileStreamSourceConnector")]
 public sealed class FileStreamSourceConnector : SourceConnector
 {
@@ -22,11 +22,12 @@ public sealed class FileStreamSourceConnector : SourceConnector
     }
 
     /// <summary>One file is read by one task.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) => new([_settings]);
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+        new([_settings]);
 
     public override SourceTask CreateTask() => new FileStreamSourceTask();
 
-    /// <summary>The offset is the byte behind a line.</summary>
+    /// <summary>Always true: the offset is the exact position after a line.</summary>
     public override bool? IsExactlyOnce(ConfigValues config) => true;
 
     public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
@@ -45,12 +46,22 @@ public sealed class FileStreamSourceConnector : SourceConnector
     internal static ConfigDefinition Definition() =>
     [
         new(File, ConfigType.String, "Source filename.") { IsRequired = true, Importance = ConfigImportance.High },
-        new(Topic, ConfigType.String, "The topic to publish data to") { IsRequired = true, Importance = ConfigImportance.High, FindProblem = value => ((string)value).Length == 0 ? "String must be non-empty" : null },
-        new(BatchSize, ConfigType.Int, "The maximum number of records the source task can read from the file each time it is polled") { Default = "2000", Importance = ConfigImportance.Low, FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null },
+        new(Topic, ConfigType.String, "The topic to publish data to")
+        {
+            IsRequired = true,
+            Importance = ConfigImportance.High,
+            FindProblem = value => ((string)value).Length == 0 ? "String must be non-empty" : null,
+        },
+        new(BatchSize, ConfigType.Int, "The maximum number of records the source task can read from the file each time it is polled")
+        {
+            Default = "2000",
+            Importance = ConfigImportance.Low,
+            FindProblem = value => (int)value < 1 ? "Value must be at least 1" : null,
+        },
     ];
 }
 
-/// <summary>Reads the file. While it is missing, or has nothing new, it looks again every second.</summary>
+/// <summary>Reads the file. While the file is missing or has nothing new, the task checks it every second.</summary>
 internal sealed class FileStreamSourceTask : SourceTask
 {
     private const int MaxLineBytes = 64 << 20;
@@ -66,12 +77,13 @@ internal sealed class FileStreamSourceTask : SourceTask
     private LineReader? _reader;
     private bool _hasToldEncoding;
 
-    /// <summary>How far the file is read, and the print of its first bytes before that. An offset that a user has set has no print.</summary>
+    /// <summary>How far the file has been read, and the fingerprint of its first bytes. An offset that a user has set has no fingerprint.</summary>
     private (long Position, string? Print) _read;
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        (_context, _path, _topic, _batchSize) = (context, config.GetString(FileStreamSourceConnector.File), config.GetString(FileStreamSourceConnector.Topic), config.GetInt(FileStreamSourceConnector.BatchSize));
+        (_context, _path, _topic, _batchSize) = (context, config.GetString(FileStreamSourceConnector.File),
+            config.GetString(FileStreamSourceConnector.Topic), config.GetInt(FileStreamSourceConnector.BatchSize));
         _partition = new Dictionary<string, object?> { [FileStreamSourceConnector.Name] = _path };
         var offset = await context.FindOffsetAsync(_partition, cancellation);
         _read = (offset?.GetValueOrDefault(LinePlace.Key) as long? ?? 0, offset?.GetValueOrDefault(LinePlace.PrintKey) as string);
@@ -113,7 +125,7 @@ internal sealed class FileStreamSourceTask : SourceTask
             return [];
         }
 
-        // Afterwards: the file may have been emptied and filled again while these lines were read.
+        // The check follows the reading, because the file may have been truncated and rewritten meanwhile.
         var (head, now) = (CheckedHead(_file!), DateTimeOffset.UtcNow);
         CheckEncoding(head);
         _read = (lines[^1].End, head.PrintBefore(lines[^1].End));
@@ -121,8 +133,8 @@ internal sealed class FileStreamSourceTask : SourceTask
             new SourceRecord(_partition, new LinePlace(line.End, head), _topic, Schema.String, line.Text, Timestamp: now));
     }
 
-    /// <summary>Looks at the file that has the name now, which need not be the one that is open.</summary>
-    /// <returns>Whether it is opened, because it goes on where the open one ends.</returns>
+    /// <summary>Checks the file that has the path now. It may have replaced the file that is open.</summary>
+    /// <returns>Whether the task has switched to that file, because it has the same start and is longer.</returns>
     private bool TryOpen()
     {
         FileStream? file;

@@ -2,8 +2,8 @@ using System.Collections;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>The offset behind one line: <c>{"position": 30}</c>, with a print of its file.</summary>
-/// <remarks>One for each record, so that it is no dictionary.</remarks>
+/// <summary>The source offset after a line: <c>{"position": 30}</c>, with a fingerprint of its file.</summary>
+/// <remarks>Every record has an offset, so this class avoids the cost of a real dictionary.</remarks>
 internal sealed class LinePlace(long position, FileHead head) : IReadOnlyDictionary<string, object?>
 {
     public const string Key = "position";

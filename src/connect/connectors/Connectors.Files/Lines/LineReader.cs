@@ -2,8 +2,10 @@ using System.Text;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Reads a file that may grow, line by line, and knows the byte behind each line. A last line without an end waits for it.</summary>
-/// <param name="position">The byte of the file at which the stream stands.</param>
+/// <summary>
+/// Reads a growing file line by line, and tracks the position after each line. A line is returned only when its line break has been written.
+/// </summary>
+/// <param name="position">The stream's position in the file.</param>
 internal sealed class LineReader(Stream stream, int maxLineBytes, long position = 0) : IDisposable
 {
     private const int FirstBuffer = 64 << 10;
@@ -14,10 +16,10 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
     private int _start;
     private int _end;
 
-    /// <summary>How many bytes at the start of the buffer's rest hold no line's end.</summary>
+    /// <summary>How many unread bytes are already known to contain no line break.</summary>
     private int _searched;
 
-    /// <summary>The byte behind the last line that was read.</summary>
+    /// <summary>The position after the last line that was read.</summary>
     public long Position { get; private set; } = position;
 
     /// <summary>The byte at which the first line begins that was not valid UTF-8; null if all were.</summary>
@@ -49,7 +51,7 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
         }
     }
 
-    /// <summary>Reads the last line of a file that does not grow, where it has no end.</summary>
+    /// <summary>Reads the last line of a complete file, if that line has no line break.</summary>
     public bool TryReadRest(out string line)
     {
         var length = _end - _start;
@@ -58,7 +60,7 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
         return length > 0;
     }
 
-    /// <summary>Passes over a line that is too long.</summary>
+    /// <summary>Skips a line that is too long.</summary>
     public void SkipLine()
     {
         while (_buffer.AsSpan(_start, _end - _start).IndexOf((byte)'\n') is var at)

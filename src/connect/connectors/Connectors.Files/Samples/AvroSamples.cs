@@ -3,7 +3,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Makes records by an Avro schema, whose <c>arg.properties</c> say what values look like: options, range, iteration, regex, length, odds, prefix, suffix, keys.</summary>
+/// <summary>
+/// Generates records from an Avro schema, whose <c>arg.properties</c> describe the values: options, range, iteration, regex, length, odds, prefix,
+/// suffix, keys.
+/// </summary>
 internal sealed class AvroSamples
 {
     private const string Arguments = "arg.properties";
@@ -17,7 +20,7 @@ internal sealed class AvroSamples
 
     private delegate object? Maker(long number, Random random);
 
-    /// <exception cref="ConfigException">It is no schema of a record, or has something that is not supported.</exception>
+    /// <exception cref="ConfigException">The text is not the schema of a record, or uses an unsupported feature.</exception>
     public static SampleKind Read(string setting, string text)
     {
         try
@@ -26,9 +29,12 @@ internal sealed class AvroSamples
             var samples = new AvroSamples();
             var part = samples.Of(json.RootElement, default);
             return part.Schema.Type != SchemaType.Struct ? throw new FormatException("It must be the schema of a record")
-                : new SampleKind(part.Schema, null, (number, random) => part.Make(number, random) is Struct record ? [.. part.Schema.Fields.Select(field => record.WithoutDefault(field.Name))] : []);
+                : new SampleKind(part.Schema, null, (number, random) => part.Make(number, random) is Struct record
+                    ? [.. part.Schema.Fields.Select(field => record.WithoutDefault(field.Name))]
+                    : []);
         }
-        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or KeyNotFoundException or DataException or OverflowException)
+        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or KeyNotFoundException or DataException
+            or OverflowException)
         {
             throw new ConfigException($"Invalid value for configuration {setting}: {e.Message}", e);
         }
@@ -53,7 +59,9 @@ internal sealed class AvroSamples
     }
 
     private Part OfObject(JsonElement type, JsonElement arguments) =>
-        type.GetProperty("type") is { ValueKind: JsonValueKind.String } name ? OfName(name.GetString()!, type, arguments) : Of(type.GetProperty("type"), arguments);
+        type.GetProperty("type") is { ValueKind: JsonValueKind.String } name
+            ? OfName(name.GetString()!, type, arguments)
+            : Of(type.GetProperty("type"), arguments);
 
     private Part OfUnion(JsonElement types, JsonElement arguments)
     {
@@ -64,7 +72,9 @@ internal sealed class AvroSamples
         }
 
         var part = Of(others[0], arguments);
-        return others.Count == types.GetArrayLength() ? part : new Part(part.Schema.Optional(), (number, random) => random.Next(2) == 0 ? null : part.Make(number, random));
+        return others.Count == types.GetArrayLength()
+            ? part
+            : new Part(part.Schema.Optional(), (number, random) => random.Next(2) == 0 ? null : part.Make(number, random));
     }
 
     private Part OfName(string name, JsonElement type, JsonElement arguments)
@@ -74,13 +84,18 @@ internal sealed class AvroSamples
         return (name, logical) switch
         {
             ("record", _) => OfRecord(type, given),
-            ("enum", _) => Named(type, new Part(Schema.String, OptionsOf(Schema.String, given) ?? Pick([.. type.GetProperty("symbols").EnumerateArray().Select(symbol => (object?)symbol.GetString())]))),
+            ("enum", _) =>
+                Named(type, new Part(Schema.String, OptionsOf(Schema.String, given)
+                    ?? Pick([.. type.GetProperty("symbols").EnumerateArray().Select(symbol => (object?)symbol.GetString())]))),
             ("array", _) => OfArray(type, given),
             ("map", _) => OfMap(type, given),
             ("fixed", _) => Named(type, new Part(Schema.Bytes, Bytes(type.GetProperty("size").GetInt32(), type.GetProperty("size").GetInt32()))),
-            ("int", "date") => Plain(LogicalTypes.DateSchema, given.Whole(0, 20_000), value => DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays((int)value)),
-            ("int", "time-millis") => Plain(LogicalTypes.TimeSchema, given.Whole(0, 86_400_000), value => new TimeOnly(value * TimeSpan.TicksPerMillisecond)),
-            ("long", "timestamp-millis") => Plain(LogicalTypes.TimestampSchema, given.Whole(0, 2_000_000_000_000), value => DateTime.UnixEpoch.AddMilliseconds(value)),
+            ("int", "date") =>
+                Plain(LogicalTypes.DateSchema, given.Whole(0, 20_000), value => DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays((int)value)),
+            ("int", "time-millis") =>
+                Plain(LogicalTypes.TimeSchema, given.Whole(0, 86_400_000), value => new TimeOnly(value * TimeSpan.TicksPerMillisecond)),
+            ("long", "timestamp-millis") =>
+                Plain(LogicalTypes.TimestampSchema, given.Whole(0, 2_000_000_000_000), value => DateTime.UnixEpoch.AddMilliseconds(value)),
             ("bytes", "decimal") => OfDecimal(type.TryGetProperty("scale", out var scale) ? scale.GetInt32() : 0, given),
             ("int", _) => Plain(Schema.Int32, given.Whole(int.MinValue, int.MaxValue), value => checked((int)value)),
             ("long", _) => Plain(Schema.Int64, given.Whole(long.MinValue, long.MaxValue), value => value),
@@ -92,14 +107,18 @@ internal sealed class AvroSamples
             _ => _named.TryGetValue(name.Split('.')[^1], out var known) ? known : throw new FormatException($"'{name}' is no type"),
         };
 
-        Part Plain<T>(Schema schema, Func<long, Random, T> make, Func<T, object?> convert) => new(schema, OptionsOf(schema, given) ?? ((number, random) => convert(make(number, random))));
+        Part Plain<T>(Schema schema, Func<long, Random, T> make, Func<T, object?> convert) =>
+            new(schema, OptionsOf(schema, given) ?? ((number, random) => convert(make(number, random))));
     }
 
     private Part OfRecord(JsonElement type, SampleArguments given)
     {
-        var fields = type.GetProperty("fields").EnumerateArray().Select(field => (Name: field.GetProperty("name").GetString()!, Part: Of(field.GetProperty("type"), field.TryGetProperty(Arguments, out var own) ? own : default))).ToList();
+        var fields = type.GetProperty("fields").EnumerateArray()
+            .Select(field => (Name: field.GetProperty("name").GetString()!,
+            Part: Of(field.GetProperty("type"), field.TryGetProperty(Arguments, out var own) ? own : default))).ToList();
         var name = type.GetProperty("name").GetString()!;
-        var schema = Schema.OfStruct(type.TryGetProperty("namespace", out var space) ? $"{space.GetString()}.{name}" : name, [.. fields.Select(field => new Field(field.Name, field.Part.Schema))]);
+        var schema = Schema.OfStruct(type.TryGetProperty("namespace", out var space) ? $"{space.GetString()}.{name}" : name,
+            [.. fields.Select(field => new Field(field.Name, field.Part.Schema))]);
         return Named(type, new Part(schema, OptionsOf(schema, given) ?? ((number, random) =>
         {
             var record = new Struct(schema);
@@ -117,7 +136,8 @@ internal sealed class AvroSamples
         var item = Of(type.GetProperty("items"), default);
         var schema = Schema.OfArray(item.Schema);
         var (least, greatest) = given.Length();
-        return new Part(schema, OptionsOf(schema, given) ?? ((number, random) => Enumerable.Range(0, random.Next(least, greatest)).Select(_ => item.Make(number, random)).ToList()));
+        return new Part(schema, OptionsOf(schema, given)
+            ?? ((number, random) => Enumerable.Range(0, random.Next(least, greatest)).Select(_ => item.Make(number, random)).ToList()));
     }
 
     private Part OfMap(JsonElement type, SampleArguments given)
@@ -142,7 +162,8 @@ internal sealed class AvroSamples
     {
         var schema = LogicalTypes.DecimalSchema(scale);
         var number = given.Number(0, 100);
-        return new Part(schema, OptionsOf(schema, given) ?? ((index, random) => ((BigDecimal)Math.Round((decimal)number(index, random), scale)).WithScale(scale)));
+        return new Part(schema,
+            OptionsOf(schema, given) ?? ((index, random) => ((BigDecimal)Math.Round((decimal)number(index, random), scale)).WithScale(scale)));
     }
 
     private Maker TextOf(SampleArguments given)

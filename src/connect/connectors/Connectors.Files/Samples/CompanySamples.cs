@@ -16,48 +16,64 @@ internal static class CompanySamples
 
     public static IReadOnlyDictionary<string, SampleKind> All { get; } = new Dictionary<string, SampleKind>
     {
-        // These symbols are kept free for tests on the exchanges.
-        ["stock_trades"] = SampleKind.Of("ksql.StockTrade", "symbol", [Text("side"), Int("quantity"), Text("symbol"), Int("price"), Text("account"), Text("userid")], (_, random) =>
-            [random.Pick("BUY", "SELL"), random.Between(1, 5000), random.Pick("ZBZX", "ZJZZT", "ZTEST", "ZVV", "ZVZZT", "ZWZZT", "ZXZZT"), random.Between(5, 1000), random.Pick("ABC123", "LMN456", "XYZ789"), $"User_{random.Between(1, 9)}"]),
-        ["campaign_finance"] = SampleKind.Of("datagen.campaign_finance", "candidate_id", [Long("time"), Text("candidate_id"), Text("party_affiliation"), Int("contribution")], (_, random) =>
-            [1_587_715_775_521 + random.NextInt64(31_557_589_080), random.Letters(Capitals, 1) + random.Letters("123456789", 8), random.Pick("REP", "DEM", "IND"), random.Between(20, 3500)]),
-        ["fleet_mgmt_description"] = SampleKind.Of("fleet_mgmt.fleet_mgmt_description", "vehicle_id", [Int("vehicle_id"), Text("driver_name"), Text("license_plate")], (_, random) =>
+        // Stock exchanges reserve these symbols for tests.
+        ["stock_trades"] = SampleKind.Of("ksql.StockTrade", "symbol",
+            [Text("side"), Int("quantity"), Text("symbol"), Int("price"), Text("account"), Text("userid")], (_, random) =>
+            [random.Pick("BUY", "SELL"), random.Between(1, 5000), random.Pick("ZBZX", "ZJZZT", "ZTEST", "ZVV", "ZVZZT", "ZWZZT", "ZXZZT"),
+                random.Between(5, 1000), random.Pick("ABC123", "LMN456", "XYZ789"), $"User_{random.Between(1, 9)}"]),
+        ["campaign_finance"] = SampleKind.Of("datagen.campaign_finance", "candidate_id",
+            [Long("time"), Text("candidate_id"), Text("party_affiliation"), Int("contribution")], (_, random) =>
+            [1_587_715_775_521 + random.NextInt64(31_557_589_080), random.Letters(Capitals, 1) + random.Letters("123456789", 8),
+                random.Pick("REP", "DEM", "IND"), random.Between(20, 3500)]),
+        ["fleet_mgmt_description"] = SampleKind.Of("fleet_mgmt.fleet_mgmt_description", "vehicle_id",
+            [Int("vehicle_id"), Text("driver_name"), Text("license_plate")], (_, random) =>
         {
             var id = random.Between(1000, 9999);
             var vehicle = new Random(id);
             return [id, Person.Of(id).FullName, vehicle.Letters(Capitals, 2) + vehicle.Letters(Digits, 6) + vehicle.Letters(Capitals, 1)];
         }),
-        ["fleet_mgmt_location"] = SampleKind.Of("fleet_mgmt.fleet_mgmt_location", "vehicle_id", [Int("vehicle_id"), new("location", Location), Time("ts")], (number, random) =>
+        ["fleet_mgmt_location"] = SampleKind.Of("fleet_mgmt.fleet_mgmt_location", "vehicle_id",
+            [Int("vehicle_id"), new("location", Location), Time("ts")], (number, random) =>
         [
             random.Between(1000, 9999),
-            new Struct(Location) { ["latitude"] = Math.Round(30 + (random.NextDouble() * 18), 6), ["longitude"] = Math.Round(-120 + (random.NextDouble() * 45), 6) },
+            new Struct(Location) { ["latitude"] = Math.Round(30 + (random.NextDouble() * 18), 6),
+                ["longitude"] = Math.Round(-120 + (random.NextDouble() * 45), 6) },
             Step(number, 100_000),
         ]),
-        ["fleet_mgmt_sensors"] = SampleKind.Of("fleet_mgmt.fleet_mgmt_sensors", "vehicle_id", [Int("vehicle_id"), Int("engine_temperature"), Int("average_rpm")], (_, random) =>
+        ["fleet_mgmt_sensors"] = SampleKind.Of("fleet_mgmt.fleet_mgmt_sensors", "vehicle_id",
+            [Int("vehicle_id"), Int("engine_temperature"), Int("average_rpm")], (_, random) =>
             [random.Between(1000, 9999), random.Between(150, 250), random.Between(1800, 5000)]),
-        ["insurance_offers"] = SampleKind.Of("insurance.insurance_offers", "offer_id", [Int("offer_id"), Text("offer_name"), Text("offer_url")], (_, random) =>
+        ["insurance_offers"] = SampleKind.Of("insurance.insurance_offers", "offer_id", [Int("offer_id"), Text("offer_name"), Text("offer_url")],
+            (_, random) =>
             random.Next(Offers.Length) is var index ? [index + 1, Offers[index], $"https://www.example.com/offers/{Offers[index]}"] : []),
         ["insurance_customers"] = SampleKind.Of(
             "insurance.insurance_customers",
             "customer_id",
-            [Int("customer_id"), Text("first_name"), Text("last_name"), Text("email"), Text("gender"), Int("income"), Int("fico"), Int("years_active")],
+            [Int("customer_id"), Text("first_name"), Text("last_name"), Text("email"), Text("gender"), Int("income"), Int("fico"),
+                Int("years_active")],
             (_, random) =>
             {
                 var person = Person.Of(random.Between(1, PersonCount));
                 var traits = person.Traits();
-                return [person.Number, person.FirstName, person.LastName, person.Email, person.Gender, traits.Between(20, 250) * 1000, traits.Between(300, 850), traits.Between(0, 40)];
+                return [person.Number, person.FirstName, person.LastName, person.Email, person.Gender, traits.Between(20, 250) * 1000,
+                    traits.Between(300, 850), traits.Between(0, 40)];
             }),
         ["insurance_customer_activity"] = SampleKind.Of(
             "insurance.insurance_customer_activity",
             "activity_id",
             [Int("activity_id"), Int("customer_id"), Text("activity_type"), Double("propensity_to_churn"), Text("ip_address")],
-            (number, random) => [(int)number + 1, random.Between(1, PersonCount), random.Pick("web_open", "mobile_open", "new_account"), Math.Round(0.01 + (random.NextDouble() * 0.99), 4), random.Address()]),
+            (number, random) =>
+                [(int)number + 1, random.Between(1, PersonCount), random.Pick("web_open", "mobile_open", "new_account"),
+                    Math.Round(0.01 + (random.NextDouble() * 0.99), 4), random.Address()]),
         ["gaming_games"] = SampleKind.Of("gaming.gaming_games", "id", [Int("id"), Text("room_name"), Time("created_date")], (number, random) =>
-            [random.Between(1000, 5000), $"{random.Pick("Arcade", "Survival", "Classic")} -- {random.Pick("Rookie", "Skilled", "Expert")}", Step(number, 100_000)]),
+            [random.Between(1000, 5000), $"{random.Pick("Arcade", "Survival", "Classic")} -- {random.Pick("Rookie", "Skilled", "Expert")}",
+                Step(number, 100_000)]),
         ["gaming_players"] = SampleKind.Of("gaming.gaming_players", "player_id", [Int("player_id"), Text("player_name"), Text("ip")], (_, random) =>
             Person.Of(random.Between(1001, 1100)) is var person ? [person.Number, person.FullName, person.Traits().Address()] : []),
-        ["gaming_player_activity"] = SampleKind.Of("gaming.gaming_player_activity", "player_id", [Int("player_id"), Int("game_room_id"), Int("points"), Text("coordinates")], (_, random) =>
-            [random.Between(1001, 1100), random.Between(1000, 5000), random.Between(10, 500), $"[{random.Letters(Digits, 2)},{random.Letters(Digits, 2)}]"]),
+        ["gaming_player_activity"] = SampleKind.Of("gaming.gaming_player_activity", "player_id",
+            [Int("player_id"), Int("game_room_id"), Int("points"), Text("coordinates")], (_, random) =>
+            [random.Between(1001, 1100), random.Between(1000, 5000), random.Between(10, 500),
+                $"[{random.Letters(Digits, 2)},{random.Letters(Digits, 2)}]"]),
         ["payroll_employee"] = SampleKind.Of(
             "payroll.payroll_employee",
             "employee_id",
@@ -66,11 +82,14 @@ internal static class CompanySamples
             {
                 var person = Person.Of(random.Between(1000, 1099));
                 var traits = person.Traits();
-                // No such number is given to anybody.
-                return [person.Number, person.FirstName, person.LastName, traits.Between(18, 66), $"000-{traits.Letters(Digits, 2)}-{traits.Letters(Digits, 4)}", traits.Between(15, 60), person.Gender, person.Email];
+                // Numbers of this form are never assigned to real people.
+                return [person.Number, person.FirstName, person.LastName, traits.Between(18, 66),
+                    $"000-{traits.Letters(Digits, 2)}-{traits.Letters(Digits, 4)}", traits.Between(15, 60), person.Gender, person.Email];
             }),
-        ["payroll_employee_location"] = SampleKind.Of("payroll.payroll_employee_location", "employee_id", [Int("employee_id"), Text("lab"), Int("department_id"), Date("arrival_date")], (_, random) =>
+        ["payroll_employee_location"] = SampleKind.Of("payroll.payroll_employee_location", "employee_id",
+            [Int("employee_id"), Text("lab"), Int("department_id"), Date("arrival_date")], (_, random) =>
             [random.Between(1000, 1099), $"lab-{random.Next(10)}", random.Between(1, 10), random.Day()]),
-        ["payroll_bonus"] = SampleKind.Of("payroll.payroll_bonus", "employee_id", [Int("employee_id"), Int("bonus"), Time("ts")], (_, random) => [random.Between(1000, 1099), random.Between(10, 50), Step(random.NextInt64(365), 86_400_000)]),
+        ["payroll_bonus"] = SampleKind.Of("payroll.payroll_bonus", "employee_id", [Int("employee_id"), Int("bonus"), Time("ts")],
+            (_, random) => [random.Between(1000, 1099), random.Between(10, 50), Step(random.NextInt64(365), 86_400_000)]),
     };
 }

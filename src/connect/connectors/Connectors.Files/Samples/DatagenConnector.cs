@@ -4,7 +4,7 @@ using Milena.TextFiles;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Makes up sample data, to try things with.</summary>
+/// <summary>Generates sample data for experiments.</summary>
 [Plugin("io.confluent.kafka.connect.datagen.DatagenConnector")]
 public sealed class DatagenConnector : SourceConnector
 {
@@ -18,20 +18,36 @@ public sealed class DatagenConnector : SourceConnector
     internal const string Seed = "random.seed";
     internal const string Task = "task.id";
 
-    private static readonly Dictionary<string, SampleKind> Kinds = new[] { ShopSamples.All, WebSamples.All, CompanySamples.All, MachineSamples.All }.SelectMany(kinds => kinds).ToDictionary(StringComparer.OrdinalIgnoreCase);
+    private static readonly Dictionary<string, SampleKind> Kinds = new[] { ShopSamples.All, WebSamples.All, CompanySamples.All,
+        MachineSamples.All }.SelectMany(kinds => kinds).ToDictionary(StringComparer.OrdinalIgnoreCase);
 
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
 
     public override ConfigDefinition Config { get; } =
     [
         new(Topic, ConfigType.String, "Topic to write to") { IsRequired = true, Importance = ConfigImportance.High },
-        new(Kind, ConfigType.String, "What the records are about.") { Default = "orders", Importance = ConfigImportance.High, AllowedValues = [.. Kinds.Keys.Order(StringComparer.Ordinal)] },
-        new(SchemaText, ConfigType.String, "An Avro schema to make records by, in place of a quickstart. Its arg.properties say what values look like.") { Importance = ConfigImportance.High, Width = ConfigWidth.Long },
+        new(Kind, ConfigType.String, "What the records are about.")
+        {
+            Default = "orders",
+            Importance = ConfigImportance.High,
+            AllowedValues = [.. Kinds.Keys.Order(StringComparer.Ordinal)],
+        },
+        new(SchemaText, ConfigType.String,
+            "An Avro schema to make records by, in place of a quickstart. Its arg.properties say what values look like.")
+        {
+            Importance = ConfigImportance.High,
+            Width = ConfigWidth.Long,
+        },
         new(SchemaFile, ConfigType.String, "The file with such a schema.") { Importance = ConfigImportance.High },
         new(KeyField, ConfigType.String, "The field that is also the record's key. Left out, it is the one that tells the things apart."),
-        new(Pause, ConfigType.Long, "Max interval between messages (ms)") { Default = "500", FindProblem = value => (long)value < 0 ? "Value must be at least 0" : null },
+        new(Pause, ConfigType.Long, "Max interval between messages (ms)")
+        {
+            Default = "500",
+            FindProblem = value => (long)value < 0 ? "Value must be at least 0" : null,
+        },
         new(Count, ConfigType.Long, "Number of messages to send from each task, or less than 1 for unlimited") { Default = "-1" },
-        new(Seed, ConfigType.Long, "Numeric seed for generating random data. Two tasks started with the same seed will deterministically produce the same data. Each task will receive a unique seed."),
+        new(Seed, ConfigType.Long, "Numeric seed for generating random data. Two tasks started with the same seed will deterministically produce "
+            + "the same data. Each task will receive a unique seed."),
     ];
 
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
@@ -43,7 +59,8 @@ public sealed class DatagenConnector : SourceConnector
         }
         catch (ConfigException e)
         {
-            return new([new ConfigProblem(e.Message.Contains(SchemaFile, StringComparison.Ordinal) ? SchemaFile : e.Message.Contains(SchemaText, StringComparison.Ordinal) ? SchemaText : KeyField, e.Message)]);
+            return new([new ConfigProblem(e.Message.Contains(SchemaFile, StringComparison.Ordinal) ? SchemaFile
+                : e.Message.Contains(SchemaText, StringComparison.Ordinal) ? SchemaText : KeyField, e.Message)]);
         }
     }
 
@@ -55,11 +72,12 @@ public sealed class DatagenConnector : SourceConnector
     }
 
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
-        new([.. Enumerable.Range(0, max).Select(index => new Dictionary<string, string?>(_settings) { [Task] = index.ToString(CultureInfo.InvariantCulture) })]);
+        new([.. Enumerable.Range(0, max)
+            .Select(index => new Dictionary<string, string?>(_settings) { [Task] = index.ToString(CultureInfo.InvariantCulture) })]);
 
     public override SourceTask CreateTask() => new DatagenTask();
 
-    /// <exception cref="ConfigException">The schema cannot be used, or the key's field is none of this kind.</exception>
+    /// <exception cref="ConfigException">The schema cannot be used, or it lacks the key's field.</exception>
     internal static SampleKind KindOf(ConfigValues config, Action<string>? tell = null)
     {
         var kind = config.Find(SchemaText) is { Length: > 0 } text ? AvroSamples.Read(SchemaText, text)
@@ -99,7 +117,8 @@ internal sealed class DatagenTask : SourceTask
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         var task = long.Parse(config.Settings.GetValueOrDefault(DatagenConnector.Task) ?? "0", CultureInfo.InvariantCulture);
-        (_topic, _kind, _pause, _count) = (config.GetString(DatagenConnector.Topic), DatagenConnector.KindOf(config), config.GetLong(DatagenConnector.Pause), config.GetLong(DatagenConnector.Count));
+        (_topic, _kind, _pause, _count) = (config.GetString(DatagenConnector.Topic), DatagenConnector.KindOf(config),
+            config.GetLong(DatagenConnector.Pause), config.GetLong(DatagenConnector.Count));
         _seed = (config.Find(DatagenConnector.Seed) is null ? Random.Shared.NextInt64(int.MaxValue) : config.GetLong(DatagenConnector.Seed)) + task;
         _partition = new Dictionary<string, object?> { [DatagenConnector.Task] = task };
         _next = (await context.FindOffsetAsync(_partition, cancellation))?.GetValueOrDefault(Iteration) as long? ?? 0;
@@ -121,10 +140,11 @@ internal sealed class DatagenTask : SourceTask
         var records = new List<SourceRecord>();
         for (var i = 0; i < count; i++, _next++)
         {
-            // Each record has a generator of its own, so that a task that begins anew goes on with the same data.
+            // Each record has its own random generator, so that a restarted task continues with the same data.
             var value = _kind.MakeRecord(_next, new Random(unchecked((int)((_seed * 1_000_003) + _next))));
             var (keySchema, key) = _kind.KeyField is { } field ? (_kind.Schema.FieldOf(field)!.Schema, value[field]) : default;
-            records.Add(new SourceRecord(_partition, new Dictionary<string, object?> { [Iteration] = _next + 1 }, _topic, value.Schema, value, keySchema, key));
+            records.Add(new SourceRecord(_partition, new Dictionary<string, object?> { [Iteration] = _next + 1 }, _topic, value.Schema, value,
+                keySchema, key));
         }
 
         return records;

@@ -7,20 +7,24 @@ internal sealed record Person(int Number, string FirstName, string LastName, str
 {
     private static readonly (string Name, string Gender)[] FirstNames =
     [
-        ("Amina", "Female"), ("Bruno", "Male"), ("Chiara", "Female"), ("Dmitri", "Male"), ("Elif", "Female"), ("Farid", "Male"), ("Greta", "Female"), ("Hugo", "Male"), ("Ingrid", "Female"), ("Jonas", "Male"),
-        ("Keiko", "Female"), ("Luca", "Male"), ("Marta", "Female"), ("Nikhil", "Male"), ("Olga", "Female"), ("Pavel", "Male"), ("Rosa", "Female"), ("Samir", "Male"), ("Tove", "Female"), ("Victor", "Male"),
+        ("Amina", "Female"), ("Bruno", "Male"), ("Chiara", "Female"), ("Dmitri", "Male"), ("Elif", "Female"), ("Farid", "Male"), ("Greta", "Female"),
+        ("Hugo", "Male"), ("Ingrid", "Female"), ("Jonas", "Male"),
+        ("Keiko", "Female"), ("Luca", "Male"), ("Marta", "Female"), ("Nikhil", "Male"), ("Olga", "Female"), ("Pavel", "Male"), ("Rosa", "Female"),
+        ("Samir", "Male"), ("Tove", "Female"), ("Victor", "Male"),
         ("Wanda", "Female"), ("Xavier", "Male"), ("Yara", "Female"), ("Zoltan", "Male"),
     ];
 
     private static readonly string[] LastNames =
     [
-        "Abebe", "Bergström", "Costa", "Dahl", "Eriksen", "Fischer", "Garcia", "Horvat", "Ivanova", "Jansen", "Kowalski", "Lindqvist", "Moreau", "Nakamura", "Okafor", "Petrov", "Quispe", "Rossi", "Silva", "Tanaka",
+        "Abebe", "Bergström", "Costa", "Dahl", "Eriksen", "Fischer", "Garcia", "Horvat", "Ivanova", "Jansen", "Kowalski", "Lindqvist", "Moreau",
+        "Nakamura", "Okafor", "Petrov", "Quispe", "Rossi", "Silva", "Tanaka",
         "Usman", "Vogel", "Weber", "Yilmaz", "Zhang",
     ];
 
     public static readonly (string City, string State, string Zip)[] Places =
     [
-        ("Raleigh", "NC", "27601"), ("Chicago", "IL", "60601"), ("Austin", "TX", "78701"), ("Portland", "OR", "97201"), ("Denver", "CO", "80202"), ("Boston", "MA", "02108"), ("Seattle", "WA", "98101"),
+        ("Raleigh", "NC", "27601"), ("Chicago", "IL", "60601"), ("Austin", "TX", "78701"), ("Portland", "OR", "97201"), ("Denver", "CO", "80202"),
+        ("Boston", "MA", "02108"), ("Seattle", "WA", "98101"),
     ];
 
     public string FullName => $"{FirstName} {LastName}";
@@ -33,6 +37,6 @@ internal sealed record Person(int Number, string FirstName, string LastName, str
         return new Person(number, first, LastNames[number % LastNames.Length], gender);
     }
 
-    /// <summary>Chance for what else is true of this person.</summary>
+    /// <summary>A random generator for further attributes of this person.</summary>
     public Random Traits() => new(Number);
 }

@@ -13,7 +13,7 @@ internal readonly struct SampleArguments(JsonElement json)
 
     public string TextOf(string name) => Find(name)?.ToString() ?? "";
 
-    /// <param name="least">Where the schema gives no range.</param>
+    /// <param name="least">The lower bound if the schema gives no range.</param>
     public Func<long, Random, long> Whole(long least, long greatest)
     {
         if (Iteration() is { } iterate)
@@ -21,7 +21,9 @@ internal readonly struct SampleArguments(JsonElement json)
             return (number, _) => (long)iterate(number);
         }
 
-        (least, greatest) = Find("range") is { } range ? (BoundOf(range, "min")?.GetInt64() ?? least, BoundOf(range, "max")?.GetInt64() ?? greatest) : (least, greatest);
+        (least, greatest) = Find("range") is { } range
+            ? (BoundOf(range, "min")?.GetInt64() ?? least, BoundOf(range, "max")?.GetInt64() ?? greatest)
+            : (least, greatest);
         Check(least < greatest);
         return (_, random) => random.NextInt64(least, greatest);
     }
@@ -34,7 +36,9 @@ internal readonly struct SampleArguments(JsonElement json)
             return (number, _) => (double)iterate(number);
         }
 
-        (least, greatest) = Find("range") is { } range ? (BoundOf(range, "min")?.GetDouble() ?? least, BoundOf(range, "max")?.GetDouble() ?? greatest) : (least, greatest);
+        (least, greatest) = Find("range") is { } range
+            ? (BoundOf(range, "min")?.GetDouble() ?? least, BoundOf(range, "max")?.GetDouble() ?? greatest)
+            : (least, greatest);
         Check(least < greatest);
         return (_, random) => least + (random.NextDouble() * (greatest - least));
     }
@@ -53,13 +57,17 @@ internal readonly struct SampleArguments(JsonElement json)
             return (1, 11);
         }
 
-        var (least, greatest) = length.ValueKind == JsonValueKind.Number ? (length.GetInt32(), length.GetInt32() + 1) : (BoundOf(length, "min")?.GetInt32() ?? 0, length.GetProperty("max").GetInt32());
+        var (least, greatest) = length.ValueKind == JsonValueKind.Number
+            ? (length.GetInt32(), length.GetInt32() + 1)
+            : (BoundOf(length, "min")?.GetInt32() ?? 0, length.GetProperty("max").GetInt32());
         Check(least >= 0 && least < greatest && greatest <= MostItems);
         return (least, greatest);
     }
 
-    /// <summary>A value that goes on with each record: from <c>start</c> in steps of <c>step</c>, and from there again at <c>restart</c>.</summary>
-    /// <returns>Null where the schema does not ask for it.</returns>
+    /// <summary>
+    /// A counter that advances with each record. It begins at <c>start</c>, adds <c>step</c>, and begins again when it reaches <c>restart</c>.
+    /// </summary>
+    /// <returns>Null if the schema has no iteration.</returns>
     public Func<long, decimal>? Iteration()
     {
         if (Find("iteration") is not { } iteration)

@@ -4,10 +4,13 @@ namespace Milena.Connectors.Files;
 
 /// <summary>Makes records of one kind.</summary>
 /// <param name="KeyField">The field that is also the key; null for none.</param>
-/// <param name="Make">The values of all fields, for the record with that number, from 0. The same number and chance give the same values.</param>
+/// <param name="Make">
+/// Makes the values of all fields from the record's number, which begins at 0. The same number and random seed give the same values.
+/// </param>
 internal sealed record SampleKind(Schema Schema, string? KeyField, Func<long, Random, object?[]> Make)
 {
-    public static SampleKind Of(string name, string keyField, Field[] fields, Func<long, Random, object?[]> make) => new(Schema.OfStruct(name, fields), keyField, make);
+    public static SampleKind Of(string name, string keyField, Field[] fields, Func<long, Random, object?[]> make) =>
+        new(Schema.OfStruct(name, fields), keyField, make);
 
     public Struct MakeRecord(long number, Random random)
     {
@@ -22,7 +25,7 @@ internal sealed record SampleKind(Schema Schema, string? KeyField, Func<long, Ra
     }
 }
 
-/// <summary>Short names for what the samples are made of.</summary>
+/// <summary>Shorthands for the fields and random values of samples.</summary>
 internal static class SampleParts
 {
     public static Field Int(string name) => new(name, Schema.Int32);
@@ -39,7 +42,7 @@ internal static class SampleParts
 
     public static T Pick<T>(this Random random, params IReadOnlyList<T> from) => from[random.Next(from.Count)];
 
-    /// <summary>Both bounds are possible.</summary>
+    /// <summary>Both bounds are inclusive.</summary>
     public static int Between(this Random random, int least, int greatest) => random.Next(least, greatest + 1);
 
     public static string Letters(this Random random, string alphabet, int count) => string.Create(count, (random, alphabet), static (text, state) =>
@@ -52,8 +55,9 @@ internal static class SampleParts
 
     public static string Address(this Random random) => $"{random.Between(1, 223)}.{random.Next(256)}.{random.Next(256)}.{random.Between(1, 254)}";
 
-    /// <summary>Times that go on steadily from the start of 2021.</summary>
-    public static DateTime Step(long number, int milliseconds) => new DateTime(2021, 1, 1, 0, 0, 0, DateTimeKind.Utc).AddMilliseconds(number * milliseconds);
+    /// <summary>Evenly spaced times from the start of 2021.</summary>
+    public static DateTime Step(long number, int milliseconds) =>
+        new DateTime(2021, 1, 1, 0, 0, 0, DateTimeKind.Utc).AddMilliseconds(number * milliseconds);
 
     public static DateOnly Day(this Random random) => new DateOnly(2019, 4, 14).AddDays(random.Next(1000));
 }

@@ -4,7 +4,7 @@ using Fare;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Makes texts, also such that match a regular expression.</summary>
+/// <summary>Generates strings, optionally matching a regular expression.</summary>
 internal sealed partial class SampleText
 {
     private const int MostRepeats = 1000;
@@ -21,11 +21,13 @@ internal sealed partial class SampleText
         return prefix.Length + suffix.Length == 0 ? make : (number, random) => $"{prefix}{make(number, random)}{suffix}";
     }
 
-    private static Func<long, Random, string> Plain((int Least, int Greatest) length) => (_, random) => random.Letters(Letters, random.Next(length.Least, length.Greatest));
+    private static Func<long, Random, string> Plain((int Least, int Greatest) length) => (_, random) =>
+        random.Letters(Letters, random.Next(length.Least, length.Greatest));
 
     private Func<long, Random, string> Matching(string regex)
     {
-        if (Repeats().Matches(regex).Any(match => match.ValueSpan.Length > 4 || int.Parse(match.ValueSpan, CultureInfo.InvariantCulture) > MostRepeats))
+        if (Repeats().Matches(regex)
+            .Any(match => match.ValueSpan.Length > 4 || int.Parse(match.ValueSpan, CultureInfo.InvariantCulture) > MostRepeats))
         {
             throw new FormatException($"The expression '{regex}' repeats something more than {MostRepeats} times");
         }
@@ -50,7 +52,7 @@ internal sealed partial class SampleText
     [GeneratedRegex(@"(?<=\{(\d*,)?)\d+(?=(,\d*)?\})")]
     private static partial Regex Repeats();
 
-    /// <summary>An expression is prepared once, and each record has a source of chance of its own.</summary>
+    /// <summary>Forwards to the current record's random generator, so that an expression needs to be compiled only once.</summary>
     private sealed class Chance : Random
     {
         public Random Source { get; set; } = Shared;

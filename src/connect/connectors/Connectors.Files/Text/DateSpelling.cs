@@ -46,7 +46,8 @@ internal sealed record DateSpelling(string Format, bool HasTime, DateOrder? Orde
     }
 
     /// <param name="time">In UTC if the text names a zone; otherwise of unspecified kind.</param>
-    public bool TryParse(ReadOnlySpan<char> text, out DateTime time) => DateTime.TryParseExact(text, Format, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal, out time);
+    public bool TryParse(ReadOnlySpan<char> text, out DateTime time) =>
+        DateTime.TryParseExact(text, Format, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal, out time);
 }
 
 internal enum DateOrder

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>The ways to write dates and times that a connector knows, as the bits of a number.</summary>
+/// <summary>The date and time formats that a connector knows. A set of them is a bit mask, with one bit for each format.</summary>
 internal sealed class DateSpellings
 {
     private const int MostLetters = 40;
@@ -45,7 +45,7 @@ internal sealed class DateSpellings
     private readonly DateSpelling[] _all;
     private readonly TimeZoneInfo _zone;
 
-    /// <param name="given">Formats of Java that are tried first; empty for none.</param>
+    /// <param name="given">The user's formats, in Java's syntax. They are tried first.</param>
     public DateSpellings(IReadOnlyList<string> given, string zone)
     {
         _all = [.. given.Select(DateSpelling.OfJava), .. Usual];
@@ -54,12 +54,12 @@ internal sealed class DateSpellings
         All = _all.Length >= 64 ? ulong.MaxValue : (1UL << _all.Length) - 1;
     }
 
-    /// <summary>All bits.</summary>
+    /// <summary>The set of all formats.</summary>
     public ulong All { get; }
 
     private int GivenCount { get; }
 
-    /// <summary>Those among the candidates in which the text is a date.</summary>
+    /// <summary>Returns the candidate formats in which the text is a date.</summary>
     public ulong Match(ulong candidates, ReadOnlySpan<byte> text)
     {
         Span<char> letters = stackalloc char[MostLetters];
@@ -78,10 +78,10 @@ internal sealed class DateSpellings
         return matching;
     }
 
-    /// <summary>The spelling of a column.</summary>
-    /// <param name="candidates">Those in which all of its texts are dates.</param>
-    /// <param name="order">That of other columns; null where none tells.</param>
-    /// <returns>Null where none fits, or where day and month may be either.</returns>
+    /// <summary>Chooses the format of a column.</summary>
+    /// <param name="candidates">The formats that fit all cells of the column.</param>
+    /// <param name="order">The order of day and month that other columns show; null if none does.</param>
+    /// <returns>Null if no format fits, or if day and month are unclear.</returns>
     public DateSpelling? Choose(ulong candidates, DateOrder? order)
     {
         for (var rest = candidates; rest != 0; rest &= rest - 1)
@@ -97,7 +97,7 @@ internal sealed class DateSpellings
         return null;
     }
 
-    /// <summary>Whether day and month cannot be taken for each other.</summary>
+    /// <summary>Whether the candidate formats agree on the order of day and month.</summary>
     public bool IsSure(ulong candidates)
     {
         var (hasDayFirst, hasMonthFirst) = (false, false);
@@ -120,7 +120,7 @@ internal sealed class DateSpellings
         : $"in which day and month are unclear. {SchemaConfig.DateFormats} decides, such as dd/MM/yyyy or MM/dd/yyyy.";
 
     /// <summary>Reads a time as UTC.</summary>
-    /// <param name="spelling">Null for any that fits and is sure.</param>
+    /// <param name="spelling">Null for any format that fits the text unambiguously.</param>
     public bool TryParse(DateSpelling? spelling, ReadOnlySpan<byte> text, out DateTime utc)
     {
         utc = default;
@@ -136,7 +136,7 @@ internal sealed class DateSpellings
             return false;
         }
 
-        // In the hour that a zone leaves out in spring, the offset before it counts.
+        // A time in the hour that daylight saving time skips gets the offset from before the change.
         var isUtc = time.Kind == DateTimeKind.Utc || !spelling.HasTime || time.Year is 1 or 9999;
         utc = DateTime.SpecifyKind(isUtc ? time : time - _zone.GetUtcOffset(time), DateTimeKind.Utc);
         return true;
@@ -145,7 +145,8 @@ internal sealed class DateSpellings
     private static bool TryDecode(ReadOnlySpan<byte> text, Span<char> letters, out int count)
     {
         count = 0;
-        return text.Length is >= 6 and <= MostLetters && text.ContainsAnyInRange((byte)'0', (byte)'9') && Encoding.UTF8.TryGetChars(text, letters, out count);
+        return text.Length is >= 6 and <= MostLetters && text.ContainsAnyInRange((byte)'0', (byte)'9')
+            && Encoding.UTF8.TryGetChars(text, letters, out count);
     }
 
     private static DateSpelling[] EitherOrder(string format, bool hasTime) =>

@@ -2,14 +2,16 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>The bad records of a file: the first one ends it, or all are left out and counted, as the user wants it.</summary>
+/// <summary>
+/// Handles the bad records of a file. With errors.tolerance=all they are left out and counted; otherwise the first one ends the reading.
+/// </summary>
 /// <param name="others">The other notices about the file. They are enumerated at its end, so the reading may add some.</param>
 internal sealed class LeftOut(string file, FileNotes notes, bool isTolerant, IEnumerable<string> others)
 {
     private long _count;
     private string? _first;
 
-    /// <exception cref="DataException">The user does not want to lose any.</exception>
+    /// <exception cref="DataException">Bad records are not tolerated.</exception>
     public void Add(DataException cause)
     {
         if (!isTolerant)

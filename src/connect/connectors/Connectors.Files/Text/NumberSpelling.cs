@@ -9,7 +9,7 @@ internal enum NumberShapes
 {
     None = 0,
 
-    /// <summary>A whole number. It is also one of the others, unless it has too many digits for them.</summary>
+    /// <summary>A whole number. It also has the other shapes, unless a double cannot hold it exactly.</summary>
     Whole = 1,
 
     /// <summary>Such as 1234.5 and 1,234.5.</summary>
@@ -24,10 +24,10 @@ internal static class NumberSpelling
 {
     private const int MostLetters = 48;
 
-    /// <summary>More digits do not fit into a floating-point number in general.</summary>
+    /// <summary>A double keeps any number with up to this many significant digits.</summary>
     private const int SureDigits = 15;
 
-    /// <summary>Not all greater whole numbers are floating-point numbers too.</summary>
+    /// <summary>A double holds every whole number up to this one exactly.</summary>
     private const long SureWhole = 1L << 53;
 
     /// <summary>Digits with leading zeros are codes, such as postal codes, and no numbers.</summary>
@@ -68,18 +68,20 @@ internal static class NumberSpelling
     /// <summary>Whether a text is a number with a currency sign, a percent sign or an accountant's parentheses.</summary>
     public static bool IsAmount(ReadOnlySpan<byte> text) => ShapesOf(text.Trim("$€£¥%()- \u00A0"u8)) != 0;
 
-    public static bool TryParseWhole(ReadOnlySpan<byte> text, out long number) => Utf8Parser.TryParse(text, out number, out var used) && used == text.Length;
+    public static bool TryParseWhole(ReadOnlySpan<byte> text, out long number) =>
+        Utf8Parser.TryParse(text, out number, out var used) && used == text.Length;
 
-    /// <param name="point">What stands before the decimals: a point or a comma.</param>
+    /// <param name="point">The decimal sign: a point or a comma.</param>
     public static bool TryParse(ReadOnlySpan<byte> text, char point, out double number)
     {
         Span<byte> plain = stackalloc byte[MostLetters];
         number = 0;
-        return text.Length <= MostLetters && TryNormalize(text, point, plain, out var length, out _) && double.TryParse(plain[..length], NumberStyles.Float, CultureInfo.InvariantCulture, out number) && double.IsFinite(number);
+        return text.Length <= MostLetters && TryNormalize(text, point, plain, out var length, out _)
+            && double.TryParse(plain[..length], NumberStyles.Float, CultureInfo.InvariantCulture, out number) && double.IsFinite(number);
     }
 
-    /// <summary>The same digits with a point, and without marks between thousands.</summary>
-    /// <returns>False where it is no number in this spelling.</returns>
+    /// <summary>Rewrites a number with a decimal point and without thousands separators.</summary>
+    /// <returns>False if the text is not a number with this decimal sign.</returns>
     public static bool TryNormalize(ReadOnlySpan<byte> text, char point, Span<byte> plain, out int length, out int significant)
     {
         (length, significant) = (0, 0);
@@ -106,17 +108,20 @@ internal static class NumberSpelling
                 (mark, sinceMark) = (0, 0);
                 plain[length++] = (byte)'.';
             }
-            else if (letter is (byte)'e' or (byte)'E' && !hasExponent && mark == 0 && length > 0 && plain[length - 1] is >= (byte)'0' and <= (byte)'9')
+            else if (letter is (byte)'e' or (byte)'E' && !hasExponent && mark == 0 && length > 0
+                && plain[length - 1] is >= (byte)'0' and <= (byte)'9')
             {
                 hasExponent = true;
                 sinceMark = 0;
                 plain[length++] = letter;
             }
-            else if (letter is (byte)'-' or (byte)'+' && (hasExponent ? sinceMark == 0 && plain[length - 1] is (byte)'e' or (byte)'E' : i == 0 && letter == '-'))
+            else if (letter is (byte)'-' or (byte)'+'
+                && (hasExponent ? sinceMark == 0 && plain[length - 1] is (byte)'e' or (byte)'E' : i == 0 && letter == '-'))
             {
                 plain[length++] = letter;
             }
-            else if (!hasPoint && !hasExponent && SkipMark(text, point, ref i) is var found and not 0 && (mark == 0 ? sinceMark is >= 1 and <= 3 : found == mark && sinceMark == 3))
+            else if (!hasPoint && !hasExponent && SkipMark(text, point, ref i) is var found and not 0
+                && (mark == 0 ? sinceMark is >= 1 and <= 3 : found == mark && sinceMark == 3))
             {
                 (mark, sinceMark) = (found, 0);
             }
@@ -139,26 +144,29 @@ internal static class NumberSpelling
 
         ReadOnlySpan<byte> number = plain[..length];
         var digits = number[0] == '-' ? number[1..] : number;
-        if (digits is [(byte)'0', >= (byte)'0' and <= (byte)'9', ..] || !double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) || !double.IsFinite(value))
+        if (digits is [(byte)'0', >= (byte)'0' and <= (byte)'9', ..]
+            || !double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) || !double.IsFinite(value))
         {
             return false;
         }
 
-        // A program that wrote a floating-point number with all its digits gets the same number back.
+        // Up to 17 digits are accepted if a double prints the same digits: programs write doubles that way.
         return significant <= SureDigits || (significant <= 17 && IsWrittenAs(value, number));
     }
 
     private static bool IsWrittenAs(double value, ReadOnlySpan<byte> text)
     {
         Span<byte> written = stackalloc byte[32];
-        return value.TryFormat(written, out var length, default, CultureInfo.InvariantCulture) && DigitsOf(text).SequenceEqual(DigitsOf(written[..length]));
+        return value.TryFormat(written, out var length, default, CultureInfo.InvariantCulture)
+            && DigitsOf(text).SequenceEqual(DigitsOf(written[..length]));
     }
 
-    /// <summary>What stands before the exponent: 1e-07 and 1E-7 are the same number.</summary>
-    private static ReadOnlySpan<byte> DigitsOf(ReadOnlySpan<byte> number) => number.IndexOfAny((byte)'e', (byte)'E') is var end and >= 0 ? number[..end] : number;
+    /// <summary>The part before the exponent. Exponents are not compared, because 1e-07 and 1E-7 are the same number.</summary>
+    private static ReadOnlySpan<byte> DigitsOf(ReadOnlySpan<byte> number) =>
+        number.IndexOfAny((byte)'e', (byte)'E') is var end and >= 0 ? number[..end] : number;
 
-    /// <summary>Between thousands stand points, commas, spaces of three kinds, and apostrophes of two.</summary>
-    /// <returns>The last byte of the mark; 0 for none.</returns>
+    /// <summary>Skips a thousands separator: a point, a comma, one of three kinds of space, or one of two kinds of apostrophe.</summary>
+    /// <returns>The last byte of the separator; 0 if there is none.</returns>
     private static byte SkipMark(ReadOnlySpan<byte> text, char point, ref int at)
     {
         var rest = text[at..];

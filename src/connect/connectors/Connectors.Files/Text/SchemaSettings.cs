@@ -13,18 +13,21 @@ internal enum FieldTypes
     None,
 }
 
-/// <summary>What the user says about fields and their types.</summary>
-/// <param name="Value">Null where it is made from each file.</param>
-/// <param name="Key">Null where it is made of <paramref name="KeyFields"/>.</param>
-/// <param name="TimestampField">Null where the record's time is another.</param>
-internal sealed record SchemaSettings(Schema? Value, Schema? Key, IReadOnlyList<string> KeyFields, string KeyName, string ValueName, FieldTypes Types, string? TimestampField, DateSpellings Dates)
+/// <summary>The user's settings about fields and their types.</summary>
+/// <param name="Value">The schema of values; null if it is generated for each file.</param>
+/// <param name="Key">The schema of keys; null if it is generated from <paramref name="KeyFields"/>.</param>
+/// <param name="TimestampField">Null if the record's timestamp does not come from a field.</param>
+internal sealed record SchemaSettings(
+    Schema? Value, Schema? Key, IReadOnlyList<string> KeyFields, string KeyName, string ValueName, FieldTypes Types, string? TimestampField,
+    DateSpellings Dates)
 {
     public static SchemaSettings Of(ConfigValues config, TimestampMode timestamps)
     {
         var field = config.Find(SchemaConfig.TimestampField) is { Length: > 0 } name ? name : null;
         if (timestamps == TimestampMode.FIELD && field is null)
         {
-            throw new ConfigException($"{SpoolConfig.TimestampMode}={TimestampMode.FIELD} needs the name of the field in {SchemaConfig.TimestampField}.");
+            throw new ConfigException(
+                $"{SpoolConfig.TimestampMode}={TimestampMode.FIELD} needs the name of the field in {SchemaConfig.TimestampField}.");
         }
 
         var isGenerated = config.Find(SchemaConfig.Generate) is not null && config.GetBoolean(SchemaConfig.Generate);
@@ -34,20 +37,23 @@ internal sealed record SchemaSettings(Schema? Value, Schema? Key, IReadOnlyList<
             config.GetList(SchemaConfig.KeyFields),
             config.GetString(SchemaConfig.KeyName),
             config.GetString(SchemaConfig.ValueName),
-            // Where generation is asked for by its old name, consumers expect the texts that it has always made.
-            config.Find(SchemaConfig.Types) is { } types ? Enum.Parse<FieldTypes>(types, ignoreCase: true) : isGenerated ? FieldTypes.None : KeepsSchemas(config.Settings) ? FieldTypes.All : FieldTypes.Plain,
+            // With schema.generation.enabled the Java connector makes only strings, and existing consumers expect them.
+            config.Find(SchemaConfig.Types) is { } types ? Enum.Parse<FieldTypes>(types, ignoreCase: true) : isGenerated ? FieldTypes.None
+                : KeepsSchemas(config.Settings) ? FieldTypes.All : FieldTypes.Plain,
             timestamps == TimestampMode.FIELD ? field : null,
             new DateSpellings(config.GetList(SchemaConfig.DateFormats), config.GetString(SchemaConfig.Zone)));
 
         Schema? Read(string name) => config.Find(name) is { Length: > 0 } text ? WrittenSchema.Read(text) : null;
     }
 
-    /// <summary>Without its schema, a date would be a number that says nothing.</summary>
+    /// <summary>Whether the converter writes schemas. Without its schema, a date would arrive as a bare number.</summary>
     private static bool KeepsSchemas(IReadOnlyDictionary<string, string?> settings)
     {
         var converter = settings.GetValueOrDefault("value.converter");
         var hasSchemas = settings.GetValueOrDefault("value.converter.schemas.enable");
-        return converter is null ? hasSchemas is not null && !IsFalse(hasSchemas) : !converter.EndsWith("JsonConverter", StringComparison.Ordinal) || !IsFalse(hasSchemas);
+        return converter is null
+            ? hasSchemas is not null && !IsFalse(hasSchemas)
+            : !converter.EndsWith("JsonConverter", StringComparison.Ordinal) || !IsFalse(hasSchemas);
 
         static bool IsFalse(string? value) => "false".Equals(value?.Trim(), StringComparison.OrdinalIgnoreCase);
     }
@@ -63,10 +69,13 @@ internal sealed record SchemaSettings(Schema? Value, Schema? Key, IReadOnlyList<
 
         return key is { Fields.Count: > 0 } ? key : null;
 
-        Field Find(string name) => value.FieldOf(name) ?? throw new DataException($"The key's field '{name}' is not among the fields {string.Join(", ", value.Fields.Select(field => field.Name))}.");
+        Field Find(string name) =>
+            value.FieldOf(name)
+                ?? throw new DataException(
+                $"The key's field '{name}' is not among the fields {string.Join(", ", value.Fields.Select(field => field.Name))}.");
     }
 
-    /// <param name="key">Null for records without one.</param>
+    /// <param name="key">The schema of keys; null for records without a key.</param>
     public static Struct? KeyOf(Schema? key, Struct value)
     {
         if (key is null)

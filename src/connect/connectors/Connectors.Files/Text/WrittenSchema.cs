@@ -4,7 +4,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Schemas as users write them for this connector: <c>{"name": "User", "type": "STRUCT", "fieldSchemas": {"id": {"type": "INT64", "isOptional": false}}}</c>.</summary>
+/// <summary>
+/// Schemas as users write them for this connector: <c>{"name": "User", "type": "STRUCT", "fieldSchemas": {"id": {"type": "INT64", "isOptional":
+/// false}}}</c>.
+/// </summary>
 internal static class WrittenSchema
 {
     private const string Example = """A schema is written as {"type": "STRUCT", "fieldSchemas": {"id": {"type": "INT64"}}}.""";
@@ -17,7 +20,7 @@ internal static class WrittenSchema
         [LogicalTypes.Decimal] = SchemaType.Bytes,
     };
 
-    /// <exception cref="DataException">It is no such schema, or no struct's.</exception>
+    /// <exception cref="DataException">The text is not such a schema, or does not describe a struct.</exception>
     public static Schema Read(string text)
     {
         try
@@ -41,7 +44,8 @@ internal static class WrittenSchema
 
         if (!Enum.TryParse<SchemaType>(type.GetString(), ignoreCase: true, out var known))
         {
-            throw new DataException($"'{type.GetString()}' is no type ({place}). Types are {string.Join(", ", Enum.GetNames<SchemaType>()).ToUpperInvariant()}.");
+            throw new DataException(
+                $"'{type.GetString()}' is no type ({place}). Types are {string.Join(", ", Enum.GetNames<SchemaType>()).ToUpperInvariant()}.");
         }
 
         var name = TextOf(json, "name");
@@ -74,7 +78,8 @@ internal static class WrittenSchema
             ? schema.WithDefault(DefaultOf(schema, otherwise, place))
             : schema;
 
-        Schema? Inner(string property) => json.TryGetProperty(property, out var inner) && inner.ValueKind == JsonValueKind.Object ? Read(inner, place) : null;
+        Schema? Inner(string property) =>
+            json.TryGetProperty(property, out var inner) && inner.ValueKind == JsonValueKind.Object ? Read(inner, place) : null;
     }
 
     private static object DefaultOf(Schema schema, JsonElement json, string place)
@@ -102,5 +107,6 @@ internal static class WrittenSchema
         }
     }
 
-    private static string? TextOf(JsonElement json, string property) => json.TryGetProperty(property, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+    private static string? TextOf(JsonElement json, string property) =>
+        json.TryGetProperty(property, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 }
