@@ -53,6 +53,26 @@ public sealed class Commands_for_connectors : IDisposable
         Assert.Equal(exitCode, code);
     }
 
+    [Fact]
+    public void A_preview_leaves_every_file_where_it_is()
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(_folder, "in")).FullName;
+        foreach (var (name, text) in new[] { ("a.csv", "id,n\n1,3,50\n2,4,20\n3,5,10\n"), ("b.csv", "\n"), ("c.csv", "id,n\n1,7\n") })
+        {
+            File.WriteAllText(Path.Combine(folder, name), text);
+            File.SetLastWriteTimeUtc(Path.Combine(folder, name), DateTime.UtcNow.AddHours(-1));
+        }
+
+        File.WriteAllText(
+            Path.Combine(_folder, "settings"),
+            "connector.class=SpoolDirCsvSourceConnector\ntopic=a\ninput.path=in\ncleanup.policy=DELETE\nhalt.on.error=false\n");
+
+        var (_, printed) = Run("preview", "settings", "--count", "1");
+
+        Assert.Contains("because this is a preview", printed, StringComparison.Ordinal);
+        Assert.Equal(["a.csv", "b.csv", "c.csv"], Directory.GetFileSystemEntries(folder).Select(Path.GetFileName).Order());
+    }
+
     private (int ExitCode, string Printed) Run(params string[] arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(NodeProcess.Program, ["connect", .. arguments]) { WorkingDirectory = _folder, RedirectStandardOutput = true, RedirectStandardError = true })!;

@@ -98,7 +98,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         var began = Stopwatch.GetTimestamp();
         try
         {
-            if (!_isPrepared && Directory.Exists(_settings.Input))
+            if (!_isPrepared && !_context.IsPreview && Directory.Exists(_settings.Input))
             {
                 _cleanup.Prepare();
                 _isPrepared = true;
@@ -239,7 +239,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         else
         {
             reading.Finish(records);
-            var stays = _settings.Cleanup == CleanupPolicy.NONE;
+            var stays = _settings.Cleanup == CleanupPolicy.NONE || _context.IsPreview;
             _states.Finish(file, reading.Place with { IsFinished = stays });
             if (!stays)
             {
@@ -291,10 +291,11 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         Rejected(_context.Logger, file.Path, cause.Message);
         try
         {
-            if (_settings.RejectsInPlace)
+            if (_settings.RejectsInPlace || _context.IsPreview)
             {
+                var reason = _context.IsPreview ? "this is a preview" : $"{SpoolConfig.Error} is {SpoolConfig.Input}";
                 _states.Finish(file, place);
-                _notes.Tell(file.Name, $"{cause.Message} The file stays where it is, because {SpoolConfig.Error} is {SpoolConfig.Input}.");
+                _notes.Tell(file.Name, $"{cause.Message} The file stays where it is, because {reason}.");
             }
             else
             {
