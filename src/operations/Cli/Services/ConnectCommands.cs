@@ -62,11 +62,16 @@ internal static class ConnectCommands
                         new("task", task => (int?)task["id"]),
                         new("state", StateOf),
                         new("worker", task => (string?)task["worker_id"]),
-                        new("reason", ReasonOf))));
+                        new("reason", ReasonOf))),
+                    ("notices", new Table<(int? Task, string Subject, string? Text)>(
+                        NoticesOf(status),
+                        new("task", notice => notice.Task),
+                        new("subject", notice => notice.Subject),
+                        new("notice", notice => notice.Text))));
             }
 
             return hasFailed ? ExitCodes.Failure : ExitCodes.Success;
-        }, "Without names: all of them, in a line each. Ends with 1 if one has failed.", Service.Connect) { names };
+        }, "With names: also their notices. Without: all of them, in a line each. Ends with 1 if one has failed.", Service.Connect) { names };
     }
 
     private static ClusterCommand Config()
@@ -169,6 +174,13 @@ internal static class ConnectCommands
     private static List<JsonNode> TasksOf(JsonNode status) => [.. status["tasks"]!.AsArray().Select(task => task!)];
 
     private static string? StateOf(JsonNode job) => ((string?)job["state"])?.ToLowerInvariant();
+
+    /// <summary>What the connector and its tasks report, such as how a doubtful file is read.</summary>
+    private static List<(int? Task, string Subject, string? Text)> NoticesOf(JsonNode status) =>
+    [
+        .. TasksOf(status).Prepend(status["connector"]!)
+            .SelectMany(job => (job["notes"] as JsonObject ?? []).Select(note => ((int?)job["id"], note.Key, (string?)note.Value))),
+    ];
 
     /// <summary>The first line of the trace, which has the message. The other lines are stack frames.</summary>
     private static string? ReasonOf(JsonNode job) => ((string?)job["trace"])?.Split('\n')[0].Trim();
