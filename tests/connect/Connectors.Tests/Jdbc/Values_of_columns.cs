@@ -9,6 +9,14 @@ public class Values_of_columns(DatabaseServers servers)
     private const string Long = "1234567890123456789012345678.901234567891";
 
     [SkippableFact]
+    public async Task A_date_of_zeros_is_null_where_the_column_may_be()
+    {
+        var row = await ReadAsync("mariadb", "zero DATE, never DATE NOT NULL", "'0000-00-00', '0000-00-00'");
+
+        Assert.Equal([null, new DateOnly(1970, 1, 1)], Fields(row, "zero", "never"));
+    }
+
+    [SkippableFact]
     public async Task MariaDb_values_come_whole()
     {
         var row = await ReadAsync(

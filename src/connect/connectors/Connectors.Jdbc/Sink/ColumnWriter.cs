@@ -142,7 +142,10 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
             _ when _type.IsNumber && !isWhole => FitWhole(value),
             ColumnKind.Date when isWhole && !IsYear
                 && Convert.ToInt64(value, CultureInfo.InvariantCulture) is not 0 and < LeastDateInDigits =>
-                throw Refuse(value, "A number without a schema is no date. A converter that keeps schemas brings dates."),
+                throw Refuse(
+                    value,
+                    "A number without a schema is no date. Dates need a converter that keeps schemas, and from a source of changes "
+                        + "time.precision.mode=connect."),
             _ => value,
         };
 

@@ -72,7 +72,7 @@ internal sealed class ColumnReader
         ColumnKind.Decimal => MapNumber(type),
         ColumnKind.Bytes => (Schema.Bytes, ReadBytes),
         ColumnKind.Date when SourceSettings.IsPlain(_settings.Config) => (Schema.String, row => FindTime(row)?.ToString("")),
-        ColumnKind.Date => (LogicalTypes.DateSchema, row => Finite(_dialect.ReadTime(row, _ordinal) ?? WithoutDate).ToDate()),
+        ColumnKind.Date => (LogicalTypes.DateSchema, row => FindTime(row) is { } day ? Finite(day).ToDate() : null),
         ColumnKind.Time when SourceSettings.IsPlain(_settings.Config) => (Schema.String, row => TextOf(_dialect.ReadTimeOfDay(row, _ordinal))),
         ColumnKind.Time => (LogicalTypes.TimeSchema, ReadTimeOfDay),
         ColumnKind.Timestamp or ColumnKind.Moment => MapTime(isMoment: type.Kind == ColumnKind.Moment),
