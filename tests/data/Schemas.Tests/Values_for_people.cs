@@ -28,6 +28,17 @@ public sealed class Values_for_people
     }
 
     [Fact]
+    public void A_decimal_may_be_a_number_but_not_a_number_in_quotes()
+    {
+        var codec = ParsedSchema.Parse(SchemaFormat.Avro, """["null",{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}]""")
+            .CreateJsonCodec();
+
+        Assert.Equal([2, 4, 0x30, 0x39], Write(codec, "123.45"));
+        Assert.Equal([2, 4, 0x30, 0x39], Write(codec, "\"09\""));
+        Assert.Contains("without quotes", Assert.Throws<FormatException>(() => Write(codec, "\"123.45\"")).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Common_types_of_Protobuf_have_their_fields()
     {
         var codec = ParsedSchema.Parse(SchemaFormat.Protobuf, """

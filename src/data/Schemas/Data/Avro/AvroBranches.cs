@@ -40,6 +40,12 @@ internal static class AvroBranches
             return only;
         }
 
+        // A number is a decimal only where no other branch takes it.
+        if (fitting.Count == 0 && !isPlain && json.ValueKind == JsonValueKind.Number)
+        {
+            return FindOnly(union, json, isPlain: true);
+        }
+
         var names = string.Join(", ", (fitting.Count == 0 ? Enumerable.Range(0, Math.Min(union.Parts.Count, MaxTried)) : fitting)
             .Select(i => union.Parts[i].BranchName));
         throw new FormatException(fitting.Count == 0
@@ -58,13 +64,9 @@ internal static class AvroBranches
     /// <exception cref="FormatException">A decimal has more digits after the point than its type allows.</exception>
     public static bool TryGetBytes(AvroType type, JsonElement json, bool isPlain, [NotNullWhen(true)] out byte[]? bytes)
     {
-        if (!isPlain)
-        {
-            return JsonValues.TryGetLatin(json, out bytes);
-        }
-
         bytes = IsDecimal(type, json) ? AvroLogicalText.ParseDecimal(type, json.GetRawText()) : null;
-        return bytes is not null || (json.ValueKind == JsonValueKind.String && json.TryGetBytesFromBase64(out bytes));
+        return bytes is not null
+            || (isPlain ? json.ValueKind == JsonValueKind.String && json.TryGetBytesFromBase64(out bytes) : JsonValues.TryGetLatin(json, out bytes));
     }
 
     private static bool IsDecimal(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.Number && AvroLogicalText.ScaleOf(type) != null;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Numerics;
+using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 
@@ -100,6 +101,20 @@ internal static partial class AvroLogicalText
         "timestamp-nanos" or "local-timestamp-nanos" => 1,
         _ => 0,
     };
+
+    /// <summary>
+    /// In Avro's JSON, "123.45" for a decimal is six bytes, and so another number. That is certainly a mistake if it exceeds the precision.
+    /// </summary>
+    /// <exception cref="FormatException">The bytes are the characters of a number, and too many digits as a decimal.</exception>
+    public static void RefuseQuotedNumber(AvroType type, ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length is > 0 and <= MaxDecimalBytes && bytes.IndexOfAnyExcept("-.0123456789"u8) < 0 && ScaleOf(type) is not null
+            && new BigInteger(bytes, isBigEndian: true).ToString(CultureInfo.InvariantCulture).Length > type.NumberOf(AvroNames.Precision))
+        {
+            throw new FormatException(
+                $"\"{Encoding.ASCII.GetString(bytes)}\" in quotes means the bytes of a decimal. Write the number without quotes.");
+        }
+    }
 
     public static bool IsTimeOfDay(AvroType type) => type.LogicalType is "time-millis" or "time-micros";
 
