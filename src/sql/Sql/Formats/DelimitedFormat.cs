@@ -9,12 +9,14 @@ namespace Milena.Sql.Formats;
 internal sealed class DelimitedFormat : RowFormat
 {
     private readonly char _delimiter;
+    private readonly bool _isKey;
     private readonly List<Func<object, object?>> _casts;
 
     /// <exception cref="SqlException">A column has a nested type, or the delimiter is invalid.</exception>
-    public DelimitedFormat(IReadOnlyList<Column> columns, string delimiter)
+    public DelimitedFormat(IReadOnlyList<Column> columns, string delimiter, bool isKey)
         : base(columns)
     {
+        _isKey = isKey;
         _delimiter = delimiter switch
         {
             "SPACE" => ' ',
@@ -54,9 +56,10 @@ internal sealed class DelimitedFormat : RowFormat
         _ => Casts.Find(SqlType.String, type)!,
     };
 
-    private static string TextOf(object value, SqlType type) =>
-        type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp
-            ? Convert.ToString(value, CultureInfo.InvariantCulture)!
+    /// <summary>A decimal has all places of its type, as in ksqlDB. In a key it keeps the bytes that earlier versions gave it.</summary>
+    private string TextOf(object value, SqlType type) =>
+        type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp ? Convert.ToString(value, CultureInfo.InvariantCulture)!
+            : type is DecimalType digits && !_isKey ? Decimals.TextOf(value, digits.Scale)
             : Values.TextOf(value, type);
 
     /// <summary>

@@ -39,10 +39,10 @@ internal static class JsonValues
                 }
 
                 break;
-            case decimal number when type is not DecimalType digits || number.Scale >= digits.Scale:
+            case decimal number:
                 writer.WriteNumberValue(number);
                 break;
-            case decimal or WideDecimal:
+            case WideDecimal:
                 writer.WriteRawValue(Values.TextOf(value, type), skipInputValidation: true);
                 break;
             case string text:
@@ -179,7 +179,8 @@ internal static class JsonValues
             : (object)Whole<int>(json, type);
     }
 
-    /// <summary>Like ksqlDB, cuts the fraction off a number. Unlike it, refuses a number that is too large instead of keeping its lowest bits.</summary>
+    /// <summary>Like ksqlDB, cuts the fraction off a number. Unlike it, refuses a number that is too large
+    /// instead of keeping its lowest bits.</summary>
     private static T Whole<T>(JsonElement json, SqlType type)
         where T : IBinaryInteger<T> => Number(json, type, text =>
         {

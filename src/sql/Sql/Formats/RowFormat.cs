@@ -30,7 +30,7 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
             throw new SqlException($"{format} does not support the following configs: [fullSchemaName]"),
         "JSON" => new JsonFormat(columns, isWrapped),
         "KAFKA" => new KafkaFormat(columns),
-        "DELIMITED" => new DelimitedFormat(columns, delimiter),
+        "DELIMITED" => new DelimitedFormat(columns, delimiter, place.IsKey),
         "NONE" => columns.Count == 0
             ? new NoFormat()
             : throw new SqlException(
