@@ -61,5 +61,8 @@ internal sealed record DataType(DataKind Kind)
     /// <summary>The type of a list's items, or of a map's values.</summary>
     public DataType? Item { get; init; }
 
+    /// <param name="stated">JDBC sources state 0 for a number without limits.</param>
+    public static int PrecisionOf(int? stated) => stated is > 0 ? stated.Value : DefaultPrecision;
+
     public DataType Optional() => IsOptional ? this : this with { IsOptional = true };
 }

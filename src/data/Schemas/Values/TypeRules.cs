@@ -15,6 +15,9 @@ internal sealed record TypeRules(string User, int MaxDepth)
     /// <summary>Whether messages, and the alternatives of unions, are named with their namespaces.</summary>
     public bool UsesFullNames { get; init; }
 
+    /// <summary>Whether null in an optional field stays null, and does not stand for the field's default.</summary>
+    public bool KeepsNulls { get; init; }
+
     /// <summary>Whether messages such as google.protobuf.StringValue stand for their values.</summary>
     public bool UnwrapsWrappers { get; init; } = true;
 

@@ -78,6 +78,46 @@ public sealed class Values_at_their_limits
         Assert.Contains("300", refused.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(SchemaFormat.Avro, "0", "\"logicalType\":\"decimal\"")]
+    [InlineData(SchemaFormat.Protobuf, "65", "\"65\"")]
+    public async Task Readers_learn_the_digits_of_a_long_decimal(SchemaFormat format, string precision, string expected)
+    {
+        var parameters = new Dictionary<string, string> { ["scale"] = "30", ["connect.decimal.precision"] = precision };
+        var schema = Schema.OfStruct("M", new Field("n", LogicalTypes.DecimalSchema(30) with { Parameters = parameters }));
+
+        await Start(format).WriteAsync(schema, new Struct(schema) { ["n"] = (BigDecimal)1.1m });
+
+        Assert.Contains(expected, Assert.Single(_registry.All).Schema.CanonicalText, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(SchemaFormat.Avro)]
+    [InlineData(SchemaFormat.Protobuf)]
+    public async Task A_name_that_the_format_does_not_allow_is_refused_with_its_cure(SchemaFormat format)
+    {
+        var schema = Schema.OfStruct("M", new Field("Order Date", Schema.Int32));
+
+        var refused = await Assert.ThrowsAsync<DataException>(() => Start(format).WriteAsync(schema, new Struct(schema) { ["Order Date"] = 1 }));
+
+        Assert.Matches("no field 'Order Date'.*ReplaceField", refused.Message);
+    }
+
+    [Theory]
+    [InlineData("false", "false", "x")]
+    [InlineData("true", "false", "x")]
+    [InlineData("false", "true", "x")]
+    [InlineData("true", "true", null)]
+    public async Task Null_stays_null_where_both_converters_ignore_defaults(string writer, string reader, string? expected)
+    {
+        var schema = Schema.OfStruct("M", new Field("n", Schema.String.Optional().WithDefault("x")));
+        var written = await _registry.Start<AvroConverter>(("ignore.default.for.nullables", writer)).WriteAsync(schema, new Struct(schema));
+
+        var read = await _registry.Start<AvroConverter>(("ignore.default.for.nullables", reader)).ReadAsync(written);
+
+        Assert.Equal(expected, ((Struct)read.Value!)["n"]);
+    }
+
     [Fact]
     public async Task Decimals_in_a_Protobuf_map_keep_their_scale()
     {
@@ -89,4 +129,7 @@ public sealed class Values_at_their_limits
 
         Assert.Equal("Struct{prices={tea=3.50}}", JavaText.Of(read.Value));
     }
+
+    private Converter Start(SchemaFormat format) =>
+        format == SchemaFormat.Avro ? _registry.Start<AvroConverter>() : _registry.Start<ProtobufConverter>();
 }

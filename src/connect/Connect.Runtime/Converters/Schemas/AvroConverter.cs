@@ -14,22 +14,26 @@ public sealed class AvroConverter() : SchemaConverter(
     {
         Default = "true",
         Importance = ConfigImportance.Low
-    })
+    },
+    new ConfigKey(KeepNulls, ConfigType.Boolean, "Whether null stays null in an optional field that has a default.") { Default = "false" })
 {
     private const string Enhanced = "enhanced.avro.schema.support";
     private const string MetaData = "connect.meta.data";
+    private const string KeepNulls = "ignore.default.for.nullables";
 
     private bool _isEnhanced;
     private bool _hasMetaData;
+    private bool _keepsNulls;
 
     private protected override SchemaFormat Format => SchemaFormat.Avro;
 
-    private TypeRules Rules => ConnectForm.Connect with { UsesFullNames = _isEnhanced };
+    private TypeRules Rules => ConnectForm.Connect with { UsesFullNames = _isEnhanced, KeepsNulls = _keepsNulls };
 
     public override void Start(ConfigValues config, bool isKey)
     {
         base.Start(config, isKey);
         (_isEnhanced, _hasMetaData) = (config.GetBoolean(Enhanced), config.GetBoolean(MetaData));
+        _keepsNulls = config.GetBoolean(KeepNulls);
     }
 
     private protected override string Define(Schema schema) => new AvroDefinition(_isEnhanced, _hasMetaData).Write(schema);

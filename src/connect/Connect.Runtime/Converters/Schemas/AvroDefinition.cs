@@ -219,10 +219,7 @@ internal sealed class AvroDefinition(bool isEnhanced, bool hasMetaData)
     private static bool WriteDigits(Utf8JsonWriter json, Schema schema)
     {
         var scale = LogicalTypes.ScaleOf(schema);
-        var precision = schema.Parameters.TryGetValue(ConnectNames.Precision, out var text)
-                && int.TryParse(text, CultureInfo.InvariantCulture, out var given)
-            ? given
-            : DataType.DefaultPrecision;
+        var precision = ConnectForm.PrecisionOf(schema);
         if (scale < 0 || scale > precision)
         {
             return false;

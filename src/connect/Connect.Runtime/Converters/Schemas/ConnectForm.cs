@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Numerics;
 using Milena.Connect.Api;
 using Milena.Schemas;
@@ -12,6 +13,10 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
 
     private readonly Dictionary<DataType, Schema> _schemas = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<IReadOnlyList<DataField>, Schema> _structs = new(ReferenceEqualityComparer.Instance);
+
+    /// <summary>The digits of a decimal.</summary>
+    public static int PrecisionOf(Schema schema) => DataType.PrecisionOf(
+        int.TryParse(schema.Parameters.GetValueOrDefault(ConnectNames.Precision), CultureInfo.InvariantCulture, out var stated) ? stated : null);
 
     public Schema SchemaOf(DataType type)
     {
@@ -75,7 +80,9 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
     public override bool TryGetField(DataType type, object value, int position, out object? field)
     {
         var index = ((Struct)value).Schema.IndexOf(type.Fields[position].Name);
-        field = index < 0 ? null : ((Struct)value)[index];
+        field = index < 0 ? null
+            : Rules.KeepsNulls && type.Fields[position].Type.IsOptional ? ((Struct)value).WithoutDefault(type.Fields[position].Name)
+            : ((Struct)value)[index];
         if (field is int or long && ((Struct)value).Schema.Fields[index].Schema is { Name: { } name } schema && LogicalTypes.IsWide(schema, field))
         {
             var kind = name == LogicalTypes.Date ? DataKind.Date : name == LogicalTypes.Time ? DataKind.Time : DataKind.Timestamp;

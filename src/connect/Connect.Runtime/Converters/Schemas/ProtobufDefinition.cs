@@ -100,8 +100,8 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
             type = $"map<{TypeOf(field.Name, key with { IsOptional = false }, [])}, "
                 + $"{TypeOf(field.Name, Single(field.Name, schema.ValueSchema!), parameters)}>";
 
-            // Only the scale is needed to write the values. Other parameters would change the schemas that topics have.
-            parameters.RemoveAll(parameter => parameter is not (ProtoNames.Scale, not "0"));
+            // Only the digits of decimals are needed for the values. Other parameters would change the schemas that topics have.
+            parameters.RemoveAll(parameter => parameter is not ((ProtoNames.Scale, not "0") or (ProtoNames.Precision, _)));
         }
         else if (schema.Type == SchemaType.Array)
         {
@@ -131,6 +131,12 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         {
             case LogicalTypes.Decimal:
                 parameters.Add((ProtoNames.Scale, LogicalTypes.ScaleOf(schema).ToString(CultureInfo.InvariantCulture)));
+                if (ConnectForm.PrecisionOf(schema) is > DataType.DefaultPrecision and var precision)
+                {
+                    // Readers assume the default, which would be too small.
+                    parameters.Add((ProtoNames.Precision, precision.ToString(CultureInfo.InvariantCulture)));
+                }
+
                 return Import("confluent/type/decimal.proto", ProtoNames.Decimal);
             case LogicalTypes.Date:
                 return Import("google/type/date.proto", ProtoNames.Date);

@@ -159,7 +159,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         if (subject is null)
         {
             definition = new SchemaDefinition(Format, Define(schema));
-            subject = _settings.SubjectOf(topic, ParsedSchema.Parse(Format, definition.Text).Name);
+            subject = _settings.SubjectOf(topic, Parse(definition, schema).Name);
         }
 
         // The registry's client remembers the newest version for a while, so that this costs no request for each record.
@@ -175,6 +175,28 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         SchemaFrame.OfId(registered.Id, Format == SchemaFormat.Protobuf ? [0] : []).Write(frame);
         return slot.Value = new Target(
             subject, registered.Id, frame.WrittenSpan.ToArray(), CreateWriter(schema, registered.Schema), DataRules.Of(registered, RuleMode.Write));
+    }
+
+    /// <summary>Users never see the derived text, so an error about a field's name is given in the terms of their schema.</summary>
+    private ParsedSchema Parse(SchemaDefinition definition, Schema schema)
+    {
+        try
+        {
+            return ParsedSchema.Parse(Format, definition.Text);
+        }
+        catch (InvalidSchemaException e) when (FindBadName(schema) is { } name)
+        {
+            throw new DataException(
+                $"{Format} has no field '{name}': names consist of letters, digits and _, and do not begin with a digit. "
+                    + "Rename it with the setting 'renames' of the transform ReplaceField; scrub.invalid.names is not supported.",
+                e);
+        }
+
+        static string? FindBadName(Schema? schema) => schema is null ? null
+            : schema.Fields.Select(field => IsName(field.Name) ? FindBadName(field.Schema) : field.Name).FirstOrDefault(name => name is not null)
+                ?? FindBadName(schema.ValueSchema);
+
+        static bool IsName(string name) => name is [not (>= '0' and <= '9'), ..] && name.All(one => char.IsAsciiLetterOrDigit(one) || one == '_');
     }
 
     private RegisteredSchema Checked(RegisteredSchema registered) => registered.Schema.Format == Format

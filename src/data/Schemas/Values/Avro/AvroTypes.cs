@@ -98,7 +98,7 @@ internal sealed class AvroTypes(ValueForm form)
     private DataType OfField(AvroField field)
     {
         var type = Of(field.Type);
-        return field.Default is null or { Kind: JsonKind.Null }
+        return field.Default is null or { Kind: JsonKind.Null } || (_rules.KeepsNulls && type.IsOptional)
             ? type
             : type with { Default = () => AvroValueReader.ReadAll(field.DefaultData, field.Type, type, form) };
     }

@@ -84,7 +84,7 @@ internal sealed class JsonShapes
     private static SqlType OfNumber(JsonSchemaNode node, string? mark) => (node.Json.TextOf("title"), mark) switch
     {
         (ConnectNames.Decimal, _) =>
-            new DecimalType(NumberOf(node, ConnectNames.Precision) ?? DataType.DefaultPrecision, NumberOf(node, ConnectNames.Scale) ?? 0),
+            new DecimalType(DataType.PrecisionOf(NumberOf(node, ConnectNames.Precision)), NumberOf(node, ConnectNames.Scale) ?? 0),
         (ConnectNames.Date, _) => SqlType.Date,
         (ConnectNames.Time, _) => SqlType.Time,
         (ConnectNames.Timestamp, _) => SqlType.Timestamp,

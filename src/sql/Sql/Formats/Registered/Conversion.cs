@@ -13,6 +13,8 @@ internal static class Conversion
         (ArrayType source, ArrayType target) => OfArrays(Find(source.Item, target.Item)),
         (MapType source, MapType target) => OfMaps(Find(source.Key, target.Key), Find(source.Value, target.Value)),
         (DecimalType, DecimalType digits) => value => Decimals.Fit(value, digits),
+        // A column may have been declared before the schema said that its bytes are a decimal.
+        (DecimalType digits, _) when to == SqlType.Bytes => value => Decimals.Unscaled(value, digits.Scale).ToByteArray(isBigEndian: true),
         (FloatType, _) when to == SqlType.Double => value => (double)(float)value,
         (_, FloatType) when from == SqlType.Double => value => (float)(double)value,
         _ when from == to || (IsInt(from) && IsInt(to)) || (IsLong(from) && IsLong(to)) => value => value,
