@@ -130,6 +130,33 @@ public sealed class Saved_plans
         Assert.Equal(($"`N` INTEGER KEY, `V` {type}", $"{{\"V\":{result}}}"), (schema, record));
     }
 
+    [Theory]
+    [InlineData("a")]
+    [InlineData("CAST(a AS STRING)")]
+    public void A_query_of_an_earlier_version_keeps_the_bytes_of_its_keys(string group)
+    {
+        var last = RunEarlier($"SELECT {group} AS k, COUNT(*) AS v FROM orders GROUP BY {group}", "123456789012.5");
+        Assert.Equal("123456789012.50000000000000000", Encoding.UTF8.GetString(last.Key!).Trim('"'));
+    }
+
+    /// <summary>Runs a query on long decimals with a plan of an earlier version, and returns its last result.</summary>
+    private static (byte[]? Key, byte[]? Value) RunEarlier(string query, params string[] amounts)
+    {
+        using var host = HostWithTopics();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        engine.Execute(engine.Parse("CREATE STREAM orders (n INT, a DECIMAL(38, 18)) WITH (KAFKA_TOPIC='orders', FORMAT='JSON');").Single());
+        var statement = engine.Parse($"CREATE TABLE t AS {query};").Single();
+        var plan = JsonNode.Parse(SavedPlan.Write(engine.Prepare(statement, engine.Settings)!))!.AsObject();
+        Assert.True(plan.Remove("exactNumbers"));
+        engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(plan.ToJsonString()), statement), 1, statement.Text);
+        foreach (var amount in amounts)
+        {
+            host.Write("orders", null, Encoding.UTF8.GetBytes($$"""{"N":1,"A":{{amount}}}"""), 1000);
+        }
+
+        return (host.Records[^1].Key, host.Records[^1].Value);
+    }
+
     /// <summary>Runs a query that has a value in its state, with the plan that was made for another value.</summary>
     private static (JsonObject Plan, string Schema, string Record) Run(string value, string planned, bool isEarlier)
     {
