@@ -111,7 +111,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry)
                 schema.ReaderOf(frame!.MessageIndexes).Read(bytes.AsSpan(start), json);
             }
 
-            return new ShownPart(format, Encoding.UTF8.GetString(buffer.WrittenSpan), bytes.Length)
+            return new ShownPart(format, Texts.OfJson(buffer.WrittenSpan), bytes.Length)
             {
                 SchemaId = registered.Id,
                 SchemaName = registered.Schema.Name

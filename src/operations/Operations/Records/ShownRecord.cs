@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using System.Text.Unicode;
 using Milena.Schemas;
 
@@ -87,7 +88,7 @@ public sealed record ShownHeader(string Name, string? Value, bool IsCut = false)
         Value is null || Value.Length <= length ? this : this with { Value = Texts.Cut(Value, length), IsCut = true };
 }
 
-internal static class Texts
+internal static partial class Texts
 {
     private static readonly SearchValues<byte> Controls = SearchValues.Create(
         [.. Enumerable.Range(0, 32).Append(127).Select(one => (byte)one).Except("\t\n\r"u8.ToArray())]);
@@ -97,6 +98,13 @@ internal static class Texts
 
     /// <summary>Decodes UTF-8; null if the bytes are not readable text. Terminal colour codes are allowed, because logs have them.</summary>
     public static string? Read(ReadOnlySpan<byte> bytes) => !HasControls(bytes) && Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : null;
+
+    /// <summary>JSON with emojis as themselves, so that people can read and search them. System.Text.Json always escapes them.</summary>
+    public static string OfJson(ReadOnlySpan<byte> json) =>
+        Escapes().Replace(Encoding.UTF8.GetString(json), escape => escape.Length > 2 ? Regex.Unescape(escape.Value) : escape.Value);
+
+    [GeneratedRegex(@"\\\\|\\uD[89AB][0-9A-F]{2}\\uD[C-F][0-9A-F]{2}")]
+    private static partial Regex Escapes();
 
     private static bool HasControls(ReadOnlySpan<byte> bytes)
     {

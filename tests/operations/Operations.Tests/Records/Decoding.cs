@@ -69,9 +69,9 @@ public sealed class Decoding
               {"name":"total","type":{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}},
               {"name":"tags","type":{"type":"map","values":"int"}}]}
             """);
-        var bytes = RecordWriter.Encode("""{"customer":{"string":"Zoë"},"placed":1777636800000,"day":20574,"total":"\u00fb\u002e","tags":{"a":1}}""", PartFormat.Avro, registry.Schema);
+        var bytes = RecordWriter.Encode("""{"customer":{"string":"Zoë 😭 \\uD83D"},"placed":1777636800000,"day":20574,"total":"\u00fb\u002e","tags":{"a":1}}""", PartFormat.Avro, registry.Schema);
         var value = (await DecodeAsync(registry, bytes)).Value!;
-        Assert.Equal("""{"customer":"Zoë","placed":"2026-05-01T12:00:00Z","day":"2026-05-01","total":-12.34,"tags":{"a":1}}""", value.Text);
+        Assert.Equal("""{"customer":"Zoë 😭 \\uD83D","placed":"2026-05-01T12:00:00Z","day":"2026-05-01","total":-12.34,"tags":{"a":1}}""", value.Text);
         Assert.Equal((PartFormat.Avro, 7, "shop.Order", null), (value.Format, value.SchemaId, value.SchemaName, value.Problem));
     }
 
