@@ -38,6 +38,22 @@ public sealed class Values_at_their_limits
     }
 
     [Fact]
+    public async Task A_timestamp_beyond_the_year_9999_in_a_list_is_written_in_the_unit_of_the_registered_schema()
+    {
+        const long milliseconds = 300_000_000_000_000;
+        await _registry.RegisterAsync("orders-value", new(SchemaFormat.Avro, """
+            {"type":"record","name":"R","fields":[{"name":"at","type":{"type":"array","items":{"type":"long","logicalType":"timestamp-micros"}}}]}
+            """));
+        var converter = _registry.Start<AvroConverter>(("use.latest.version", "true"));
+        var schema = Schema.OfStruct("R", new Field("at", Schema.OfArray(LogicalTypes.TimestampSchema)));
+        var value = new Struct(schema) { ["at"] = new object?[] { DateTime.UnixEpoch.AddSeconds(1), milliseconds } };
+
+        var read = await converter.ReadAsync(await converter.WriteAsync(schema, value));
+
+        Assert.Equal([1_000_000L, milliseconds * 1000], (IReadOnlyList<object?>)((Struct)read.Value!)["at"]!);
+    }
+
+    [Fact]
     public async Task A_date_is_not_written_as_a_timestamp()
     {
         await _registry.RegisterAsync("orders-value", new(SchemaFormat.Avro, """{"type":"long","logicalType":"timestamp-millis"}"""));

@@ -84,6 +84,16 @@ public class Inserting_records(ClickHouseProcess server) : IClassFixture<ClickHo
         Assert.Contains("0000-12-30", Assert.Single(sink.Rejected).Cause, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_date_beyond_the_year_9999_is_a_date_in_a_column_of_texts()
+    {
+        var schema = Schema.OfStruct("Far", new Field("x", LogicalTypes.DateSchema));
+
+        var line = new ValueWriter(namesElements: false).Write([("x", ColumnType.Parse("String"), 6_585_322)], schema);
+
+        Assert.Equal("{\"x\":\"+20000-01-01\"}\n", Encoding.UTF8.GetString(line));
+    }
+
     [SkippableFact]
     public async Task Missing_tables_are_named_or_made()
     {

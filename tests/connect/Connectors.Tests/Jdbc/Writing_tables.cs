@@ -211,6 +211,19 @@ public class Writing_tables(DatabaseServers servers)
     }
 
     [SkippableFact]
+    public async Task A_date_beyond_the_year_9999_is_a_date_in_a_list()
+    {
+        var database = servers.Create("sqlite");
+        var schema = Schema.OfStruct("sale", new Field("days", Schema.OfArray(LogicalTypes.DateSchema)));
+        var value = new Struct(schema) { ["days"] = new object?[] { new DateOnly(2026, 1, 2), 6_585_322 } };
+        await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
+
+        await sink.PutAsync(new SinkRecord(new RecordOrigin("sales", 0, 0), null, null, schema, value));
+
+        Assert.Equal("""["2026-01-02","+20000-01-01"]""", Assert.Single(database.Query("SELECT days FROM sales")));
+    }
+
+    [SkippableFact]
     public async Task Records_wait_while_the_database_is_away()
     {
         var database = servers.Create("postgresql");

@@ -69,6 +69,15 @@ public sealed class Folders_of_records
     [InlineData(true)]
     public void What_is_no_time_is_refused(object? value) => Assert.Throws<DataException>(() => new RecordClock(TimeSource.RecordField, "at").TimeOf(Records.Plain(0, ("at", value)), default));
 
+    [Fact]
+    public void A_date_beyond_the_year_9999_is_not_taken_for_milliseconds()
+    {
+        var schema = Schema.OfStruct("Far", new Field("at", LogicalTypes.DateSchema));
+        var record = Records.Of(0, schema, new Struct(schema) { ["at"] = 6_585_322 });
+
+        Assert.Throws<DataException>(() => new RecordClock(TimeSource.RecordField, "at").TimeOf(record, default));
+    }
+
     [Theory]
     [InlineData("..")]
     [InlineData("a/../b")]

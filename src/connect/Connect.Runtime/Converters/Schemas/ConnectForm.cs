@@ -18,6 +18,18 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
     public static int PrecisionOf(Schema schema) => DataType.PrecisionOf(
         int.TryParse(schema.Parameters.GetValueOrDefault(ConnectNames.Precision), CultureInfo.InvariantCulture, out var stated) ? stated : null);
 
+    /// <summary>The value with each <see cref="FarTime"/> in it marked. Those within structs are marked when their fields are taken.</summary>
+    public static object? Marked(Schema schema, object? value) => !HasTimes(schema) ? value : value switch
+    {
+        int or long when LogicalTypes.IsWide(schema, value) => new FarTime(
+            schema.Name == LogicalTypes.Date ? DataKind.Date : schema.Name == LogicalTypes.Time ? DataKind.Time : DataKind.Timestamp,
+            value as int? ?? (long)value),
+        IReadOnlyDictionary<object, object?> map =>
+            map.ToDictionary(entry => Marked(schema.KeySchema!, entry.Key)!, entry => Marked(schema.ValueSchema!, entry.Value)),
+        IReadOnlyList<object?> list => list.Select(item => Marked(schema.ValueSchema!, item)).ToList(),
+        _ => value,
+    };
+
     public Schema SchemaOf(DataType type)
     {
         if (_schemas.TryGetValue(type, out var schema))
@@ -83,12 +95,7 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
         field = index < 0 ? null
             : Rules.KeepsNulls && type.Fields[position].Type.IsOptional ? ((Struct)value).WithoutDefault(type.Fields[position].Name)
             : ((Struct)value)[index];
-        if (field is int or long && ((Struct)value).Schema.Fields[index].Schema is { Name: { } name } schema && LogicalTypes.IsWide(schema, field))
-        {
-            var kind = name == LogicalTypes.Date ? DataKind.Date : name == LogicalTypes.Time ? DataKind.Time : DataKind.Timestamp;
-            field = new FarTime(kind, field as int? ?? (long)field);
-        }
-
+        field = index < 0 ? null : Marked(((Struct)value).Schema.Fields[index].Schema, field);
         return index >= 0;
     }
 
@@ -102,7 +109,7 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
 
         for (var i = 0; i < choice.Schema.Fields.Count && chosen is null; i++)
         {
-            (name, chosen) = (choice.Schema.Fields[i].Name, choice[i]);
+            (name, chosen) = (choice.Schema.Fields[i].Name, Marked(choice.Schema.Fields[i].Schema, choice[i]));
         }
 
         return true;
@@ -118,8 +125,6 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
             TimeOnly time => (DataKind.Time, time.Ticks / TimeSpan.TicksPerMillisecond, (int)(time.Ticks % TimeSpan.TicksPerMillisecond)),
             DateTime moment => (DataKind.Timestamp, LogicalValues.MillisecondsOf(moment), (int)(moment.Ticks % TimeSpan.TicksPerMillisecond)),
             FarTime far => (far.Kind, far.Number, 0),
-            int wide when type.Kind is DataKind.Date or DataKind.Time => (type.Kind, wide, 0),
-            long wide when type.Kind is DataKind.Timestamp => (type.Kind, wide, 0),
             _ => ((DataKind?)null, 0L, 0),
         };
         return kind;
@@ -142,6 +147,10 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
 
     public override string Describe(object value) =>
         value is FarTime far ? $"{far.Number} ({far.Kind})" : $"{JavaText.Of(value)} ({value.GetType().Name})";
+
+    private static bool HasTimes(Schema? schema) => schema is not null
+        && (schema.Name is LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp
+            || HasTimes(schema.ValueSchema) || HasTimes(schema.KeySchema));
 
     private Schema BareSchemaOf(DataType type) => type.Kind switch
     {

@@ -45,7 +45,7 @@ public sealed class ProtobufConverter() : SchemaConverter(
 
     private protected override string Define(Schema schema) => new ProtobufDefinition(_optionals).Write(schema);
 
-    private protected override WriteData CreateWriter(Schema schema, ParsedSchema target) => CreateWriter(target, Rules);
+    private protected override WriteData CreateWriter(Schema schema, ParsedSchema target) => CreateWriter(schema, target, Rules);
 
     private protected override DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes) =>
         CreateReader(writer, messageIndexes, Rules);

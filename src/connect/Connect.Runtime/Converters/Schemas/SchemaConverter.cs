@@ -124,8 +124,11 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     /// <exception cref="DataException">The schema has what Connect's types cannot hold.</exception>
     private protected abstract DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes);
 
-    private protected static WriteData CreateWriter(ParsedSchema target, TypeRules rules) =>
-        ValueCodec.Create(target, [], new ConnectForm(rules)).Write;
+    private protected static WriteData CreateWriter(Schema schema, ParsedSchema target, TypeRules rules)
+    {
+        var codec = ValueCodec.Create(target, [], new ConnectForm(rules));
+        return (value, destination) => codec.Write(ConnectForm.Marked(schema, value), destination);
+    }
 
     private protected static DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes, TypeRules rules)
     {

@@ -110,7 +110,7 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? te
                 json.WriteStringValue(_times.Write(column, type, WideTime.Of(schema, value) ?? value, IntegerOf));
                 break;
             case "String" or "FixedString" or "UUID" or "IPv4" or "IPv6" or "Enum8" or "Enum16":
-                WriteText(json, value);
+                WriteText(json, TextWith(schema, value) ?? value);
                 break;
             default:
                 if (RangeOf(type.Name) is { } range)
@@ -123,7 +123,7 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? te
                 }
                 else
                 {
-                    Untyped.Write(json, null, value);
+                    Untyped.Write(json, schema, value);
                 }
 
                 break;
@@ -196,6 +196,12 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? te
         raw.Write("\""u8);
         json.WriteRawValue(raw.WrittenSpan, skipInputValidation: true);
     }
+
+    /// <summary>The text of a value that needs its schema, because it is or may contain a time that .NET's types cannot hold.</summary>
+    private static string? TextWith(Schema? schema, object value) =>
+        schema?.Type is SchemaType.Array or SchemaType.Map ? Untyped.ToText(schema, value)
+            : LogicalTypes.IsWide(schema, value) ? Untyped.ToText(schema, value).Trim('"')
+            : null;
 
     private static string TextOf(object value) => value switch
     {

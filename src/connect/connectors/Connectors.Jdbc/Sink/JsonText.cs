@@ -9,7 +9,7 @@ internal static class JsonText
     private static readonly PlainJson Json =
         new() { Times = JsonTimes.Text, Floats = JsonFloats.Shortest, Maps = JsonMaps.Objects, ReplacesLoneSurrogates = true };
 
-    public static string Of(object? value) => Json.ToText(null, value);
+    public static string Of(object? value, Schema? schema = null) => Json.ToText(schema, value);
 
     /// <summary>Converts a map, as schemaless JSON produces it, to a struct with one field per entry. Other values are unchanged.</summary>
     public static object? WithFields(object? value)

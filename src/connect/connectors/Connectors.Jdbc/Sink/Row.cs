@@ -147,15 +147,16 @@ internal sealed class RowMaker(SinkSettings settings, Dialect dialect)
         }
     }
 
-    private object? FieldOf(Struct from, string name, int index) => settings.UsesDefaults ? from[index] : from.WithoutDefault(name);
+    private object? FieldOf(Struct from, string name, int index) =>
+        ToColumn(settings.UsesDefaults ? from[index] : from.WithoutDefault(name), from.Schema.Fields[index].Schema);
 
     /// <summary>Structs, arrays and maps are written as JSON strings.</summary>
     private static Schema ColumnSchema(Schema schema) =>
         schema.Type is SchemaType.Struct or SchemaType.Array or SchemaType.Map ? Schema.String with { IsOptional = schema.IsOptional } : schema;
 
-    private static object? ToColumn(object? value) => value switch
+    private static object? ToColumn(object? value, Schema? schema = null) => value switch
     {
-        Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> => JsonText.Of(value),
+        Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> => JsonText.Of(value, schema),
         _ => value,
     };
 

@@ -95,7 +95,8 @@ internal static class RowCodec
                 var scaled = schema is null ? number : number.WithScale(LogicalTypes.ScaleOf(schema));
                 if (BigInteger.Abs(scaled.Unscaled) >= BigInteger.Pow(10, mostDigits))
                 {
-                    throw new DataException($"{number} has more than {mostDigits} digits.");
+                    throw new DataException(
+                        $"{number} has more than the {mostDigits} digits that the format holds. The transform Cast can make a string of its field.");
                 }
 
                 var digits = scaled.Unscaled.ToByteArray();

@@ -69,6 +69,7 @@ internal sealed class FieldPartitioner : FolderPartitioner
         bool flag => flag ? "true" : "false",
         sbyte or short or int or long => Convert.ToString(value, CultureInfo.InvariantCulture)!,
         DateOnly date => date.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
+        WideTime far => far.ToString(""),
         _ => throw new DataException($"The field '{field}' is {value.GetType().Name}. Folders are made of texts, whole numbers, dates and booleans."),
     };
 }
