@@ -21,17 +21,19 @@ internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
 
         await Node.SchemaAsync(cell);
         var (results, file) = (new object?[rows.Count], Path.Combine(Node.Folder, $"{cell.Topic}.txt"));
-        for (var done = 0; done < rows.Count;)
+        // Nothing of a file with a faulty line is sent, so the file is sent again without that line.
+        for (var left = Enumerable.Range(0, rows.Count).ToList(); left.Count > 0;)
         {
-            await File.WriteAllLinesAsync(file, rows.Skip(done).Select(row => $"{row.Key}|{TextOf(row)}"));
+            await File.WriteAllLinesAsync(file, left.Select(i => $"{rows[i].Key}|{TextOf(rows[i])}"));
             if (await RunAsync(["produce", cell.Topic, "--file", file, "--separator", "|", .. format]) is not Refusal refusal)
             {
                 break;
             }
 
             Assert.Matches(Line(), refusal.Message!);
-            done += int.Parse(Line().Match(refusal.Message!).ValueSpan, CultureInfo.InvariantCulture);
-            results[done - 1] = refusal;
+            var line = int.Parse(Line().Match(refusal.Message!).ValueSpan, CultureInfo.InvariantCulture);
+            results[left[line - 1]] = refusal;
+            left.RemoveAt(line - 1);
         }
 
         return results;
