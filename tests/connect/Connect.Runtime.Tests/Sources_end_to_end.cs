@@ -5,6 +5,7 @@ using System.Text.Json;
 using Milena.Client;
 using Milena.Connect.Api;
 using Milena.Connect.Runtime.Tests.Plugins;
+using Milena.Support;
 
 namespace Milena.Connect.Runtime.Tests;
 
@@ -219,8 +220,13 @@ public sealed class Sources_end_to_end(ConnectInTest connect) : IClassFixture<Co
             await connect.DoAsync("PUT", stop == Stops - 1 ? "/connectors/stops/stop" : "/connectors/stops/resume");
         }
 
-        var last = NumberOf(await connect.DoAsync("GET", "/connectors/stops/offsets"));
-        Assert.Equal(last, (await connect.Client.Admin.ListOffsetsAsync("stops", OffsetSpec.Latest)).Values.Sum(one => one.Offset));
+        // The status has no tasks as soon as the connector is stopped. Its task may still be storing its last offset then.
+        long? last = 0, sent = 0;
+        await Wait.UntilAsync(
+            async () => (last = NumberOf(await connect.DoAsync("GET", "/connectors/stops/offsets")))
+                == (sent = (await connect.Client.Admin.ListOffsetsAsync("stops", OffsetSpec.Latest)).Values.Sum(one => one.Offset)),
+            TimeSpan.FromMinutes(1),
+            () => $"the offset, {last}, is the number of records, {sent}");
         Assert.Equal(0, last % CountingSource.AtOnce);
     }
 
