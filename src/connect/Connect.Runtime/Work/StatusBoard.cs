@@ -32,13 +32,21 @@ internal sealed partial class StatusBoard(ConnectStore store, string worker, Tim
     }
 
     /// <param name="sentence">Null removes the note on that subject.</param>
-    public void Tell(JobId job, string subject, string? sentence) => Write(job, _statuses.AddOrUpdate(
-        job,
-        _ => new PluginStatus(PluginStatus.Running, worker, null, null)
+    public void Tell(JobId job, string subject, string? sentence)
+    {
+        if (sentence is null && _statuses.GetValueOrDefault(job)?.Notes.ContainsKey(subject) != true)
         {
-            Notes = WithNote(ImmutableSortedDictionary<string, string>.Empty, subject, sentence)
-        },
-        (_, old) => old with { Notes = WithNote(old.Notes, subject, sentence) }));
+            return;
+        }
+
+        Write(job, _statuses.AddOrUpdate(
+            job,
+            _ => new PluginStatus(PluginStatus.Running, worker, null, null)
+            {
+                Notes = WithNote(ImmutableSortedDictionary<string, string>.Empty, subject, sentence)
+            },
+            (_, old) => old with { Notes = WithNote(old.Notes, subject, sentence) }));
+    }
 
     /// <summary>Deletes the status of a job that no longer exists.</summary>
     public void Forget(JobId job)

@@ -20,17 +20,14 @@ internal sealed class FileNotes(IPluginContext context)
         }
 
         _last = (file, sentences);
-        if (_names.Remove(file) && sentences is null)
-        {
-            context.Tell(file, null);
-        }
-
+        _names.Remove(file);
+        // Also remove a notice that this task does not know: the status keeps those of the task before it.
+        context.Tell(file, sentences);
         if (sentences is null)
         {
             return;
         }
 
-        context.Tell(file, sentences);
         _names.AddLast(file);
         if (_names.Count > Most)
         {

@@ -26,6 +26,8 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
     private FileReading? _reading;
     private string? _folderNote;
     private TimeSpan _listingTime;
+    private string? _refused;
+    private bool _mayHaveRefused = true;
     private bool _isPrepared;
     private long _sent;
     private long _arrived;
@@ -104,6 +106,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
                 _isPrepared = true;
             }
 
+            TellOfRefused();
             var files = _folder.List();
             _states.Keep(files);
             var now = DateTime.UtcNow;
@@ -120,6 +123,25 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         {
             TellFolder($"Nothing is read, because a folder cannot be used: {e.Message}");
             return false;
+        }
+    }
+
+    /// <summary>The notices of single files end with the node. From its start on, a task names the error folder until that is empty.</summary>
+    private void TellOfRefused()
+    {
+        if (_mayHaveRefused)
+        {
+            // A folder that cannot be listed must not stop the reading of new files.
+            var options = new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = true };
+            var name = Directory.Exists(_settings.Error) && !_settings.RejectsInPlace
+                ? Path.GetFileName(Directory.EnumerateFiles(_settings.Error, "*", options).FirstOrDefault())
+                : null;
+            if (name is null || name != _refused)
+            {
+                _context.Tell("refused", name is null ? null : $"Refused files, such as {name}, lie in {_settings.Error}.");
+            }
+
+            (_mayHaveRefused, _refused) = (name is not null, name);
         }
     }
 
