@@ -126,6 +126,13 @@ public class Files_with_two_readings
         Assert.Equal(rest, string.Join('|', Rows.Of([first, .. await source.ReadAsync(1)])));
     }
 
+    [Fact]
+    public Task A_column_of_texts_does_not_decide_the_decimal_sign_of_another() => CheckAsync(
+        FolderSource.OfCsv(SchemaOf(("floors", "STRING"), ("weight", "FLOAT64"))),
+        "floors,weight\n\"1,2\",1.250\nall,2.500\n",
+        "floors=1,2 weight=1.25|floors=all weight=2.5",
+        "as decimals: csv.decimal.char");
+
     private static FolderSource OfJson(params (string, string)[] settings) =>
         FolderSource.Of<SpoolDirJsonSourceConnector>([("input.file.pattern", ".*"), .. settings]);
 
