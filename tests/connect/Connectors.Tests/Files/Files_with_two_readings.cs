@@ -133,6 +133,13 @@ public class Files_with_two_readings
         "floors=1,2 weight=1.25|floors=all weight=2.5",
         "as decimals: csv.decimal.char");
 
+    [Fact]
+    public Task Usual_names_that_their_columns_repeat_are_not_surely_a_header() => CheckAsync(
+        FolderSource.OfCsv(),
+        "customer,name,Anna\ncustomer,city,Oslo\nproduct,name,Tea\n",
+        "column01=customer column02=name column03=Anna|column01=customer column02=city column03=Oslo|column01=product column02=name column03=Tea",
+        "csv.first.row.as.header");
+
     private static FolderSource OfJson(params (string, string)[] settings) =>
         FolderSource.Of<SpoolDirJsonSourceConnector>([("input.file.pattern", ".*"), .. settings]);
 
