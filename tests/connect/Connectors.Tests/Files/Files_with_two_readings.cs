@@ -140,6 +140,12 @@ public class Files_with_two_readings
         "column01=customer column02=name column03=Anna|column01=customer column02=city column03=Oslo|column01=product column02=name column03=Tea",
         "csv.first.row.as.header");
 
+    [Theory]
+    [InlineData("Main Street,12a\nHigh Street,14\nPark Lane,7\n", "a=Main Street b=12a|a=High Street b=14|a=Park Lane b=7")]
+    [InlineData("Anna,Oslo,\nBen,Rome,tbd\nCy,Lima,5\n", "a=Anna b=Oslo c=|a=Ben b=Rome c=tbd|a=Cy b=Lima c=5")]
+    public Task A_first_row_that_fits_the_schema_and_has_none_of_its_names_is_data(string text, string records) =>
+        CheckAsync(FolderSource.OfCsv(SchemaOf(("a", "STRING"), ("b", "STRING"), ("c", "STRING"))), text, records, "*");
+
     private static FolderSource OfJson(params (string, string)[] settings) =>
         FolderSource.Of<SpoolDirJsonSourceConnector>([("input.file.pattern", ".*"), .. settings]);
 
