@@ -146,6 +146,13 @@ public class Files_with_two_readings
     public Task A_first_row_that_fits_the_schema_and_has_none_of_its_names_is_data(string text, string records) =>
         CheckAsync(FolderSource.OfCsv(SchemaOf(("a", "STRING"), ("b", "STRING"), ("c", "STRING"))), text, records, "*");
 
+    [Fact]
+    public Task A_header_with_an_unnamed_column_is_no_title() => CheckAsync(
+        FolderSource.OfCsv(("csv.first.row.as.header", "true")),
+        "Kunde,Betrag,\nAnna,offen,mahnen\nBen,5,\nCy,7,\n",
+        "Kunde=Anna Betrag=offen column03=mahnen|Kunde=Ben Betrag=5 column03=|Kunde=Cy Betrag=7 column03=",
+        "'Betrag'*'offen' in line 2");
+
     private static FolderSource OfJson(params (string, string)[] settings) =>
         FolderSource.Of<SpoolDirJsonSourceConnector>([("input.file.pattern", ".*"), .. settings]);
 
