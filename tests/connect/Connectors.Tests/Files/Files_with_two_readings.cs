@@ -153,6 +153,13 @@ public class Files_with_two_readings
         "Kunde=Anna Betrag=offen column03=mahnen|Kunde=Ben Betrag=5 column03=|Kunde=Cy Betrag=7 column03=",
         "'Betrag'*'offen' in line 2");
 
+    [Fact]
+    public Task A_title_with_a_comma_is_no_header() => CheckAsync(
+        FolderSource.OfCsv(),
+        "Population, by region\nRegion,2000,2010,2020\nNorth,5,6,9\nSouth,7,1,9\n",
+        "Region=North 2000=5 2010=6 2020=9|Region=South 2000=7 2010=1 2020=9",
+        "'Population, by region'*csv.skip.lines");
+
     private static FolderSource OfJson(params (string, string)[] settings) =>
         FolderSource.Of<SpoolDirJsonSourceConnector>([("input.file.pattern", ".*"), .. settings]);
 
