@@ -160,6 +160,13 @@ public class Files_with_two_readings
         "Region=North 2000=5 2010=6 2020=9|Region=South 2000=7 2010=1 2020=9",
         "'Population, by region'*csv.skip.lines");
 
+    [Fact]
+    public Task Hours_above_words_of_the_same_length_are_names() => CheckAsync(
+        FolderSource.OfCsv(),
+        "Navn,08:00,09:00\nAnna,Kasse,Lager\nBen,Lager,Kasse\n",
+        "Navn=Anna 08:00=Kasse 09:00=Lager|Navn=Ben 08:00=Lager 09:00=Kasse",
+        "taken for the names*csv.first.row.as.header");
+
     private static FolderSource OfJson(params (string, string)[] settings) =>
         FolderSource.Of<SpoolDirJsonSourceConnector>([("input.file.pattern", ".*"), .. settings]);
 
