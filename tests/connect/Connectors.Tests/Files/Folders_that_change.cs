@@ -84,6 +84,20 @@ public class Folders_that_change
         Assert.Equal(expected.Split(' '), Rows.Of(records));
     }
 
+    [Theory]
+    [InlineData("Hat,36,38,40\nCap,1,2,3\n", "Tie,5,0,7\nBag,1,1,9\nPin,4,0,3\n", "Tie Bag Pin")]
+    [InlineData("Anna,Oslo\nBen,Rome\n", "Cy,Oslo\n", "Cy")]
+    public async Task Rows_that_are_added_come_once_even_if_they_change_the_guess_of_the_header(string before, string after, string expected)
+    {
+        await using var source = await FolderSource.OfCsv(("cleanup.policy", "NONE")).StartAsync();
+        source.Write("a.csv", before);
+        Assert.NotEmpty(await source.PollAsync());
+
+        source.Write("a.csv", before + after);
+
+        Assert.Equal(expected.Split(' '), Rows.Of(await source.PollAsync()).Select(row => row.Split('=', ' ')[1]));
+    }
+
     [Fact]
     public async Task A_file_waits_until_it_is_old_enough()
     {
