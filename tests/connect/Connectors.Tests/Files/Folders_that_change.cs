@@ -99,6 +99,20 @@ public class Folders_that_change
     }
 
     [Fact]
+    public async Task A_file_that_ends_within_a_character_is_read_on()
+    {
+        await using var source = await FolderSource.Of<SpoolDirLineDelimitedSourceConnector>(("cleanup.policy", "NONE")).StartAsync();
+        var bytes = "Jürgen\nKöln\nMüller\n"u8.ToArray();
+        source.Write("log", bytes[..^6]);
+        await source.PollAsync();
+        Assert.Empty(source.Files("error"));
+
+        source.Write("log", bytes);
+
+        Assert.Equal(["Müller"], Rows.Of(await source.ReadAsync(1)));
+    }
+
+    [Fact]
     public async Task A_file_waits_until_it_is_old_enough()
     {
         await using var source = await FolderSource.OfCsv(("file.minimum.age.ms", "3600000")).StartAsync();
