@@ -113,6 +113,19 @@ public class Folders_that_change
     }
 
     [Fact]
+    public async Task A_bad_record_that_was_left_out_before_a_restart_is_still_told()
+    {
+        await using var source = await FolderSource.OfCsv(("errors.tolerance", "all"), ("batch.size", "1")).StartAsync();
+        source.Write("a.csv", "id,n\n1,2,3\n2,5\n3,6\n4,7\n");
+        Assert.Equal(["id=2 n=5"], Rows.Of(await source.PollAsync()));
+
+        await source.RestartAsync();
+        await source.ReadAsync(2);
+
+        Assert.Contains("line 2", source.Told.GetValueOrDefault("a.csv", ""), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_file_waits_until_it_is_old_enough()
     {
         await using var source = await FolderSource.OfCsv(("file.minimum.age.ms", "3600000")).StartAsync();
