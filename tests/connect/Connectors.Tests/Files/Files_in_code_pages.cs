@@ -20,6 +20,15 @@ public sealed class Files_in_code_pages
     [Fact]
     public Task Lines_are_read_and_the_guess_is_told() => AssertReadAsync<SpoolDirLineDelimitedSourceConnector>("a.txt", "Zoë\n", 1);
 
+    [Fact]
+    public async Task A_byte_order_mark_is_no_part_of_a_name_when_rows_in_a_code_page_follow()
+    {
+        await using var source = await FolderSource.OfCsv().StartAsync();
+        source.Write("a.csv", [.. Encoding.UTF8.Preamble, .. Encoding.Latin1.GetBytes("id,name\n1,Jürgen\n2,Köln\n")]);
+
+        Assert.Equal(["id=1 name=Jürgen", "id=2 name=Köln"], Rows.Of(await source.ReadAsync(2)));
+    }
+
     private static async Task AssertReadAsync<T>(string name, string text, int count, string setting = "file.charset")
         where T : SourceConnector, new()
     {
