@@ -29,6 +29,18 @@ public sealed class Files_in_code_pages
         Assert.Equal(["id=1 name=Jürgen", "id=2 name=Köln"], Rows.Of(await source.ReadAsync(2)));
     }
 
+    [Fact]
+    public async Task One_invalid_byte_does_not_cost_a_file_in_UTF8_whose_bad_records_are_tolerated()
+    {
+        await using var source = await FolderSource.OfCsv(("errors.tolerance", "all")).StartAsync();
+        source.Write("a.csv", [.. "id,name\n1,Jürgen\n2,Köln\n3,M"u8, 0xC3, .. "\n4,Zoë\n"u8]);
+
+        var rows = Rows.Of(await source.PollAsync());
+
+        Assert.Equal(["id=1 name=Jürgen", "id=2 name=Köln", "id=4 name=Zoë"], rows.Where(row => !row.StartsWith("id=3", StringComparison.Ordinal)));
+        Assert.Contains("ine 4", source.Told["a.csv"], StringComparison.Ordinal);
+    }
+
     private static async Task AssertReadAsync<T>(string name, string text, int count, string setting = "file.charset")
         where T : SourceConnector, new()
     {
