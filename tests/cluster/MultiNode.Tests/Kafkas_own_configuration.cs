@@ -144,6 +144,10 @@ public sealed class Kafkas_own_configuration : IDisposable
     public void HOCON_in_a_file_of_that_name_is_still_HOCON() =>
         Assert.Equal(7, Load("# a node\nmilena {\n  node-id = 7\n}"u8).NodeId);
 
+    [Fact]
+    public void A_comment_in_a_code_page_does_not_change_the_values_behind_a_byte_order_mark() =>
+        Assert.Equal("/tmp/Jürgen", Load([.. "\uFEFF# f"u8, 0xFC, .. "r\nlog.dirs=/tmp/Jürgen\n"u8]).DataDirectory);
+
     public void Dispose() => _folder.Delete(recursive: true);
 
     private void AssertShipped(string form, byte[] bytes)
