@@ -22,10 +22,16 @@ internal sealed record CellType(CellKind Kind, char Point = '.', DateSpelling? S
 }
 
 /// <summary>Decides how each column of a file is read. What one column leaves unclear, the others may show.</summary>
-internal sealed class ColumnTypes(CsvTable table, CsvSettings settings, SchemaSettings schemas, ReadingRules rules)
+/// <param name="typed">The columns to which the user's schema gives another type than text.</param>
+internal sealed class ColumnTypes(
+    CsvTable table, IReadOnlyList<CsvColumn> typed, CsvSettings settings, SchemaSettings schemas, ReadingRules rules)
 {
-    private readonly char? _point = settings.Point ?? OnlyOne(table.Columns.Select(column => column.Cells.Point));
-    private readonly DateOrder? _order = OnlyOne(table.Columns.Select(column => column.Cells.Order));
+    // A column that stays text shows nothing about the others: its '1,2' may be a list.
+    private readonly char? _point =
+        settings.Point ?? OnlyOne(table.Columns.Where(column => column.Cells.Numbers.IsAll).Union(typed).Select(column => column.Cells.Point));
+
+    private readonly DateOrder? _order =
+        OnlyOne(table.Columns.Where(column => column.Cells.Dates.IsAll).Union(typed).Select(column => column.Cells.Order));
 
     /// <summary>The type of a column that no schema describes. It stays a text unless all of its cells have one other type.</summary>
     public CellType Of(ColumnGuess cells)

@@ -14,11 +14,12 @@ internal sealed record CsvLayout(
     /// <exception cref="DataException">The file lacks a required column, or a field has a type that no cell can have.</exception>
     public static CsvLayout Of(OpenedFile file, CsvTable table, CsvSettings settings, SchemaSettings schemas)
     {
-        var (reader, types) = (new CellReader(schemas.Dates), new ColumnTypes(table, settings, schemas, file.Rules));
         var doubts = table.Doubts.ToList();
-        List<(Field Field, CsvColumn Column, CellType Type)> read = schemas.Value is { } given
-            ? [.. ColumnMatch.Find(file, table, given, settings.IsCaseSensitive, doubts)
-                .Select(pair => (pair.Field, pair.Column, types.Of(pair.Column.Cells, pair.Field.Schema)))]
+        var pairs = schemas.Value is { } given ? ColumnMatch.Find(file, table, given, settings.IsCaseSensitive, doubts) : null;
+        var typed = pairs?.Where(pair => pair.Field.Schema.Type != SchemaType.String).Select(pair => pair.Column).ToList() ?? [];
+        var (reader, types) = (new CellReader(schemas.Dates), new ColumnTypes(table, typed, settings, schemas, file.Rules));
+        List<(Field Field, CsvColumn Column, CellType Type)> read = pairs is not null
+            ? [.. pairs.Select(pair => (pair.Field, pair.Column, types.Of(pair.Column.Cells, pair.Field.Schema)))]
             : [.. table.Columns.Select(Generate)];
         var doubtful = read.Where(one => one.Type.Doubt is not null).ToList();
         doubts.AddRange(doubtful.Take(MostDoubts).Select(one => $"The column '{one.Field.Name}' {one.Type.Doubt}"));
