@@ -167,6 +167,13 @@ public class Files_with_two_readings
         "Navn=Anna 08:00=Kasse 09:00=Lager|Navn=Ben 08:00=Lager 09:00=Kasse",
         "taken for the names*csv.first.row.as.header");
 
+    [Theory]
+    [InlineData("customer,Anna\ncustomer,Ben\n", "column01=customer column02=Anna|column01=customer column02=Ben", "taken for data")]
+    [InlineData("customer,name\ncustomer,city\n", "column01=customer column02=name|column01=customer column02=city", "taken for data")]
+    [InlineData("Kunde,Ort,\nAnna,Oslo,tbd\nBen,Rom,5\n", "Kunde=Anna Ort=Oslo column03=tbd|Kunde=Ben Ort=Rom column03=5", "'tbd' in line 2")]
+    public Task One_odd_cell_does_not_cost_a_row(string text, string records, string notice) =>
+        CheckAsync(FolderSource.OfCsv(), text, records, notice);
+
     private static FolderSource OfJson(params (string, string)[] settings) =>
         FolderSource.Of<SpoolDirJsonSourceConnector>([("input.file.pattern", ".*"), .. settings]);
 

@@ -25,7 +25,7 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
 
         if (rules != ReadingRules.First && settings is { HasHeader: not false, SkippedLines: null })
         {
-            first = Reconsider(sample, first, guess);
+            first = Reconsider(sample, first, guess, settings.HasHeader == true);
         }
 
         var doubts = new List<string>();
@@ -78,13 +78,14 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
     }
 
     /// <summary>Corrects the count of titles where the content of the rows contradicts their width.</summary>
-    private static int Reconsider(CsvSample sample, int first, HeaderGuess guess)
+    /// <param name="isHeaderGiven">Whether the user has said that the first row has names.</param>
+    private static int Reconsider(CsvSample sample, int first, HeaderGuess guess, bool isHeaderGiven)
     {
         var rows = sample.Rows;
         var wider = Enumerable.Range(first, Math.Min(MostWideTitles + 1, rows.Count - first))
             .FirstOrDefault(at => Filled(rows[at]) > Filled(rows[first]), -1);
         if (wider >= 0 && rows[wider].Length <= sample.Width && rows[first][0].Length > 0 && !guess.HasKnownNames(rows[first])
-            && guess.Of(rows, wider) is var found and not (false, true)
+            && !guess.LacksFields(rows[wider]) && !HasUnnamedColumn() && guess.Of(rows, wider) is var found and not (false, true)
             && (found == (true, true) || Filled(rows[wider - 1]) == 0 || guess.IsDateline(rows[first])))
         {
             return wider;
@@ -92,9 +93,13 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
 
         // A header is much narrower than its rows if their cells have commas and no quotes.
         var isHeader = first > 0 && sample.Dialect.Separator == ',' && rows[first - 1] is { Length: > 1 } above && Filled(above) == above.Length
-            && !guess.IsDateline(above) && guess.Of(rows, first) is var below and not (true, true)
-            && (!below.IsHeader || guess.Of(rows, first - 1) == (true, true));
+            && !guess.IsDateline(above) && !guess.LacksFields(above) && guess.Of(rows, first) is var below and not (true, true)
+            && (!below.IsHeader || (guess.Of(rows, first - 1) == (true, true) && !HeaderGuess.HasYears(rows[first])));
         return isHeader ? first - 1 : first;
+
+        // A header that leaves a column without a name has fewer filled cells than its rows too.
+        bool HasUnnamedColumn() => !guess.IsDateline(rows[first]) && !guess.HasKnownNames(rows[wider])
+            && (isHeaderGiven || (rows[first].Length == sample.Width && guess.Of(rows, first).IsHeader));
     }
 
     /// <summary>R writes a unique name before each row, and none for that column. Commas without quotes give rows an extra cell too.</summary>

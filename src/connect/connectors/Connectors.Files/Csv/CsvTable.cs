@@ -36,7 +36,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
     {
         var encoding = Charsets.Of(file, settings.Charset, CsvConfig.Charset, out var notices, cancellation);
         var sample = CsvSniffer.Find(file, settings, encoding);
-        var fields = schemas.Value?.Fields.Select(field => field.Name).ToList() ?? [];
+        var fields = schemas.Value?.Fields.ToList() ?? [];
         var header = CsvHeader.Find(sample, settings, new HeaderGuess(fields, schemas.Dates, file.Rules), file.Rules);
         var rows = Scan(sample.Dialect, header, cancellation) ?? Scan(sample.Dialect with { HasLineBreaks = false }, header, cancellation)!;
         List<string> doubts = [.. notices, .. sample.Doubts, .. header.Doubts, .. rows.Doubts];

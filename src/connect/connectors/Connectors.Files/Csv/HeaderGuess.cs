@@ -1,12 +1,13 @@
 using System.Collections.Frozen;
 using System.Globalization;
 using System.Text;
+using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
 /// <summary>Decides whether a row has the names of the columns. Each cell is compared with the column below it, and has one vote.</summary>
-/// <param name="fields">The names in the user's schema; empty if there is none.</param>
-internal sealed class HeaderGuess(IReadOnlyList<string> fields, DateSpellings dates, ReadingRules rules)
+/// <param name="fields">The fields of the user's schema; empty if there is none.</param>
+internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateSpellings dates, ReadingRules rules)
 {
     /// <summary>In a table of texts, only the words can show a header.</summary>
     private static readonly FrozenSet<string> UsualNames = FrozenSet.Create(
@@ -31,18 +32,26 @@ internal sealed class HeaderGuess(IReadOnlyList<string> fields, DateSpellings da
         var isUnique = row.Distinct().Count() == row.Length;
         var votes = Count(row, [.. rows.Skip(at + 1).Where(other => !isUnique || !other.SequenceEqual(row))]);
         var isUnopposed = votes.Repeats + votes.Values.Count + votes.OtherKinds == 0 && votes.HasUniqueYears;
-        var guess = rules == ReadingRules.First ? (isUnopposed, !isUnopposed || votes.Names > 0)
-            : HasKnownNames(row) ? (true, true)
-            : Weigh(row, votes);
+        var guess = rules == ReadingRules.First ? (isUnopposed, !isUnopposed || votes.Names > 0) : Weigh(row, votes);
         if (fields.Count == 0)
         {
             return guess;
         }
 
-        // With a schema, a row that has none of its names is data unless the types show otherwise.
-        var isHeader = (known > 0 && known * 2 == least) || (rules != ReadingRules.First && guess == (true, true));
-        return (isHeader, guess == (isHeader, true));
+        var seemsHeader = rules != ReadingRules.First && guess == (true, true);
+        if (known > 0)
+        {
+            var isHeader = known * 2 == least || seemsHeader;
+            return (isHeader, guess == (isHeader, true));
+        }
+
+        // A row that has none of the schema's names is data, unless it could be no record or has only usual names.
+        var isNoRecord = votes.Misfits.Any(i => i < fields.Count && fields[i].Schema.Type != SchemaType.String);
+        return (seemsHeader && (isNoRecord || row.Count(IsUsualName) == filled), guess == (false, true));
     }
+
+    /// <summary>Whether there is a schema, and the row has none of its names.</summary>
+    public bool LacksFields(string[] row) => fields.Count > 0 && !row.Any(IsField);
 
     /// <summary>Whether most cells of a row are usual names of columns, or fields of the schema.</summary>
     public bool HasKnownNames(string[] row) => row.Count(cell => IsUsualName(cell) || IsField(cell)) * 2 > row.Count(cell => cell.Length > 0);
@@ -51,14 +60,19 @@ internal sealed class HeaderGuess(IReadOnlyList<string> fields, DateSpellings da
     public bool IsDateline(string[] row) =>
         row.Where(cell => cell.Length > 0).ToList() is [_, var date] && dates.Match(dates.All, Encoding.UTF8.GetBytes(date)) != 0;
 
+    /// <summary>Whether a row has several years, as the headers of statistics do.</summary>
+    public static bool HasYears(string[] row) =>
+        row.Count(cell => long.TryParse(cell, CultureInfo.InvariantCulture, out var year) && IsYear(year)) > 1;
+
     private static (bool IsHeader, bool IsSure) Weigh(string[] row, Votes votes)
     {
+        var filled = row.Count(cell => cell.Length > 0);
         var areYearsInOrder = votes.Years is [var year, var next, ..] && Math.Abs(next - year) == 1;
         var pro = votes.Names + votes.OtherKinds + (areYearsInOrder ? votes.Years.Count : 0);
         var contra = votes.Repeats + votes.Codes + votes.Values.Count + (votes.HasUniqueYears ? 0 : votes.Years.Count);
         if (contra == 0)
         {
-            return (true, pro > 0);
+            return (true, pro > 0 || votes.UsualNames * 2 > filled);
         }
 
         if (pro > contra)
@@ -66,12 +80,19 @@ internal sealed class HeaderGuess(IReadOnlyList<string> fields, DateSpellings da
             return (true, votes.Values.Count == 0);
         }
 
+        // Data may have usual names too. Without help from the types, they outvote only one repeat, and only if the row has nothing else.
+        var isUnanimous = pro + votes.UsualNames == filled && filled > 1 && contra == 1;
+        if (isUnanimous || (pro > 0 && pro + votes.UsualNames > contra))
+        {
+            return (true, isUnanimous);
+        }
+
         // Sizes, weeks and hours are names too. They are sorted, and stand behind a column of labels.
         var steps = votes.Values.Contains(0) ? null : StepsOf(row, votes.Values);
         var isSorted = steps is not null && (steps.All(step => step > 0) || steps.All(step => step < 0));
         var isSeries = isSorted && steps!.Count > 0
             && (pro > 0 || (IsEven(steps) && votes.Below.Count(other => IsEven(StepsOf(other, votes.Values))) * 4 <= votes.Below.Count));
-        return isSeries ? (true, false) : (false, pro == 0 && votes.Years.Count < 2 && !isSorted);
+        return isSeries ? (true, false) : (false, pro + votes.UsualNames == 0 && votes.Years.Count < 2 && !isSorted);
 
         static bool IsEven(List<double>? steps) => steps is [_, _, ..] && steps.Distinct().Count() == 1;
     }
@@ -97,8 +118,10 @@ internal sealed class HeaderGuess(IReadOnlyList<string> fields, DateSpellings da
 
     private static bool IsYear(long number) => number is >= 1800 and <= 2200;
 
+    private static bool IsCode(string cell) => cell.Any(char.IsAsciiDigit) && !cell.Any(char.IsLetter);
+
     private bool IsField(string cell) => fields.Any(field =>
-        field.Equals(cell, StringComparison.OrdinalIgnoreCase) || (rules != ReadingRules.First && FieldNames.AreAlike(field, cell)));
+        field.Name.Equals(cell, StringComparison.OrdinalIgnoreCase) || (rules != ReadingRules.First && FieldNames.AreAlike(field.Name, cell)));
 
     private Votes Count(string[] row, List<string[]> below)
     {
@@ -111,12 +134,20 @@ internal sealed class HeaderGuess(IReadOnlyList<string> fields, DateSpellings da
             others.ForEach(other => column.Add(Encoding.UTF8.GetBytes(other), 0));
             if (cell.IsText)
             {
-                var (isRepeated, hasLetters) = (text.Length > 0 && column.IsText && others.Contains(text), text.Any(char.IsLetter));
-                votes.Repeats += isRepeated && (rules == ReadingRules.First || !IsUsualName(text)) ? 1 : 0;
-                var isWord = hasLetters && cell.First is not null && text is not ['#', .., '!' or '?'];
-                votes.Names += isWord && !isRepeated && column.Usual is not null ? 1 : 0;
-                votes.Codes += !isRepeated && !hasLetters && text.Any(char.IsAsciiDigit) && others.Any(other => other.Length == text.Length)
-                    && column.IsText ? 1 : 0;
+                var isRepeated = text.Length > 0 && column.IsText && others.Contains(text);
+                var isWord = text.Any(char.IsLetter) && cell.First is not null && text is not ['#', .., '!' or '?'];
+                votes.Repeats += isRepeated ? 1 : 0;
+                votes.Codes += !isRepeated && column.IsText && IsCode(text) && others.Any(other => other.Length == text.Length && IsCode(other))
+                    ? 1 : 0;
+                if (isWord && !isRepeated && column.Usual is not null)
+                {
+                    votes.Names++;
+                    votes.Misfits.Add(i);
+                }
+                else if ((IsUsualName(text) || IsField(text)) && others.Count(other => other != text && IsUsualName(other)) * 2 <= others.Count)
+                {
+                    votes.UsualNames++;
+                }
             }
             else if (long.TryParse(text, CultureInfo.InvariantCulture, out var year) && IsYear(year) && !IsYear(column.Least))
             {
@@ -125,6 +156,7 @@ internal sealed class HeaderGuess(IReadOnlyList<string> fields, DateSpellings da
             else if (cell.Dates.IsAll && !cell.Numbers.IsAll && column.Usual is not null && !column.Dates.IsMost)
             {
                 votes.OtherKinds++;
+                votes.Misfits.Add(i);
             }
             else
             {
@@ -143,6 +175,12 @@ internal sealed class HeaderGuess(IReadOnlyList<string> fields, DateSpellings da
         /// <summary>Dates above numbers or booleans. They speak for a header.</summary>
         public int OtherKinds { get; set; }
 
+        /// <summary>The positions of <see cref="Names"/> and <see cref="OtherKinds"/>.</summary>
+        public List<int> Misfits { get; } = [];
+
+        /// <summary>Usual names above other texts. They speak for a header, but weakly.</summary>
+        public int UsualNames { get; set; }
+
         /// <summary>Years above numbers that are no years: statistics have a column for each year.</summary>
         public List<long> Years { get; } = [];
 
@@ -151,7 +189,7 @@ internal sealed class HeaderGuess(IReadOnlyList<string> fields, DateSpellings da
         /// <summary>Texts that occur again in their column. They speak for data.</summary>
         public int Repeats { get; set; }
 
-        /// <summary>Digits that are no number, such as postal codes, above texts of the same length. They speak for data.</summary>
+        /// <summary>Digits that are no number, such as postal codes, above others of the same length. They speak for data.</summary>
         public int Codes { get; set; }
 
         /// <summary>The positions of all other numbers, dates and booleans. They speak for data.</summary>
