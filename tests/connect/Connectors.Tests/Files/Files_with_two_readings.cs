@@ -48,7 +48,7 @@ public class Files_with_two_readings
     [InlineData("name,city\nAnna,Oslo\n", "name=Anna city=Oslo", "")]
     [InlineData("Anna,Oslo,\nBen,Rome,5\n", "Anna=Ben Oslo=Rome column03=5", "csv.first.row.as.header")]
     [InlineData("1,Oslo\n2,Lima\n", "column01=1 column02=Oslo|column01=2 column02=Lima", "")]
-    [InlineData("Exported,2025-12-01\nid,a,b\n1,2,3\n", "id=1 a=2 b=3", "'Exported, 2025-12-01'*csv.skip.lines")]
+    [InlineData("Exported,2025-12-01\nid,a,b\n1,2,3\n", "id=1 a=2 b=3", "'Exported,2025-12-01'*csv.skip.lines=1")]
     public Task The_header_is_found_by_all_of_its_cells(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
@@ -173,6 +173,18 @@ public class Files_with_two_readings
     [InlineData("Kunde,Ort,\nAnna,Oslo,tbd\nBen,Rom,5\n", "Kunde=Anna Ort=Oslo column03=tbd|Kunde=Ben Ort=Rom column03=5", "'tbd' in line 2")]
     public Task One_odd_cell_does_not_cost_a_row(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
+
+    [Theory]
+    [InlineData("\n")]
+    [InlineData("\r\n")]
+    [InlineData("\r")]
+    public async Task The_notice_about_titles_names_the_setting_that_reads_the_same(string lineEnd)
+    {
+        var text = "Konto:;DE02\n\nVon:;März\n\nTag;Text;Ort;Betrag\n1;Brot;Ulm;4\n2;Tee;Hof;5\n".ReplaceLineEndings(lineEnd);
+        const string Records = "Tag=1 Text=Brot Ort=Ulm Betrag=4|Tag=2 Text=Tee Ort=Hof Betrag=5";
+        await CheckAsync(FolderSource.OfCsv(), text, Records, "Lines 1 to 4*'Konto:;DE02'*csv.skip.lines=4");
+        await CheckAsync(FolderSource.OfCsv(("csv.skip.lines", "4")), text, Records, "");
+    }
 
     private static FolderSource OfJson(params (string, string)[] settings) =>
         FolderSource.Of<SpoolDirJsonSourceConnector>([("input.file.pattern", ".*"), .. settings]);

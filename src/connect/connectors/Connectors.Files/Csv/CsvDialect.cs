@@ -9,8 +9,10 @@ namespace Milena.Connectors.Files;
 /// Whether quoted cells may contain line breaks. False for a file with an unclosed quote, which would swallow the rest of the file.
 /// </param>
 /// <param name="SkippedLines">How many lines stand before the first row.</param>
+/// <param name="LineEnd">The character that ends those lines.</param>
 internal sealed record CsvDialect(
-    Encoding Encoding, char Separator, char Quote, char Escape, bool HasQuotes, bool HasLineBreaks, bool TrimsSpaces, int SkippedLines)
+    Encoding Encoding, char Separator, char Quote, char Escape, bool HasQuotes, bool HasLineBreaks, bool TrimsSpaces, int SkippedLines,
+    char LineEnd)
 {
     /// <summary>The longest row, in bytes.</summary>
     public const int LongestRow = 16 << 20;
@@ -61,7 +63,7 @@ internal sealed record CsvDialect(
                 return;
             }
 
-            left -= letter == '\n' ? 1 : 0;
+            left -= letter == LineEnd ? 1 : 0;
         }
     }
 }

@@ -29,16 +29,17 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
         }
 
         var doubts = new List<string>();
-        if (rows.Take(first).Where(row => Filled(row) > 0).ToList() is [var title, ..] titles)
+        if (sample.Starts.Take(first).Where((_, at) => Filled(rows[at]) > 0).FirstOrDefault() is { } title)
         {
-            doubts.Add($"{titles.Count} {(titles.Count == 1 ? "row" : "rows")} above the table, from {Quote(title)}, "
-                + $"{(titles.Count == 1 ? "is" : "are")} left out as a title: {CsvConfig.SkippedLines} decides.");
+            var lines = sample.Starts[first].Line - 1;
+            doubts.Add($"{(lines == 1 ? "Line 1 is" : $"Lines 1 to {lines} are")} left out as a title, from '{title.Text}', "
+                + $"as with {CsvConfig.SkippedLines}={lines}.");
         }
 
         var (hasHeader, isSure) = settings.HasHeader is { } given ? (given, true) : guess.Of(rows, first);
         if (!isSure)
         {
-            doubts.Add($"Its first row, {Quote(rows[first])}, may be names or data, and is taken for "
+            doubts.Add($"Its first row, '{sample.Starts[first].Text}', may be names or data, and is taken for "
                 + $"{(hasHeader ? "the names of the columns" : "data")}: {CsvConfig.Header} decides.");
         }
 
@@ -109,9 +110,6 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
         && rows.DistinctBy(row => row[0]).Count() == rows.Count;
 
     private static int Filled(string[] row) => row.Count(cell => cell.Length > 0);
-
-    private static string Quote(string[] row) =>
-        string.Join(", ", row.Where(cell => cell.Length > 0)) is var text && text.Length > 50 ? $"'{text[..50]}…'" : $"'{text}'";
 
     [GeneratedRegex(@"\s+")]
     private static partial Regex Spaces();

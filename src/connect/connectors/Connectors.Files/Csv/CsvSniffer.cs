@@ -9,6 +9,9 @@ namespace Milena.Connectors.Files;
 /// <param name="QuotesFirstCells">Whether every row begins with a quote.</param>
 internal sealed record CsvSample(CsvDialect Dialect, IReadOnlyList<string[]> Rows, int Width, double Share, bool QuotesFirstCells)
 {
+    /// <summary>The start of each row as it is written, with its line in the file.</summary>
+    public required IReadOnlyList<Example> Starts { get; init; }
+
     public IReadOnlyList<string> Doubts { get; init; } = [];
 }
 
@@ -34,14 +37,16 @@ internal static class CsvSniffer
             (separator, skipped) = (hint, 1);
         }
 
+        var lineEnd = sample.AsSpan().Contains((byte)'\r') && !sample.AsSpan().Contains((byte)'\n') ? '\r' : '\n';
         for (var left = skipped; left > 0; left--)
         {
-            var end = sample.AsSpan().IndexOf((byte)'\n');
+            var end = sample.AsSpan().IndexOf((byte)lineEnd);
             sample = end < 0 ? [] : sample[(end + 1)..];
         }
 
-        var dialect = new CsvDialect(encoding, separator ?? ',', settings.Quote, settings.Escape
-            ?? (HasBackslashes(sample, (byte)settings.Quote) ? '\\' : '\0'), settings.HasQuotes, HasLineBreaks: true, settings.TrimsSpaces, skipped);
+        var escape = settings.Escape ?? (HasBackslashes(sample, (byte)settings.Quote) ? '\\' : '\0');
+        var dialect = new CsvDialect(
+            encoding, separator ?? ',', settings.Quote, escape, settings.HasQuotes, HasLineBreaks: true, settings.TrimsSpaces, skipped, lineEnd);
         return separator is null
             ? Choose([.. Separators.Select(one => Split(dialect with { Separator = one }, sample, isWhole))], file.Rules)
             : Split(dialect, sample, isWhole);
@@ -88,7 +93,7 @@ internal static class CsvSniffer
 
     private static CsvSample Split(CsvDialect dialect, byte[] sample, bool isWhole)
     {
-        var (rows, quotesFirstCells) = (new List<string[]>(), true);
+        var (rows, starts, quotesFirstCells) = (new List<string[]>(), new List<Example>(), true);
         var text = dialect.Escape == '\0'
             ? new MemoryStream(sample)
             : (Stream)new BackslashStream(new MemoryStream(sample), (byte)dialect.Escape, (byte)dialect.Quote);
@@ -102,6 +107,7 @@ internal static class CsvSniffer
             }
 
             rows.Add(row);
+            starts.Add(Example.Of(reader.RawRecord, reader.LineNumber + dialect.SkippedLines));
             quotesFirstCells &= reader.RawRecord.IsEmpty || reader.RawRecord[0] == dialect.Quote;
         }
 
@@ -113,7 +119,7 @@ internal static class CsvSniffer
 
         var width = WidthOf(rows);
         var share = rows.Count == 0 ? 0 : (double)rows.Count(row => row.Length == width) / rows.Count;
-        return new CsvSample(dialect, rows, width, share, quotesFirstCells);
+        return new CsvSample(dialect, rows, width, share, quotesFirstCells) { Starts = starts };
     }
 
     private static byte[] ReadStart(OpenedFile file, Encoding encoding, out bool isWhole)
