@@ -125,6 +125,23 @@ public class Folders_that_change
         Assert.Contains("line 2", source.Told.GetValueOrDefault("a.csv", ""), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("Anna,Oslo\nBen,Rome\n", "batch.size", "10", "Anna=Cy Oslo=Oslo")]
+    [InlineData("Anna,Oslo\nBen,Rome\n", "csv.first.row.as.header", "false", "column01=Cy column02=Oslo")]
+    [InlineData("7,town\n8,Rome\n", "csv.first.row.as.header", "true", "7=Cy town=Oslo")]
+    [InlineData("Staff\n\nname,city\nBen,Rome\n", "csv.skip.lines", "2", "name=Cy city=Oslo")]
+    public async Task Rows_that_are_added_come_once_after_a_restart_with_other_settings(string before, string name, string value, string expected)
+    {
+        await using var source = await FolderSource.OfCsv(("cleanup.policy", "NONE")).StartAsync();
+        source.Write("a.csv", before);
+        Assert.NotEmpty(await source.PollAsync());
+
+        await source.RestartAsync((name, value));
+        source.Write("a.csv", before + "Cy,Oslo\n");
+
+        Assert.Equal([expected], Rows.Of(await source.PollAsync()));
+    }
+
     [Fact]
     public async Task A_file_waits_until_it_is_old_enough()
     {

@@ -14,7 +14,8 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
     /// <summary>How many rows a header may stand below a title that is almost as wide as the table.</summary>
     private const int MostWideTitles = 5;
 
-    public static CsvHeader Find(CsvSample sample, CsvSettings settings, HeaderGuess guess, ReadingRules rules)
+    /// <param name="begun">What was guessed when the file was begun; null for a new file. Only settings override it.</param>
+    public static CsvHeader Find(CsvSample sample, CsvSettings settings, HeaderGuess guess, ReadingRules rules, TableStart? begun)
     {
         var rows = sample.Rows;
         var first = settings.HasHeader == false ? 0 : CountTitles(sample, settings);
@@ -28,6 +29,12 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
             first = Reconsider(sample, first, guess, settings.HasHeader == true);
         }
 
+        var firstBefore = begun is null ? -1 : sample.RowsBefore(begun.Line) - (begun.HasNames ? 1 : 0);
+        if (firstBefore >= 0 && firstBefore < rows.Count && settings is { SkippedLines: null, HasHeader: null })
+        {
+            first = firstBefore;
+        }
+
         var doubts = new List<string>();
         if (sample.Starts.Take(first).Where((_, at) => Filled(rows[at]) > 0).FirstOrDefault() is { } title)
         {
@@ -37,6 +44,11 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
         }
 
         var (hasHeader, isSure) = settings.HasHeader is { } given ? (given, true) : guess.Of(rows, first);
+        if (settings.HasHeader is null && first == firstBefore && hasHeader != begun!.HasNames)
+        {
+            (hasHeader, isSure) = (begun.HasNames, false);
+        }
+
         if (!isSure)
         {
             doubts.Add($"Its first row, '{sample.Starts[first].Text}', may be names or data, and is taken for "

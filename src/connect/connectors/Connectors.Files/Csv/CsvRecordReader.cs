@@ -29,10 +29,10 @@ internal sealed class CsvRecordReader : RecordReader
     {
         while (_row < _table.EndRow && Read())
         {
-            var number = ++_row - _table.FirstRow;
+            var number = ++_row - _table.Uncounted;
             var wrong = _wrong;
             _wrong = null;
-            if (number <= _readBefore || CsvRows.LastFilled(_reader) is not (>= 0 and var last)
+            if (number <= _readBefore || _row <= _table.FirstRow || CsvRows.LastFilled(_reader) is not (>= 0 and var last)
                 || (_table.HeaderRow.Length > 0 && _reader.RawRecord.SequenceEqual(_table.HeaderRow)))
             {
                 continue;

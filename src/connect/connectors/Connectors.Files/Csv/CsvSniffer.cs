@@ -13,6 +13,13 @@ internal sealed record CsvSample(CsvDialect Dialect, IReadOnlyList<string[]> Row
     public required IReadOnlyList<Example> Starts { get; init; }
 
     public IReadOnlyList<string> Doubts { get; init; } = [];
+
+    /// <summary>The line of a row, or of the one that would follow the sample.</summary>
+    public long LineOf(int row) => row < Starts.Count ? Starts[row].Line : (Starts is [.., var last] ? last.Line : Dialect.SkippedLines) + 1;
+
+    /// <summary>How many rows stand before a line. Negative if the line is one of those that are skipped.</summary>
+    public int RowsBefore(long line) =>
+        line <= Dialect.SkippedLines ? (int)(line - Dialect.SkippedLines - 1) : Starts.Count(start => start.Line < line);
 }
 
 /// <summary>Guesses the separator and the escape character from the start of a file.</summary>

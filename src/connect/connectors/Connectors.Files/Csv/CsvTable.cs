@@ -10,6 +10,7 @@ internal sealed record CsvColumn(int Index, string Name, ColumnGuess Cells);
 
 /// <summary>What is known about a file after all of its rows have been examined.</summary>
 /// <param name="FirstRow">How many rows stand before the first row of data.</param>
+/// <param name="Uncounted">How many rows stand before the one that offsets count as 1. Changed settings move only <c>FirstRow</c>.</param>
 /// <param name="HeaderRow">The header as it is written; empty for none. Concatenated files repeat it.</param>
 /// <param name="EndRow">The index of the first row behind the data.</param>
 /// <param name="Width">The most cells that a row may have.</param>
@@ -18,6 +19,7 @@ internal sealed record CsvColumn(int Index, string Name, ColumnGuess Cells);
 internal sealed record CsvTable(
     CsvDialect Dialect,
     long FirstRow,
+    long Uncounted,
     byte[] HeaderRow,
     long EndRow,
     int Width,
@@ -37,7 +39,8 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         var encoding = Charsets.Of(file, settings.Charset, CsvConfig.Charset, out var notices, cancellation);
         var sample = CsvSniffer.Find(file, settings, encoding);
         var fields = schemas.Value?.Fields.ToList() ?? [];
-        var header = CsvHeader.Find(sample, settings, new HeaderGuess(fields, schemas.Dates, file.Rules), file.Rules);
+        var header = CsvHeader.Find(sample, settings, new HeaderGuess(fields, schemas.Dates, file.Rules), file.Rules, file.Table);
+        file.Table ??= new TableStart(sample.LineOf(header.FirstRow), header.HasNames);
         var rows = Scan(sample.Dialect, header, cancellation) ?? Scan(sample.Dialect with { HasLineBreaks = false }, header, cancellation)!;
         List<string> doubts = [.. notices, .. sample.Doubts, .. header.Doubts, .. rows.Doubts];
         var columns = new List<CsvColumn>();
@@ -54,7 +57,8 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
             columns.Add(new CsvColumn(i, name, rows.Guesses[i]));
         }
 
-        return new CsvTable(rows.Dialect, header.FirstRow, rows.Header, rows.End, rows.Guesses.Count, columns, doubts, rows.Problem);
+        var uncounted = sample.RowsBefore(file.Table.Line);
+        return new CsvTable(rows.Dialect, header.FirstRow, uncounted, rows.Header, rows.End, rows.Guesses.Count, columns, doubts, rows.Problem);
     }
 
     /// <returns>Null if an unclosed quote swallows the following lines. The caller then scans again without line breaks in cells.</returns>

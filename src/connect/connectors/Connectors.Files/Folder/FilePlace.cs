@@ -17,22 +17,38 @@ internal sealed record FilePlace(long Offset, long Length, long Modified, string
     private const string PrintKey = "print";
     private const string FinishedKey = "finished";
     private const string RulesKey = "rules";
+    private const string FirstLineKey = "firstLine";
+    private const string HeaderKey = "header";
 
     /// <summary>Whether the end of the file ended the last record. The rest of that record may have been appended since.</summary>
     public bool IsAtEnd { get; init; } = IsFinished;
 
     public ReadingRules Rules { get; init; } = ReadingRules.Latest;
 
+    public TableStart? Table { get; init; }
+
     // Built on demand: every record has an offset, but few offsets are stored.
-    private Dictionary<string, object?> Map => new()
+    private Dictionary<string, object?> Map
     {
-        [OffsetKey] = Offset,
-        [LengthKey] = Length,
-        [ModifiedKey] = Modified,
-        [PrintKey] = Print,
-        [FinishedKey] = IsFinished,
-        [RulesKey] = (long)Rules,
-    };
+        get
+        {
+            var map = new Dictionary<string, object?>
+            {
+                [OffsetKey] = Offset,
+                [LengthKey] = Length,
+                [ModifiedKey] = Modified,
+                [PrintKey] = Print,
+                [FinishedKey] = IsFinished,
+                [RulesKey] = (long)Rules,
+            };
+            if (Table is not null)
+            {
+                (map[FirstLineKey], map[HeaderKey]) = (Table.Line, Table.HasNames);
+            }
+
+            return map;
+        }
+    }
 
     int IReadOnlyCollection<KeyValuePair<string, object?>>.Count => Map.Count;
 
@@ -52,6 +68,7 @@ internal sealed record FilePlace(long Offset, long Length, long Modified, string
                 Rules = offset.GetValueOrDefault(RulesKey) is 1L || (!offset.ContainsKey(RulesKey) && offset.ContainsKey(PrintKey))
                     ? ReadingRules.First
                     : ReadingRules.Latest,
+                Table = offset.GetValueOrDefault(FirstLineKey) is long line ? new(line, offset.GetValueOrDefault(HeaderKey) is true) : null,
             }
             : null;
 

@@ -20,7 +20,11 @@ internal sealed class FileReading : IDisposable
     {
         (File, _reader, _partition, _settings, _timestamps) = (file, reader, partition, settings, settings.Timestamps);
         _headers = settings.HasHeaders ? HeadersOf(file.Found) : [];
-        Place = new FilePlace(start, file.Found.Length, file.ModifiedMs, file.PrintOf(file.Found.Length), IsFinished: false) { Rules = file.Rules };
+        Place = new FilePlace(start, file.Found.Length, file.ModifiedMs, file.PrintOf(file.Found.Length), IsFinished: false)
+        {
+            Rules = file.Rules,
+            Table = file.Table,
+        };
         if (start > 0)
         {
             reader.Skip(start);

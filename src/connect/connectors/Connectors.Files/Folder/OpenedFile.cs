@@ -28,6 +28,9 @@ internal sealed class OpenedFile : IDisposable
     /// <summary>The rules with which the file was begun. The task sets them from the offset, before a format opens the file.</summary>
     public ReadingRules Rules { get; set; } = ReadingRules.Latest;
 
+    /// <summary>From the offset if the file was begun; otherwise the CSV format sets it. Null for other formats.</summary>
+    public TableStart? Table { get; set; }
+
     public long ModifiedMs => new DateTimeOffset(Found.Modified).ToUnixTimeMilliseconds();
 
     /// <summary>The bytes, unpacked where the name ends in <c>.gz</c>.</summary>
