@@ -186,6 +186,14 @@ public class Files_with_two_readings
         await CheckAsync(FolderSource.OfCsv(("csv.skip.lines", "4")), text, Records, "");
     }
 
+    [Theory]
+    [InlineData("id,a,n\n1,x,2\n2", "id=1 a=x n=2|id=2", "Line 3*cut off")]
+    [InlineData("id,a,n\n1,x,2\nRows:\n1\n", "id=1 a=x n=2", "'Rows:' in line 3")]
+    [InlineData("who,a,n\nAl,x,2\nBo\n", "who=Al a=x n=2", "'Bo' in line 3*end it with a separator")]
+    [InlineData("who,a,n\nAl,x,2\nBo,\n", "who=Al a=x n=2|who=Bo a=", "")]
+    public Task A_short_last_row_that_fits_its_column_is_a_record(string text, string records, string notice) =>
+        CheckAsync(FolderSource.OfCsv(), text, records, notice);
+
     private static FolderSource OfJson(params (string, string)[] settings) =>
         FolderSource.Of<SpoolDirJsonSourceConnector>([("input.file.pattern", ".*"), .. settings]);
 

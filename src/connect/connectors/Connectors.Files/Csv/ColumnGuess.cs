@@ -103,6 +103,14 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
         return value || Ascii.EqualsIgnoreCase(cell, "false"u8);
     }
 
+    /// <summary>Whether the column has only numbers, dates or booleans, and the cell is one more of that kind.</summary>
+    public bool Fits(ReadOnlySpan<byte> cell)
+    {
+        var other = new ColumnGuess(spellings, rules);
+        other.Add(cell, 0);
+        return (Numbers.IsAll && other.Numbers.IsAll) || (Dates.IsAll && other.Dates.IsAll) || (Booleans.IsAll && other.Booleans.IsAll);
+    }
+
     public void Add(ReadOnlySpan<byte> cell, long line)
     {
         HasContent |= !cell.IsEmpty;

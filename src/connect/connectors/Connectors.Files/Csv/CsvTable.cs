@@ -111,7 +111,8 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                     continue;
                 }
 
-                if (last == 0 && guesses.Count > 2 && (reader.FieldCount == 1 || wasEmpty || notes.Count > 0) && notes.Count < MostNotes)
+                if (last == 0 && guesses.Count > 2 && (reader.FieldCount == 1 || wasEmpty || notes.Count > 0) && notes.Count < MostNotes
+                    && (file.Rules == ReadingRules.First || wasEmpty || notes.Count > 0 || !guesses[0].Fits(reader.GetSpan(0))))
                 {
                     notes.Add((reader.GetSpan(0).ToArray(), line));
                     continue;
@@ -153,7 +154,8 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         var doubts = odd.Doubts().ToList();
         if (notes is [var (text, first), ..])
         {
-            doubts.Add($"Notes below the table are left out, from {Example.Of(text, first)}.");
+            doubts.Add($"Notes below the table are left out, from {Example.Of(text, first)}. "
+                + "If that is a record, put it right below the others and end it with a separator.");
         }
 
         return new Rows(dialect, names, guesses, end, doubts, problem);

@@ -47,7 +47,8 @@ internal sealed partial class OddRows(int width)
 
         if (_footer is { } footer)
         {
-            yield return $"Line {footer} looks like a note below the table, and is read as a record. Remove it if it is no data.";
+            yield return $"Line {footer} may be a note below the table or a row that was cut off, and is read as a record. "
+                + "Remove it if it is no data.";
         }
 
         if (_hasExactRows && _padded is { } padded)
