@@ -194,6 +194,13 @@ public class Files_with_two_readings
     public Task A_short_last_row_that_fits_its_column_is_a_record(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
+    [Theory]
+    [InlineData("id,n\n1,4006381333931\n2,4.00638E+12\n", "id=1 n=4006381333931|id=2 n=4.00638E+12", "'n' stays*'4.00638E+12' in line 3*rounded")]
+    [InlineData("id;n\n1;4,00638E+12\n2;4006381333931\n", "id=1 n=4,00638E+12|id=2 n=4006381333931", "'n' stays*'4,00638E+12' in line 2*rounded")]
+    [InlineData("id,n\n1,5\n2,1.5E+12\n", "id=1 n=5|id=2 n=1500000000000", "")]
+    public Task A_rounded_code_does_not_make_floating_point_numbers_of_the_others(string text, string records, string notice) =>
+        CheckAsync(FolderSource.OfCsv(), text, records, notice);
+
     private static FolderSource OfJson(params (string, string)[] settings) =>
         FolderSource.Of<SpoolDirJsonSourceConnector>([("input.file.pattern", ".*"), .. settings]);
 

@@ -23,6 +23,15 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
     /// <summary>The spellings that fit all dates of the column.</summary>
     private ulong _spellings = spellings.All;
 
+    /// <summary>The lengths of the whole numbers, one bit for each.</summary>
+    private ulong _lengths;
+
+    /// <summary>The first number that is written as spreadsheets shorten long ones, and how many digits it stands for.</summary>
+    private (Example Cell, int Digits)? _shortened;
+
+    /// <summary>Whether some number is neither whole nor shortened.</summary>
+    private bool _hasOtherNumbers;
+
     public Tally Booleans { get; } = new();
 
     public Tally Numbers { get; } = new();
@@ -40,6 +49,9 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
 
     /// <summary>The first whole number with a minus behind it.</summary>
     public Example? TrailingMinus { get; private set; }
+
+    /// <summary>A cell such as 4.00638E+12 among whole numbers of that length: a code that a spreadsheet has rounded.</summary>
+    public Example? Rounded => !_hasOtherNumbers && _shortened is var (cell, digits) && (_lengths >> digits & 1) != 0 ? cell : null;
 
     /// <summary>Whether spaces stand between the groups of some number's digits.</summary>
     public bool HasSpaces { get; private set; }
@@ -156,8 +168,20 @@ internal sealed class ColumnGuess(DateSpellings spellings, ReadingRules rules)
         {
             Least = Math.Min(Least, whole);
             TrailingMinus ??= cell[^1] == '-' ? Example.Of(cell, line) : null;
+            _lengths |= 1UL << number.Length;
+            return Fit.Yes;
         }
-        else if ((_shapes & ~_fractions) != 0)
+
+        if (number is [.., (byte)'E', (byte)'+', (byte)'1', >= (byte)'1' and <= (byte)'9' and var power])
+        {
+            _shortened ??= (Example.Of(cell, line), 11 + power - '0');
+        }
+        else
+        {
+            _hasOtherNumbers = true;
+        }
+
+        if ((_shapes & ~_fractions) != 0)
         {
             _fractions |= NumberSpelling.FractionsOf(number);
             HasSpaces |= NumberSpelling.HasSpaces(number);

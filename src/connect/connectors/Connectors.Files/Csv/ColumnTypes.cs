@@ -89,6 +89,11 @@ internal sealed class ColumnTypes(
             return new CellType(CellKind.Whole, Doubt: DoubtAbout(cells, '.'));
         }
 
+        if (rules != ReadingRules.First && cells.Rounded is { } rounded)
+        {
+            return AsText($"{rounded} may be a code that a spreadsheet has rounded. Restore its digits, or set the type in {SchemaConfig.Value}");
+        }
+
         var sign = cells.Point ?? _point ?? (table.Dialect.Separator == ',' ? '.' : null);
         var hasFractions = rules == ReadingRules.First || cells.HasFractions(sign);
         if (cells.HasSpaces && !hasFractions)
