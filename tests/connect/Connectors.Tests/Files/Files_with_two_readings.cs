@@ -201,6 +201,13 @@ public class Files_with_two_readings
     public Task A_rounded_code_does_not_make_floating_point_numbers_of_the_others(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
+    [Theory]
+    [InlineData("id,a\n1,TV 42\" black\n2,\"Pipe 3/4\" long\"\n", "id=1 a=TV 42\" black|id=2 a=Pipe 3/4\" long", "in line 3*not doubled")]
+    [InlineData("id,a\n1,\"say \"hi\" now\"\n", "id=1 a=say \"hi\" now", "in line 2*not doubled")]
+    [InlineData("id,a\n1,\"Big\" Joe\n2,\"\"\"a\"\"\"\"\"\n", "id=1 a=\"Big\" Joe|id=2 a=\"a\"\"", "")]
+    public Task A_quote_that_is_not_doubled_stays_in_its_place(string text, string records, string notice) =>
+        CheckAsync(FolderSource.OfCsv(), text, records, notice);
+
     private static FolderSource OfJson(params (string, string)[] settings) =>
         FolderSource.Of<SpoolDirJsonSourceConnector>([("input.file.pattern", ".*"), .. settings]);
 

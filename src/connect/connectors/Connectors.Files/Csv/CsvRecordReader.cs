@@ -124,12 +124,17 @@ internal sealed class CsvRecordReader : RecordReader
         var one => one == EmptyCells.EMPTY_QUOTES == !_reader.GetRawSpan(cell.Index).IsEmpty,
     };
 
-    /// <summary>Keeps the quotes of a cell that begins with a quote and does not end with one, such as "Big" Joe.</summary>
+    /// <summary>Keeps the quotes of a cell that only begins with one, such as "Big" Joe, and those that are not doubled.</summary>
     private ReadOnlySpan<byte> Raw(int index, ReadOnlySpan<byte> text)
     {
         var raw = _reader.GetRawSpan(index);
-        return _settings.HasQuotes && raw.Length > text.Length && raw[0] == _settings.Quote && raw.TrimEnd((byte)' ')[^1] != _settings.Quote
-            ? raw
+        if (!_settings.HasQuotes || raw.Length <= text.Length)
+        {
+            return text;
+        }
+
+        return raw[0] == _settings.Quote && raw.TrimEnd((byte)' ')[^1] != _settings.Quote ? raw
+            : _file.Rules != ReadingRules.First && CsvRows.HasLoneQuote(raw, _settings.Quote, out var inner) ? inner
             : text;
     }
 }

@@ -22,6 +22,16 @@ internal static class CsvRows
         ? $"a quote is opened and not closed. {CsvConfig.Quote} and {CsvConfig.IgnoresQuotes} decide about quotes."
         : null;
 
+    /// <summary>Finds the text of a quoted cell whose inner quotes are not doubled, such as <c>"Pipe 3/4" long"</c>.</summary>
+    /// <param name="raw">The cell as it is written.</param>
+    /// <param name="text">All between the outer quotes.</param>
+    public static bool HasLoneQuote(ReadOnlySpan<byte> raw, char quote, out ReadOnlySpan<byte> text)
+    {
+        raw = raw.Trim(" \t"u8);
+        text = raw.Length > 2 && raw[0] == quote && raw[^1] == quote ? raw[1..^1] : [];
+        return text.Count((byte)quote) is > 0 and var count && count != 2 * text.Count([(byte)quote, (byte)quote]);
+    }
+
     /// <returns>The index of the last cell that is not empty; -1 for none.</returns>
     public static int LastFilled(CsvReader reader)
     {

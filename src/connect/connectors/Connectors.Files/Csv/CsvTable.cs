@@ -102,6 +102,8 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                         end = row + 1;
                         continue;
                     }
+
+                    odd.AddMisquoted(reader, dialect.Quote, reader.LineNumber + dialect.SkippedLines);
                 }
 
                 var (last, line) = (CsvRows.LastFilled(reader), reader.LineNumber + dialect.SkippedLines);

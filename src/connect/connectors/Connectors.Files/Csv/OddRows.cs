@@ -14,6 +14,7 @@ internal sealed partial class OddRows(int width)
     private long? _unlabeled;
     private long? _footer;
     private long? _padded;
+    private Example? _loneQuote;
     private long _unlabeledCount;
     private bool _hasLabels;
     private bool _hasExactRows;
@@ -37,8 +38,23 @@ internal sealed partial class OddRows(int width)
         _totals ??= IsTotals(row.GetSpan(hasLabel ? 0 : 1)) ? line : null;
     }
 
+    /// <summary>Takes a row that can be read although its quotes are wrong.</summary>
+    public void AddMisquoted(CsvReader row, char quote, long line)
+    {
+        for (var i = 0; i < row.FieldCount && _loneQuote is null; i++)
+        {
+            _loneQuote = CsvRows.HasLoneQuote(row.GetRawSpan(i), quote, out var text) ? Example.Of(text, line) : null;
+        }
+    }
+
     public IEnumerable<string> Doubts()
     {
+        if (_loneQuote is not null)
+        {
+            yield return $"The quoted cell {_loneQuote} has a quote that is not doubled. Double it, or set {CsvConfig.IgnoresQuotes} "
+                + "if all quotes are plain characters.";
+        }
+
         // A row of units and a row of totals may lack the first cell. If more rows do, that is usual in this table.
         if ((_totals ?? (_hasLabels && _unlabeledCount <= 2 ? _unlabeled : null)) is { } totals)
         {
