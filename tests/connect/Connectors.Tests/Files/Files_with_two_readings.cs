@@ -208,6 +208,14 @@ public class Files_with_two_readings
     public Task A_quote_that_is_not_doubled_stays_in_its_place(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
+    [Theory]
+    [InlineData("id,who,n\n--,---,-\n1,a,2.5\n\n(1 rows affected)\n", "id=1 who=a n=2.5", "dashes are left out, from line 2")]
+    [InlineData("List\n------\n|Nr|Werk|n|\n------\n|1|A|5|\n------\n|2|B|6|\n------\n", "Nr=1 Werk=A n=5|Nr=2 Werk=B n=6", "dashes*line 4")]
+    [InlineData("\uFEFFid,who,n\n1,a,5\n\uFEFFid,who,n\n2,b,6\n", "id=1 who=a n=5|id=2 who=b n=6", "repeat the header*line 3")]
+    [InlineData("id,who\n-,-\n1,a\n---,---\n", "id=- who=-|id=1 who=a|id=--- who=---", "'-' in line 2")]
+    public Task Rules_and_repeated_headers_are_no_records(string text, string records, string notice) =>
+        CheckAsync(FolderSource.OfCsv(), text, records, notice);
+
     private static FolderSource OfJson(params (string, string)[] settings) =>
         FolderSource.Of<SpoolDirJsonSourceConnector>([("input.file.pattern", ".*"), .. settings]);
 

@@ -25,7 +25,7 @@ internal static class ColumnMatch
             && found.Select((column, i) => column is null || column == inOrder[i]).All(agrees => agrees))
         {
             found = inOrder;
-            if (table.HeaderRow.Length > 0)
+            if (table.Fillers.Header.Length > 0)
             {
                 doubts.Add($"The header has other names than {SchemaConfig.Value}, so the columns {Names(found.OfType<CsvColumn>())} "
                     + "are taken in the order of its fields.");

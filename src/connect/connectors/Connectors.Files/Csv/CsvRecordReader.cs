@@ -33,7 +33,7 @@ internal sealed class CsvRecordReader : RecordReader
             var wrong = _wrong;
             _wrong = null;
             if (number <= _readBefore || _row <= _table.FirstRow || CsvRows.LastFilled(_reader) is not (>= 0 and var last)
-                || (_table.HeaderRow.Length > 0 && _reader.RawRecord.SequenceEqual(_table.HeaderRow)))
+                || _table.Fillers.IsHeader(_reader) || _table.Fillers.IsRule(_reader, _row - 1))
             {
                 continue;
             }

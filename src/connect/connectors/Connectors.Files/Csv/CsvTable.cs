@@ -11,7 +11,6 @@ internal sealed record CsvColumn(int Index, string Name, ColumnGuess Cells);
 /// <summary>What is known about a file after all of its rows have been examined.</summary>
 /// <param name="FirstRow">How many rows stand before the first row of data.</param>
 /// <param name="Uncounted">How many rows stand before the one that offsets count as 1. Changed settings move only <c>FirstRow</c>.</param>
-/// <param name="HeaderRow">The header as it is written; empty for none. Concatenated files repeat it.</param>
 /// <param name="EndRow">The index of the first row behind the data.</param>
 /// <param name="Width">The most cells that a row may have.</param>
 /// <param name="Doubts">Notices about guesses that may be wrong, with the settings that decide.</param>
@@ -20,7 +19,7 @@ internal sealed record CsvTable(
     CsvDialect Dialect,
     long FirstRow,
     long Uncounted,
-    byte[] HeaderRow,
+    FillerRows Fillers,
     long EndRow,
     int Width,
     IReadOnlyList<CsvColumn> Columns,
@@ -58,7 +57,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         }
 
         var uncounted = sample.RowsBefore(file.Table.Line);
-        return new CsvTable(rows.Dialect, header.FirstRow, uncounted, rows.Header, rows.End, rows.Guesses.Count, columns, doubts, rows.Problem);
+        return new CsvTable(rows.Dialect, header.FirstRow, uncounted, rows.Fillers, rows.End, rows.Guesses.Count, columns, doubts, rows.Problem);
     }
 
     /// <returns>Null if an unclosed quote swallows the following lines. The caller then scans again without line breaks in cells.</returns>
@@ -69,7 +68,9 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         var odd = new OddRows(guesses.Count);
         CsvMalformedReason? wrong = null;
         var (row, end, wasEmpty, fitting, tooLong) = (0L, (long)header.FirstRow, false, 0L, 0L);
-        byte[] names = [];
+        var fillers = new FillerRows([], header.FirstRow, guesses.Count, file.Rules);
+        long? repeat = null;
+        long? rule = null;
         string? problem = null;
         using var reader = dialect.Open(file, found => wrong = found.Reason);
         try
@@ -79,7 +80,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                 if (row < header.FirstRow)
                 {
                     wrong = null;
-                    names = header.HasNames && row == header.FirstRow - 1 ? reader.RawRecord.ToArray() : names;
+                    fillers = header.HasNames && row == header.FirstRow - 1 ? fillers with { Header = reader.RawRecord.ToArray() } : fillers;
                     continue;
                 }
 
@@ -107,8 +108,11 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                 }
 
                 var (last, line) = (CsvRows.LastFilled(reader), reader.LineNumber + dialect.SkippedLines);
-                if (last < 0 || (names.Length > 0 && reader.RawRecord.SequenceEqual(names)))
+                var (isHeader, isRule) = (fillers.IsHeader(reader), fillers.IsRule(reader, row));
+                if (last < 0 || isHeader || isRule)
                 {
+                    repeat ??= isHeader ? line : null;
+                    rule ??= isRule ? line : null;
                     wasEmpty = last < 0;
                     continue;
                 }
@@ -154,13 +158,23 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         }
 
         var doubts = odd.Doubts().ToList();
+        if (repeat is not null)
+        {
+            doubts.Add($"Lines that repeat the header are left out, from line {repeat}.");
+        }
+
+        if (rule is not null)
+        {
+            doubts.Add($"Lines of dashes are left out, from line {rule}. Put their cells in quotes if they are records.");
+        }
+
         if (notes is [var (text, first), ..])
         {
             doubts.Add($"Notes below the table are left out, from {Example.Of(text, first)}. "
                 + "If that is a record, put it right below the others and end it with a separator.");
         }
 
-        return new Rows(dialect, names, guesses, end, doubts, problem);
+        return new Rows(dialect, fillers, guesses, end, doubts, problem);
     }
 
     private static string Free(HashSet<string> names, string name)
@@ -174,5 +188,5 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         return free;
     }
 
-    private sealed record Rows(CsvDialect Dialect, byte[] Header, List<ColumnGuess> Guesses, long End, List<string> Doubts, string? Problem);
+    private sealed record Rows(CsvDialect Dialect, FillerRows Fillers, List<ColumnGuess> Guesses, long End, List<string> Doubts, string? Problem);
 }

@@ -30,7 +30,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateSpellings dat
 
         // Concatenated files repeat their header.
         var isUnique = row.Distinct().Count() == row.Length;
-        var votes = Count(row, [.. rows.Skip(at + 1).Where(other => !isUnique || !other.SequenceEqual(row))]);
+        var votes = Count(row, [.. rows.Skip(at + 1).Where(other => !isUnique || !Repeats(other, row))]);
         var isUnopposed = votes.Repeats + votes.Values.Count + votes.OtherKinds == 0 && votes.HasUniqueYears;
         var guess = rules == ReadingRules.First ? (isUnopposed, !isUnopposed || votes.Names > 0) : Weigh(row, votes);
         if (fields.Count == 0)
@@ -119,6 +119,12 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateSpellings dat
     private static bool IsYear(long number) => number is >= 1800 and <= 2200;
 
     private static bool IsCode(string cell) => cell.Any(char.IsAsciiDigit) && !cell.Any(char.IsLetter);
+
+    /// <summary>The byte order mark of a concatenated file stands in its first cell, and hides that cell's quotes from the parser.</summary>
+    private bool Repeats(string[] other, string[] header) =>
+        rules != ReadingRules.First && other is [['\uFEFF', ..], ..]
+            ? other.Skip(1).SequenceEqual(header.Skip(1))
+            : other.SequenceEqual(header);
 
     private bool IsField(string cell) => fields.Any(field =>
         field.Name.Equals(cell, StringComparison.OrdinalIgnoreCase) || (rules != ReadingRules.First && FieldNames.AreAlike(field.Name, cell)));

@@ -1,0 +1,26 @@
+using System.Buffers;
+using CsvHelper;
+
+namespace Milena.Connectors.Files;
+
+/// <summary>Recognizes the rows within a table that are no records: repeated headers and rules of dashes.</summary>
+/// <param name="Header">The header as it is written; empty for none.</param>
+/// <param name="FirstRow">The index of the row below the header.</param>
+/// <param name="Width">How many columns the table has.</param>
+internal sealed record FillerRows(byte[] Header, long FirstRow, int Width, ReadingRules Rules)
+{
+    private static readonly SearchValues<byte> Strokes = SearchValues.Create("-=+:| \t,;"u8);
+
+    /// <summary>Concatenated files repeat their header, and its byte order mark.</summary>
+    public bool IsHeader(CsvReader reader)
+    {
+        var row = reader.RawRecord;
+        return Header.Length > 0 && (Rules != ReadingRules.First && row.StartsWith("\uFEFF"u8) ? row[3..] : row).SequenceEqual(Header);
+    }
+
+    /// <summary>A rule stands below the header or has no separators. Elsewhere, dashes may stand for missing values.</summary>
+    /// <param name="row">The index of the reader's row.</param>
+    public bool IsRule(CsvReader reader, long row) =>
+        Rules != ReadingRules.First && ((row == FirstRow && Header.Length > 0) || (reader.FieldCount == 1 && Width > 1))
+        && !reader.RawRecord.ContainsAnyExcept(Strokes) && (reader.RawRecord.IndexOf("---"u8) >= 0 || reader.RawRecord.IndexOf("==="u8) >= 0);
+}
