@@ -171,7 +171,8 @@ public class Files_with_two_readings
     [InlineData("customer,Anna\ncustomer,Ben\n", "column01=customer column02=Anna|column01=customer column02=Ben", "taken for data")]
     [InlineData("customer,name\ncustomer,city\n", "column01=customer column02=name|column01=customer column02=city", "taken for data")]
     [InlineData("Kunde,Ort,\nAnna,Oslo,tbd\nBen,Rom,5\n", "Kunde=Anna Ort=Oslo column03=tbd|Kunde=Ben Ort=Rom column03=5", "'tbd' in line 2")]
-    public Task One_odd_cell_does_not_cost_a_row(string text, string records, string notice) =>
+    [InlineData("name,city\nname,Oslo\n", "name=name city=Oslo", "taken for the names")]
+    public Task One_odd_cell_does_not_cost_a_row_silently(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
     [Theory]

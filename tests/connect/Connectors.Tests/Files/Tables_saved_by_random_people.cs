@@ -70,8 +70,12 @@ public class Tables_saved_by_random_people(ITestOutputHelper output)
 
     private sealed record Reading(RandomTable Table, SavedTable Saved, bool HasSchema, List<Struct> Records, string Notice, bool IsRefused)
     {
-        /// <summary>Even a program's file is ambiguous if it has sizes as names, or if all of its decimals look like thousands.</summary>
+        /// <summary>
+        /// Even a program's file is ambiguous if it has sizes as names, only texts of which one repeats the header, or only decimals that look like
+        /// thousands.
+        /// </summary>
         public bool HasTwoReadings => Table.Columns[^1].Name is [>= '3' and <= '4', _]
+            || (Table.Columns.All(column => column.Type == typeof(string)) && Table.Rows.Any(row => row[0] is "name"))
             || Table.Rows.SelectMany(row => row).OfType<decimal>().ToList() is [_, ..] numbers
             && numbers.All(number => number.Scale == 3 && Math.Abs(number) is >= 1 and < 1000);
 

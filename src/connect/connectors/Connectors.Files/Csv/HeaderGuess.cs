@@ -80,11 +80,11 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateSpellings dat
             return (true, votes.Values.Count == 0);
         }
 
-        // Data may have usual names too. Without help from the types, they outvote only one repeat, and only if the row has nothing else.
+        // Data may have usual names too. They outvote one repeat if the row has nothing else, but only a type makes that sure.
         var isUnanimous = pro + votes.UsualNames == filled && filled > 1 && contra == 1;
         if (isUnanimous || (pro > 0 && pro + votes.UsualNames > contra))
         {
-            return (true, isUnanimous);
+            return (true, isUnanimous && pro > 0);
         }
 
         // Sizes, weeks and hours are names too. They are sorted, and stand behind a column of labels.
