@@ -30,7 +30,8 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
         }
 
         var firstBefore = begun is null ? -1 : sample.RowsBefore(begun.Line) - (begun.HasNames ? 1 : 0);
-        if (firstBefore >= 0 && firstBefore < rows.Count && settings is { SkippedLines: null, HasHeader: null })
+        var isOverridden = settings.SkippedLines is not null || (settings.HasHeader is not null && settings.HasHeader != begun?.HasNames);
+        if (firstBefore >= 0 && firstBefore < rows.Count && !isOverridden)
         {
             first = firstBefore;
         }
