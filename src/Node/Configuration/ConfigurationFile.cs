@@ -33,16 +33,19 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
         return file with { Notice = notice };
     }
 
-    /// <summary>Unicode, or else Latin-1, as Kafka reads its files. No other code page is guessed, because the file has passwords.</summary>
+    /// <summary>Unicode if the file is valid or has a byte order mark; else Latin-1, as Kafka reads its files.</summary>
+    /// <remarks>No other code page is guessed, because the file has passwords.</remarks>
     private static string ReadText(string path, out string? notice)
     {
         try
         {
             var bytes = File.ReadAllBytes(path);
-            var text = TextFile.DecodeUnicode(bytes, null, out var line);
+            var isMarked = Encodings.FindMarked(bytes) is not null;
+            var text = TextFile.DecodeUnicode(bytes, isMarked ? Comments.Properties : null, out var line);
             notice = line is null ? null
+                : isMarked ? $"{path} has a byte order mark and invalid bytes (line {line}), which are read as U+FFFD. Save it as UTF-8."
                 : $"{path} is not in UTF-8 (line {line}), and is read as ISO-8859-1, as Kafka does. If that is wrong, save it as UTF-8.";
-            text = line is null ? text : Encoding.Latin1.GetString(bytes.AsSpan(Encodings.FindMarked(bytes)?.Preamble.Length ?? 0));
+            text = line is null || isMarked ? text : Encoding.Latin1.GetString(bytes);
             return !text.Contains('\0', StringComparison.Ordinal)
                 ? text
                 : throw new StartupException($"The configuration file {path} is not text: save it as UTF-8.");
