@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text;
 using System.Text.Unicode;
 
@@ -11,6 +10,10 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
     private const int BlockBytes = 64 << 10;
     private const int MostWords = 2000;
     private const int LongestWord = 200;
+    private const int LongestExample = 30;
+
+    /// <summary>A word as the code page reads it, by which a user can judge the guess; null for Unicode. It may be part of a secret.</summary>
+    public string? Example { get; private init; }
 
     /// <summary>Reads the whole text: UTF-16 or UTF-32 if it shows their marks, UTF-8 if it is valid, else a code page.</summary>
     /// <param name="open">Opens the text at its start; called up to three times.</param>
@@ -27,7 +30,7 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
             }
         }
 
-        if (FindInvalid(open, cancellation) is not var (line, sample))
+        if (InvalidUtf8.Find(open, cancellation) is not { Line: var line } invalid)
         {
             return new EncodingGuess(Encoding.UTF8, null);
         }
@@ -39,43 +42,28 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
             throw new EncodingException($"Line {line} is not in UTF-8, and other lines are.");
         }
 
-        var encoding = LatinPages.Choose(words)
+        var encoding = LatinPages.Choose(words, invalid.HasMacLines)
             ?? (detect is null
                 ? throw new EncodingException($"Line {line} is not in UTF-8, and its character set is unclear.")
-                : detect(sample) ?? LatinPages.Western);
-        return new EncodingGuess(encoding, $"It is not in UTF-8 (line {line}), and is read as {encoding.WebName}");
-    }
-
-    /// <returns>The first line that is not valid UTF-8, and the bytes from there on; null if there is none.</returns>
-    private static (long Line, byte[] Sample)? FindInvalid(Func<Stream> open, CancellationToken cancellation)
-    {
-        using var text = open();
-        var (block, characters) = (new byte[BlockBytes], new char[BlockBytes]);
-        var (kept, line) = (0, 1L);
-        while (true)
+                : detect(invalid.Sample) ?? LatinPages.Western);
+        return new EncodingGuess(encoding, $"It is not in UTF-8 (line {line}), and is read as {encoding.WebName}")
         {
-            cancellation.ThrowIfCancellationRequested();
-            var count = kept + text.ReadAtLeast(block.AsSpan(kept), block.Length - kept, throwOnEndOfStream: false);
-            var isLast = count < block.Length;
-            var status = Utf8.ToUtf16(block.AsSpan(0, count), characters, out var valid, out _, replaceInvalidSequences: false, isLast);
-            line += block.AsSpan(0, valid).Count((byte)'\n');
-            if (status == OperationStatus.InvalidData)
-            {
-                var more = new byte[BlockBytes];
-                var moreCount = text.ReadAtLeast(more, more.Length, throwOnEndOfStream: false);
-                return (line, [.. block.AsSpan((block.AsSpan(0, valid).LastIndexOf((byte)'\n') + 1)..count), .. more.AsSpan(0, moreCount)]);
-            }
-
-            if (isLast)
-            {
-                return null;
-            }
-
-            // A character may lie across the border of two blocks.
-            block.AsSpan(valid..count).CopyTo(block);
-            kept = count - valid;
-        }
+            Example = ExampleOf(words, encoding),
+        };
     }
+
+    /// <summary>Checks an encoding that the user has named. A code page accepts any bytes, and garbles a text that is in UTF-8.</summary>
+    /// <returns>A garbled word, if most words beyond ASCII are in UTF-8; else null.</returns>
+    public static string? FindGarbled(Func<Stream> open, Encoding codePage, CancellationToken cancellation = default)
+    {
+        var words = WordsOf(open, cancellation);
+        var inUtf8 = words.FindAll(word => Utf8.IsValid(word));
+        return inUtf8.Count * 2 >= words.Count ? ExampleOf(inUtf8, codePage) : null;
+    }
+
+    /// <summary>A sign that stands alone shows less than a word does.</summary>
+    private static string? ExampleOf(List<byte[]> words, Encoding encoding) =>
+        words.OrderBy(word => word.Length == 1).Select(word => string.Concat(encoding.GetString(word).Take(LongestExample))).FirstOrDefault();
 
     /// <summary>The distinct words that have bytes beyond ASCII, in the order of the text.</summary>
     private static List<byte[]> WordsOf(Func<Stream> open, CancellationToken cancellation)

@@ -11,17 +11,29 @@ public static class Encodings
 
     private static readonly UTF32Encoding BigEndianUtf32 = new(bigEndian: true, byteOrderMark: true);
 
+    /// <summary>Java's names that .NET does not know.</summary>
+    private static readonly Dictionary<string, string> OfJava = new(StringComparer.OrdinalIgnoreCase)
+    {
+        ["UTF8"] = "utf-8",
+        ["ISO8859_1"] = "iso-8859-1",
+        ["MacRoman"] = "macintosh",
+        ["x-MacRoman"] = "macintosh",
+        ["MacCentralEurope"] = "x-mac-ce",
+        ["MacCyrillic"] = "x-mac-cyrillic",
+        ["MS932"] = "shift_jis",
+    };
+
     /// <summary>Finds an encoding by its name at IANA or in Java, such as <c>windows-1252</c> or <c>Cp1252</c>.</summary>
     /// <returns>Null if there is none.</returns>
     public static Encoding? Find(string name)
     {
+        name = OfJava.GetValueOrDefault(name, name);
         try
         {
             return name.StartsWith("cp", StringComparison.OrdinalIgnoreCase)
                 && int.TryParse(name.AsSpan(2), CultureInfo.InvariantCulture, out var page)
                 ? CodePagesEncodingProvider.Instance.GetEncoding(page) ?? Encoding.GetEncoding(page)
-                : CodePagesEncodingProvider.Instance.GetEncoding(name)
-                    ?? Encoding.GetEncoding(name.Equals("UTF8", StringComparison.OrdinalIgnoreCase) ? "UTF-8" : name);
+                : CodePagesEncodingProvider.Instance.GetEncoding(name) ?? Encoding.GetEncoding(name);
         }
         catch (Exception e) when (e is ArgumentException or NotSupportedException)
         {

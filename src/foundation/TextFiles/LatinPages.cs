@@ -30,18 +30,28 @@ internal static class LatinPages
         ("macintosh", WesternAlphabets),
     ];
 
+    private static readonly Encoding Macintosh = Encodings.Find("macintosh")!;
+
     public static Encoding Western { get; } = Encodings.Find("windows-1252")!;
 
     /// <summary>Windows-1252, unless a fifth of its words are malformed, or one language of another page explains clearly more of them.</summary>
     /// <param name="words">Distinct, each with a byte beyond ASCII.</param>
+    /// <param name="hasMacLines">Whether lines end as on the Macintosh. Its page then wins if it explains as many words as Windows-1252.</param>
     /// <returns>Null if the words are in no Latin script.</returns>
-    public static Encoding? Choose(IReadOnlyList<byte[]> words)
+    public static Encoding? Choose(IReadOnlyList<byte[]> words, bool hasMacLines)
     {
         var western = words.Select(Western.GetString).ToList();
         var isMalformed = western.Count(IsMalformed) * 5 >= words.Count;
         if (isMalformed && western.Count(word => word.Any(char.IsAsciiLetter)) * 2 < words.Count)
         {
             return null;
+        }
+
+        string[] anyWestern = [string.Concat(WesternAlphabets)];
+        if (hasMacLines && MostThatFit([.. words.Select(Macintosh.GetString)], anyWestern) is var onMac
+            && onMac * 10 >= words.Count * 9 && onMac >= MostThatFit(western, anyWestern))
+        {
+            return Macintosh;
         }
 
         // Portuguese has õ only before e. Elsewhere it is Estonian, or the byte of Hungarian ő.

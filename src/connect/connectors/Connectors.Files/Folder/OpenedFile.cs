@@ -11,6 +11,9 @@ internal sealed class OpenedFile : IDisposable
     /// <summary>How many bytes at the start and at the end make the fingerprint.</summary>
     private const int PrintBytes = 4096;
 
+    /// <summary>Ctrl+Z, with which programs of DOS end a text.</summary>
+    private const byte EndMark = 0x1A;
+
     private readonly SafeFileHandle _handle;
 
     /// <exception cref="IOException">The file cannot be read, or is gone.</exception>
@@ -31,6 +34,9 @@ internal sealed class OpenedFile : IDisposable
     /// <summary>From the offset if the file was begun; otherwise the CSV format sets it. Null for other formats.</summary>
     public TableStart? Table { get; set; }
 
+    /// <summary>Whether invalid bytes are replaced. If not, they refuse the file, so that it can be corrected before any of it is sent.</summary>
+    public bool MayBeDamaged { get; set; }
+
     public long ModifiedMs => new DateTimeOffset(Found.Modified).ToUnixTimeMilliseconds();
 
     /// <summary>The bytes, unpacked where the name ends in <c>.gz</c>.</summary>
@@ -45,6 +51,16 @@ internal sealed class OpenedFile : IDisposable
                 throw new DataException($"{Name} is packed in a format that is not supported. Pack it as .gz, or not at all."),
             _ => window,
         };
+    }
+
+    /// <summary>The content without a last Ctrl+Z. The end of a packed file is not looked at.</summary>
+    public Stream OpenWithoutEndMark()
+    {
+        var content = OpenContent();
+        Span<byte> last = stackalloc byte[1];
+        return content is FileWindow { Length: > 0 } && RandomAccess.Read(_handle, last, Found.Length - 1) == 1 && last[0] == EndMark
+            ? new FileWindow(_handle, Found.Length - 1)
+            : content;
     }
 
     /// <summary>Whether the file has been written to since it was opened. Another file that has replaced it does not count.</summary>

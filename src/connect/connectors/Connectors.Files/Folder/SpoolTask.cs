@@ -178,6 +178,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             var start = place is not null && IsSameFile(place, file) ? StartAfter(place, file) : 0;
             file.Rules = start > 0 ? place!.Rules : ReadingRules.Latest;
             file.Table = start > 0 ? place!.Table : null;
+            file.MayBeDamaged = start > 0 || _settings.IsTolerant;
             _notes.Tell(found.Name, null);
             _reading = new FileReading(file, _format.Open(file, _notes, cancellation), partition, _settings, start);
             return true;

@@ -20,28 +20,17 @@ internal static class Charsets
         ["iso-8859-15"] = "windows-1252",
     };
 
+    /// <summary>UTF-8 with invalid bytes. It is transcoded, which replaces them: the reader of JSON takes only valid UTF-8.</summary>
+    private static readonly UTF8Encoding DamagedUtf8 = new();
+
     /// <param name="given">The value of <paramref name="setting"/>; null to guess.</param>
-    /// <param name="notices">What the user must know about the guess: one sentence, or none.</param>
+    /// <param name="notices">What the user must know about the character set: one notice, or none.</param>
     /// <exception cref="DataException">The file is no text, or no character set fits it.</exception>
     public static Encoding Of(OpenedFile file, Encoding? given, string setting, out IReadOnlyList<string> notices, CancellationToken cancellation)
     {
-        notices = [];
-        if (given is not null)
-        {
-            return given;
-        }
-
-        RefuseDocuments(file);
-        try
-        {
-            var guess = EncodingGuess.Of(file.OpenContent, Detect, cancellation);
-            notices = guess.Notice is null ? [] : [$"{guess.Notice}: {setting} decides."];
-            return guess.Encoding;
-        }
-        catch (EncodingException e)
-        {
-            throw new DataException($"{file.Name}: {e.Message} Save it in one character set, or set {setting}.", e);
-        }
+        var (encoding, notice) = given is null ? Guess(file, setting, cancellation) : Check(file, given, setting, cancellation);
+        notices = notice is null ? [] : [notice];
+        return encoding;
     }
 
     /// <summary>For files other than CSV: the notice goes to the status at once.</summary>
@@ -52,10 +41,18 @@ internal static class Charsets
         return encoding;
     }
 
-    /// <summary>The text in UTF-8, without a byte-order mark.</summary>
-    public static Stream OpenText(OpenedFile file, Encoding encoding)
+    /// <summary>The text in UTF-8, without a byte order mark.</summary>
+    public static Stream OpenText(OpenedFile file, Encoding encoding) => encoding is UTF8Encoding && !ReferenceEquals(encoding, DamagedUtf8)
+        ? OpenBytes(file, encoding)
+        : WithoutMark(() => Encoding.CreateTranscodingStream(OpenBytes(file, encoding), encoding, Encoding.UTF8));
+
+    /// <summary>The mark of UTF-8 is left out in any character set: programs append rows in a code page to a file that begins with one.</summary>
+    private static Stream OpenBytes(OpenedFile file, Encoding encoding) =>
+        WithoutMark(encoding is UnicodeEncoding or UTF32Encoding || file.Rules == ReadingRules.First ? file.OpenContent : file.OpenWithoutEndMark);
+
+    private static Stream WithoutMark(Func<Stream> open)
     {
-        var text = Open();
+        var text = open();
         Span<byte> start = stackalloc byte[3];
         if (text.ReadAtLeast(start, start.Length, throwOnEndOfStream: false) == start.Length && start.SequenceEqual("\uFEFF"u8))
         {
@@ -63,10 +60,35 @@ internal static class Charsets
         }
 
         text.Dispose();
-        return Open();
-
-        Stream Open() => encoding is UTF8Encoding ? file.OpenContent() : Encoding.CreateTranscodingStream(file.OpenContent(), encoding, Encoding.UTF8);
+        return open();
     }
+
+    private static (Encoding, string?) Guess(OpenedFile file, string setting, CancellationToken cancellation)
+    {
+        RefuseDocuments(file);
+        try
+        {
+            var guess = EncodingGuess.Of(file.OpenContent, Detect, cancellation);
+            return (guess.Encoding, guess.Notice is null ? null : $"{guess.Notice}, with words such as '{guess.Example}': {setting} decides.");
+        }
+        catch (EncodingException e)
+        {
+            // With a detector, the guess fails only for UTF-8 with invalid bytes. No setting reads all of such a file right.
+            return InvalidUtf8.Find(file.OpenContent, cancellation) is { } invalid && (invalid.IsCutOff || file.MayBeDamaged)
+                ? Damaged(invalid)
+                : throw new DataException($"{file.Name}: {e.Message} Save the whole file as UTF-8.", e);
+        }
+    }
+
+    private static (Encoding, string?) Check(OpenedFile file, Encoding given, string setting, CancellationToken cancellation) =>
+        given is UTF8Encoding && InvalidUtf8.Find(file.OpenContent, cancellation) is { } invalid ? Damaged(invalid)
+        : given.IsSingleByte && EncodingGuess.FindGarbled(() => OpenBytes(file, given), given, cancellation) is { } word
+            ? (given, $"It has words in UTF-8, which {given.WebName} reads as '{word}': {setting} decides.")
+        : (given, null);
+
+    private static (Encoding, string?) Damaged(InvalidUtf8 invalid) => (DamagedUtf8, invalid.IsCutOff
+        ? $"It ends within a character of UTF-8 (line {invalid.Line}), which is read as U+FFFD."
+        : $"It has bytes that are not UTF-8, first in line {invalid.Line}. They are read as U+FFFD: save the whole file as UTF-8.");
 
     private static void RefuseDocuments(OpenedFile file)
     {
