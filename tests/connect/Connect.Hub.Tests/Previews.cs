@@ -36,6 +36,26 @@ public sealed class Previews : IDisposable
     }
 
     [Fact]
+    public async Task A_refused_file_is_named_once()
+    {
+        var folder = Directory.CreateTempSubdirectory("milena-preview-");
+        try
+        {
+            await File.WriteAllTextAsync(Path.Combine(folder.FullName, "a.csv"), "id,n\n1,2\n3,4,5\n");
+            await File.WriteAllTextAsync(Path.Combine(folder.FullName, "b.csv"), "id,n\n1,2\n");
+            await using var preview = Preview(
+                ("connector.class", "SpoolDirCsvSource"), ("input.path", folder.FullName), ("file.minimum.age.ms", "0"));
+
+            Assert.Single(await ReadAsync(preview, 1));
+            Assert.Contains(_told, sentence => sentence.StartsWith("a.csv, line 3: ", StringComparison.Ordinal));
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
+    [Fact]
     public async Task A_record_that_cannot_be_handled_names_the_transform()
     {
         await using var preview = Source(("transforms", "x"), ("transforms.x.type", Extract), ("transforms.x.field", "price"));

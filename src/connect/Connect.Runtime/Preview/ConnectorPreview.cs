@@ -212,7 +212,9 @@ public sealed class ConnectorPreview : IAsyncDisposable
     {
         if (sentence is not null)
         {
-            _tell($"{subject}: {sentence}");
+            // A message about a place in a file begins with the file's name already.
+            var isNamed = sentence.StartsWith(subject, StringComparison.Ordinal) && sentence[subject.Length..] is [',' or ':' or ' ', ..];
+            _tell(isNamed ? sentence : $"{subject}: {sentence}");
         }
     }
 

@@ -112,7 +112,7 @@ internal static class ProduceCommand
             }
             catch (EncodingException)
             {
-                mistake = "It has bytes that are no text. Save a text as UTF-8. "
+                mistake = "It is not in UTF-8. Save a text as UTF-8. "
                     + "Write other bytes as hex or base64, and name that with --value-format or --key-format.";
             }
 
