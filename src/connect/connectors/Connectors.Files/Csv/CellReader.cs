@@ -71,7 +71,7 @@ internal sealed class CellReader(DateSpellings dates)
             (_, SchemaType.Int16) => WholeOf(sign, short.MinValue, short.MaxValue, number => (short)number),
             (_, SchemaType.Int32) => WholeOf(sign, int.MinValue, int.MaxValue, number => (int)number),
             (_, SchemaType.Int64) => WholeOf(sign, long.MinValue, long.MaxValue, number => number),
-            (_, SchemaType.Float32) => NumberOf(sign, number => (float)number),
+            (_, SchemaType.Float32) => NumberOf(sign, number => float.IsFinite((float)number) ? (float)number : null),
             (_, SchemaType.Float64) => NumberOf(sign, number => number),
             _ => throw new DataException($"The field '{field.Name}' is {schema}, and no cell can have such a value."),
         };
@@ -79,9 +79,23 @@ internal sealed class CellReader(DateSpellings dates)
 
     /// <summary>Explains why a cell was not read. The result follows the quoted cell in a message.</summary>
     public string ExplainFailure(Schema schema, ReadOnlySpan<byte> cell) =>
-        schema.Name is LogicalTypes.Date or LogicalTypes.Timestamp ? dates.ExplainFailure(cell)
-        : $"which is no {schema}. {SchemaConfig.Value} decides about types"
+        cell is [(byte)'"' or (byte)'\'', .., var last] && last == cell[0]
+            ? $"whose quotes are read as part of it. {CsvConfig.IgnoresQuotes} and {CsvConfig.Quote} decide about quotes."
+        : schema.Name is LogicalTypes.Date or LogicalTypes.Timestamp ? dates.ExplainFailure(cell)
+        : $"which is no {TypeNames.Of(schema)}. {SchemaConfig.Value} decides about types"
             + (cell.ContainsAny(".,"u8) && NumberSpelling.ShapesOf(cell) != 0 ? $", and {CsvConfig.Point} about the decimal sign." : ".");
+
+    /// <summary>Explains why a cell keeps its column from having the type of the other cells.</summary>
+    /// <remarks>Only STRING is offered: with another type, the same cell may be a bad record.</remarks>
+    public static string ExplainMisfit(ColumnGuess cells, Example misfit, DateSpellings dates)
+    {
+        var text = Encoding.UTF8.GetBytes(misfit.Text);
+        var (kind, isOfKind) = cells.Usual == cells.Numbers ? ("number", NumberSpelling.ShapesOf(NumberSpelling.WithPlainMinus(text)) != 0)
+            : cells.Usual == cells.Dates ? ("date", dates.Match(dates.All, text) != 0)
+            : ("boolean", false);
+        return $"{misfit} is {(isOfKind ? $"spelled differently from the {kind}s above it" : $"no plain {kind}")}. "
+            + $"Change such cells, or declare the column as STRING in {SchemaConfig.Value}";
+    }
 
     private static bool ReadBoolean(ReadOnlySpan<byte> cell, out object? value)
     {
@@ -118,11 +132,12 @@ internal sealed class CellReader(DateSpellings dates)
         return true;
     };
 
-    private static TryRead NumberOf(char sign, Func<double, object> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
+    /// <param name="convert">Returns null for a number beyond the range of the type.</param>
+    private static TryRead NumberOf(char sign, Func<double, object?> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
     {
         var isNumber = NumberSpelling.TryParse(NumberSpelling.WithPlainMinus(cell), sign, out var number);
         value = convert(number);
-        return isNumber;
+        return isNumber && value is not null;
     };
 
     private static TryRead DecimalOf(char sign, int scale) => (ReadOnlySpan<byte> cell, out object? value) =>

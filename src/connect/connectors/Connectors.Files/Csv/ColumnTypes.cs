@@ -44,9 +44,8 @@ internal sealed class ColumnTypes(
         if (cells.IsText)
         {
             // Digits that are no number are a code, such as a postal code, and are meant as text.
-            return cells.Usual is { Misfit: { } misfit } usual && !misfit.Text.All(char.IsAsciiDigit)
-                ? AsText($"{misfit} is no plain {(usual == cells.Numbers ? "number" : usual == cells.Dates ? "date" : "boolean")}, or is spelled "
-                    + $"differently from the other cells. Change the cell, or set the type in {SchemaConfig.Value}")
+            return cells.Usual is { Misfit: { } misfit } && !misfit.Text.All(char.IsAsciiDigit)
+                ? AsText(CellReader.ExplainMisfit(cells, misfit, schemas.Dates))
                 : CellType.Text;
         }
 

@@ -23,6 +23,7 @@ internal static class CsvConfig
     public const string Point = "csv.decimal.char";
 
     private const string Group = "CSV Parsing";
+    private const string NoAscii = "It must be one ASCII character, or its number, such as 59 for a semicolon";
 
     public static ConfigDefinition Definition() =>
     [
@@ -36,18 +37,18 @@ internal static class CsvConfig
             FindProblem = SpoolConfig.AtLeast(0),
         },
         new(Separator, ConfigType.String,
-            "What stands between two cells: a character or its number, such as 59 for a semicolon. Left out, it is found.")
+            "What stands between two cells: an ASCII character or its number, such as 59 for a semicolon. Left out, it is found.")
         {
             Importance = ConfigImportance.Low,
             Group = Group,
-            FindProblem = FindCharacterProblem,
+            FindProblem = FindAsciiProblem,
         },
-        new(Quote, ConfigType.String, "What stands around cells with separators or line breaks in them: a character or its number.")
+        new(Quote, ConfigType.String, "What stands around cells with separators or line breaks in them: an ASCII character or its number.")
         {
             Default = "34",
             Importance = ConfigImportance.Low,
             Group = Group,
-            FindProblem = FindCharacterProblem,
+            FindProblem = FindAsciiProblem,
         },
         new(Escape, ConfigType.String, "What stands before a quote within quotes, besides another quote: a character or its number; 0 for nothing. "
             + "Left out, a backslash is found where it is used.")
@@ -127,7 +128,10 @@ internal static class CsvConfig
     };
 
     private static string? FindCharacterProblem(object value) =>
-        CharacterOf((string)value) is null ? "It must be one ASCII character, or its number, such as 59 for a semicolon" : null;
+        CharacterOf((string)value) is null ? NoAscii : null;
+
+    /// <summary>The reader of rows splits at single bytes.</summary>
+    private static string? FindAsciiProblem(object value) => CharacterOf((string)value) is < (char)128 ? null : NoAscii;
 
     private static string? MustBeFalse(object value) => value is true ? "This is not supported" : null;
 }

@@ -32,7 +32,8 @@ internal sealed class CsvRecordReader : RecordReader
             var number = ++_row - _table.Uncounted;
             var wrong = _wrong;
             _wrong = null;
-            if (number <= _readBefore || _row <= _table.FirstRow || CsvRows.LastFilled(_reader) is not (>= 0 and var last)
+            var isSkipped = number <= _readBefore;
+            if ((isSkipped && !_leftOut.ChecksSkipped) || _row <= _table.FirstRow || CsvRows.LastFilled(_reader) is not (>= 0 and var last)
                 || _table.Fillers.IsHeader(_reader) || _table.Fillers.IsRule(_reader, _row - 1))
             {
                 continue;
@@ -46,11 +47,14 @@ internal sealed class CsvRecordReader : RecordReader
                 }
 
                 record = last < _table.Width ? Make(number) : throw Bad(CsvRows.TooLong(_reader, _table.Width));
-                return true;
+                if (!isSkipped)
+                {
+                    return true;
+                }
             }
             catch (DataException e)
             {
-                _leftOut.Add(e);
+                _leftOut.Add(e, isSkipped);
             }
         }
 
@@ -94,7 +98,7 @@ internal sealed class CsvRecordReader : RecordReader
             if (!cell.Read(Raw(cell.Index, text), out var read))
             {
                 var failure = _layout.Reader.ExplainFailure(cell.Field.Schema, text);
-                throw Bad($"the column '{cell.Field.Name}' has '{Example.Of(text, 0).Text}', {failure}");
+                throw Bad($"the column '{cell.Field.Name}' has {Example.Of(text, 0).Quoted}, {failure}");
             }
 
             value[cell.Field.Name] = read;

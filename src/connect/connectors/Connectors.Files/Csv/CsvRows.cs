@@ -11,9 +11,11 @@ internal static class CsvRows
     public static string TooLong(CsvReader reader, int columns)
     {
         var last = LastFilled(reader);
-        return $"the row has {last + 1} cells, and the table has {columns} columns. '{Example.Of(reader.GetSpan(last), 0).Text}' would be in "
-            + $"column {last + 1}. Put quotes around texts and numbers that contain the separator, or give every column a name. "
-            + $"{CsvConfig.Separator}, {CsvConfig.SkippedLines} and {CsvConfig.Header} decide how the table is read.";
+        var cure = HasTextSplitWithin(reader, '\'') ? $"Texts seem to stand in single quotes: set {CsvConfig.Quote} to 39."
+            : HasTextSplitWithin(reader, '"') ? $"A text in quotes is split: {CsvConfig.IgnoresQuotes} and {CsvConfig.Quote} decide about quotes."
+            : "Put quotes around texts and numbers that contain the separator, or give every column a name.";
+        return $"the row has {last + 1} cells, and the table has {columns} columns. {Example.Of(reader.GetSpan(last), 0).Quoted} would be in "
+            + $"column {last + 1}. {cure} {CsvConfig.Separator}, {CsvConfig.SkippedLines} and {CsvConfig.Header} decide how the table is read.";
     }
 
     /// <returns>Null if the row can be read although its quotes are wrong.</returns>
@@ -42,5 +44,24 @@ internal static class CsvRows
         }
 
         return last;
+    }
+
+    /// <summary>Whether one cell opens such a quote and a later cell closes it.</summary>
+    private static bool HasTextSplitWithin(CsvReader reader, char quote)
+    {
+        var isOpen = false;
+        for (var i = 0; i < reader.FieldCount; i++)
+        {
+            var cell = reader.GetSpan(i);
+            var closes = cell.EndsWith((byte)quote);
+            if (isOpen && closes)
+            {
+                return true;
+            }
+
+            isOpen |= !closes && cell.StartsWith((byte)quote);
+        }
+
+        return false;
     }
 }

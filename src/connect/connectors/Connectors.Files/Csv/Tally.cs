@@ -9,7 +9,10 @@ internal sealed record Example(string Text, long Line)
 
     public static Example Of(ReadOnlySpan<byte> cell, long line) => new(Encoding.UTF8.GetString(cell[..Math.Min(cell.Length, Longest)]), line);
 
-    public override string ToString() => $"'{Text}' in line {Line}";
+    /// <summary>In a kind of quotes that the cell does not begin or end with.</summary>
+    public string Quoted => Text is ['\'', ..] or [.., '\''] ? $"\"{Text}\"" : $"'{Text}'";
+
+    public override string ToString() => $"{Quoted} in line {Line}";
 }
 
 /// <summary>How a cell relates to a kind of value.</summary>

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
@@ -9,6 +10,8 @@ internal sealed class FileNotes(IPluginContext context)
 
     private readonly LinkedList<string> _names = [];
     private (string File, string? Sentences) _last;
+
+    public ILogger Logger => context.Logger;
 
     /// <param name="sentences">Null removes the file's notice.</param>
     public void Tell(string file, string? sentences)

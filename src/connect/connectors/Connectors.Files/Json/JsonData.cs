@@ -68,8 +68,8 @@ internal sealed class JsonData(DateSpellings dates)
             (_, SchemaType.Int16, _) => checked((short)ReadWhole(short.MinValue, short.MaxValue)),
             (_, SchemaType.Int32, _) => checked((int)ReadWhole(int.MinValue, int.MaxValue)),
             (_, SchemaType.Int64, _) => ReadWhole(long.MinValue, long.MaxValue),
-            (_, SchemaType.Float32, _) => (float)ReadNumber(),
-            (_, SchemaType.Float64, _) => ReadNumber(),
+            (_, SchemaType.Float32, _) => (float)InRange((float)ReadNumber()),
+            (_, SchemaType.Float64, _) => InRange(ReadNumber()),
             (_, SchemaType.Bytes, JsonValueKind.String) => json.TryGetBytesFromBase64(out var bytes) ? bytes : throw Misfit(),
             (_, SchemaType.Array, JsonValueKind.Array) => json.EnumerateArray().Select(item => Read(schema.ValueSchema!, item, place)).ToList(),
             (_, SchemaType.Map, JsonValueKind.Object) => ReadMap(json, item => Read(schema.ValueSchema!, item, place)),
@@ -92,10 +92,13 @@ internal sealed class JsonData(DateSpellings dates)
         double ReadNumber() => json.ValueKind is JsonValueKind.Number or JsonValueKind.String
             && double.TryParse(json.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : throw Misfit();
 
+        // Digits beyond the range of a type are parsed as infinity. The text "Infinity" has none.
+        double InRange(double number) => double.IsInfinity(number) && json.ToString().Any(char.IsAsciiDigit) ? throw Misfit() : number;
+
         DataException Misfit(string? reason = null)
         {
             var text = json.GetRawText();
-            reason ??= $"which is no {schema}. {SchemaConfig.Value} decides about types.";
+            reason ??= $"which is no {TypeNames.Of(schema)}. {SchemaConfig.Value} decides about types.";
             return new DataException($"{place} is {(text.Length > LongestExample ? $"{text[..LongestExample]}…" : text)}, {reason}");
         }
     }

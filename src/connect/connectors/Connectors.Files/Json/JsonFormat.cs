@@ -12,7 +12,7 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
         var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
-        var value = schemas.Value ?? Guess(file, encoding, new LeftOut(file.Name, notes, isTolerant, notices), cancellation);
+        var value = schemas.Value ?? Guess(file, encoding, new LeftOut(file.Name, isTolerant ? null : notes, isTolerant, notices), cancellation);
         var (key, clock, data) = (schemas.KeyOf(value), RecordClock.Of(schemas, value), new JsonData(schemas.Dates));
         if (!isTolerant && (schemas.Value is not null || clock is not null))
         {

@@ -34,10 +34,15 @@ internal sealed partial class JsonRecordReader(
                     record = Make(json);
                     return true;
                 }
+
+                if (leftOut.ChecksSkipped)
+                {
+                    Make(json);
+                }
             }
             catch (DataException e)
             {
-                leftOut.Add(new DataException($"{file.Name}, {e.Message}", e));
+                leftOut.Add(new DataException($"{file.Name}, {e.Message}", e), _number <= _readBefore);
             }
         }
     }

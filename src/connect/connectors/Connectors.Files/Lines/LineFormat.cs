@@ -48,7 +48,7 @@ internal sealed class LineFormat(Encoding? charset, bool isTolerant) : FileForma
                 }
                 catch (InvalidDataException)
                 {
-                    leftOut.Add(new DataException($"{file}, line {_number}: it is longer than {LongestLine} bytes."));
+                    leftOut.Add(new DataException($"{file}, line {_number}: it is longer than {LongestLine} bytes."), _number <= _readBefore);
                     _lines.SkipLine();
                 }
             }

@@ -1,0 +1,16 @@
+using Milena.Connect.Api;
+
+namespace Milena.Connectors.Files;
+
+/// <summary>What messages call the type of a field.</summary>
+internal static class TypeNames
+{
+    public static string Of(Schema schema) => schema.Name switch
+    {
+        LogicalTypes.Decimal => $"decimal number with at most {LogicalTypes.ScaleOf(schema)} decimals",
+        LogicalTypes.Date => "date",
+        LogicalTypes.Time => "time of day",
+        LogicalTypes.Timestamp => "timestamp",
+        _ => schema.ToString(),
+    };
+}
