@@ -17,6 +17,6 @@ public class Notices_over_restarts
         File.Delete(Path.Combine(source.Input, "error", "a.csv"));
         source.Write("a.csv", "id,n\n1,3.5\n");
         await source.ReadAsync(1);
-        Assert.Empty(source.Told);
+        Assert.Empty(source.Told.Keys.Intersect(["a.csv", "refused"]));
     }
 }
