@@ -65,7 +65,7 @@ public sealed class SecuredClusterTests : IDisposable
         string[] settings = ["--set", "connector.class=FileStreamSource", "--set", $"file={Path.Combine(_folder, "lines.txt")}", "--set", "topic=orders"];
         await UntilPrintedAsync("has these settings now", ["connect", "apply", "lines", .. settings, .. worker]);
         await UntilPrintedAsync("lines +source +running +1 +1 ", ["connect", "status", .. worker]);
-        await UntilPrintedAsync("notice[^$]*UTF-8", ["connect", "status", "lines", .. worker]);
+        await UntilPrintedAsync("encoding .*is not in UTF-8", ["connect", "status", "lines", .. worker]);
         await UntilPrintedAsync("orders", ["sql", $"https://127.0.0.1:{ports + 5}", "--config", "client.properties", "-e", "SHOW TOPICS;"]);
 
         // Older versions of librdkafka can log in by PLAIN alone.
