@@ -46,7 +46,8 @@ internal static class StateTopics
     /// <exception cref="ClientException">Retention would delete the topic's records.</exception>
     public static async Task RequireCompactedAsync(AdminClient admin, string topic, bool isReplacement, CancellationToken cancellation)
     {
-        var configs = await admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation).ConfigureAwait(false);
+        var configs = await OnceKnownAsync(() => admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation)
+            .ConfigureAwait(false);
         if (configs.GetValueOrDefault(Policy)?.Value is { } policy and not Compact)
         {
             await (isReplacement
@@ -54,6 +55,24 @@ internal static class StateTopics
                 : throw new ClientException(
                     ErrorCode.InvalidConfig, $"The topic {topic} has the {Policy} '{policy}', which loses records with time. Set it to '{Compact}'."))
                 .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Asks about a topic that one broker has reported. Another broker may learn of a new topic a moment later.</summary>
+    /// <exception cref="ClientException">The topic is still unknown after some seconds.</exception>
+    public static async Task<T> OnceKnownAsync<T>(Func<Task<T>> ask, CancellationToken cancellation)
+    {
+        const int mostTries = 30;
+        for (var tries = 1; ; tries++)
+        {
+            try
+            {
+                return await ask().ConfigureAwait(false);
+            }
+            catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition && tries < mostTries)
+            {
+                await Task.Delay(TimeSpan.FromMilliseconds(100), cancellation).ConfigureAwait(false);
+            }
         }
     }
 

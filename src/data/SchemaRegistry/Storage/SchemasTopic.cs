@@ -14,7 +14,7 @@ internal static class SchemasTopic
     /// <exception cref="ClientException">No registry can use the topic as it is.</exception>
     public static async Task RequireUsableAsync(MilenaClient client, string topic, bool isReplaced, CancellationToken cancellation)
     {
-        var found = await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation);
+        var found = await StateTopics.OnceKnownAsync(() => client.Admin.DescribeTopicAsync(topic, cancellation: cancellation), cancellation);
         if (found.Partitions.Count != 1)
         {
             throw new ClientException(
