@@ -15,8 +15,18 @@ public sealed class The_same_answers(TwoWorkers workers) : IClassFixture<TwoWork
         var differences = new List<string>();
         foreach (var line in RestCalls.Read("calls.txt"))
         {
-            var answers = await Task.WhenAll(workers.Kafka.Calls.RunAsync(line), workers.Milena.Calls.RunAsync(line));
-            if (answers is [{ } kafkas, { } ours] && Compare(line.Split(' ')[0], kafkas, ours) is { } difference)
+            // Both workers show a change of a connector's topics only when they have read it back from their topic of statuses.
+            var tries = line.EndsWith("/topics", StringComparison.Ordinal) && line.Contains(" GET ", StringComparison.Ordinal) ? 100 : 1;
+            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+            string? difference;
+            do
+            {
+                var answers = await Task.WhenAll(workers.Kafka.Calls.RunAsync(line), workers.Milena.Calls.RunAsync(line));
+                difference = answers is [{ } kafkas, { } ours] ? Compare(line.Split(' ')[0], kafkas, ours) : null;
+            }
+            while (difference is not null && --tries > 0 && await pace.WaitForNextTickAsync());
+
+            if (difference is not null)
             {
                 differences.Add($"{line}\n  {difference}");
             }
