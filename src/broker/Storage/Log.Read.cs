@@ -7,8 +7,8 @@ public sealed partial class Log
 {
     /// <summary>Reads bytes of one segment, starting at the batch that holds <paramref name="offset"/>. Lock-free and thread-safe.</summary>
     /// <param name="maxOffsetExclusive">No batch from this offset on is returned: the high watermark, the last stable or the log end offset.</param>
-    /// <param name="maxBytes">The last batch may be cut to fit; clients expect it.</param>
-    /// <param name="atLeastOneBatch">Return the whole first batch even if it is larger than <paramref name="maxBytes"/> (KIP-74).</param>
+    /// <param name="maxBytes">The last batch may be cut to fit, as clients expect; the first one never is.</param>
+    /// <param name="atLeastOneBatch">Whether a first batch above <paramref name="maxBytes"/> is returned whole, or not at all (KIP-74).</param>
     /// <returns>
     /// Null if there are no bytes. <see cref="LogReadInfo.Error"/> is then none, <see cref="ErrorCode.OffsetOutOfRange"/>,
     /// <see cref="ErrorCode.CorruptMessage"/> if the file holds no valid batch there, or <see cref="ErrorCode.NotLeaderOrFollower"/> if the
@@ -122,6 +122,7 @@ public sealed partial class Log
                 {
                     slice = SliceOf(segment, offset, max, max >= limit, end, maxBytes, atLeastOneBatch, ref info);
                     if (slice is not null) return slice;
+                    if (info.FirstBatchBytes > 0) return null;
                     if (info.Error != ErrorCode.None)
                     {
                         // Retry after a concurrent truncation: other records may have replaced those that were looked for.
@@ -155,8 +156,9 @@ public sealed partial class Log
             Start = new LogPosition(header.BaseOffset, segment.BaseOffset, position),
             FirstBatchBytes = header.SizeInBytes,
         };
-        var wanted = Math.Min(end - position, atLeastOneBatch ? Math.Max(maxBytes, header.SizeInBytes) : maxBytes);
-        return wanted > 0 ? new LogSlice(this, segment, position, wanted) : null;
+        // A consumer that gets only a piece of a partition's first batch takes the batch for unreadable, and fails.
+        if (header.SizeInBytes > maxBytes && !atLeastOneBatch) return null;
+        return new LogSlice(this, segment, position, Math.Min(end - position, Math.Max(maxBytes, header.SizeInBytes)));
     }
 
     /// <summary>The end offset of the segment that holds the given offset.</summary>

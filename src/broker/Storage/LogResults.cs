@@ -23,7 +23,7 @@ public readonly record struct LogPosition(long Offset, long SegmentBaseOffset, i
 
 /// <summary>What a read found besides the bytes.</summary>
 /// <param name="Start">Where the slice begins; the fetch offset itself when there are no bytes.</param>
-/// <param name="FirstBatchBytes">Bytes of the first whole batch; 0 without bytes.</param>
+/// <param name="FirstBatchBytes">Bytes of the first batch, also if it did not fit; 0 if there is none.</param>
 public readonly record struct LogReadInfo(ErrorCode Error, LogPosition Start, int FirstBatchBytes, long LogStartOffset, long LogEndOffset);
 
 /// <summary>A record found by its timestamp; -1 in each field when there is none.</summary>

@@ -193,8 +193,9 @@ internal sealed class MetadataHistory
 
     private RecordBatchHeader? HeaderAt(long offset)
     {
-        using var slice = Log.Read(offset, long.MaxValue, RecordBatchHeader.Size, atLeastOneBatch: false, out _);
-        return slice is not null && RecordBatchHeader.TryRead(slice.ToArray(), out var header) == ErrorCode.None ? header : null;
+        using var slice = Log.Read(offset, long.MaxValue, RecordBatchHeader.Size, atLeastOneBatch: true, out _);
+        Span<byte> bytes = stackalloc byte[RecordBatchHeader.Size];
+        return slice?.Read(0, bytes) == bytes.Length && RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None ? header : null;
     }
 
     private T Guarded<T>(Func<T> function)
