@@ -270,6 +270,7 @@ public sealed record NodeConfiguration(
             }
         }
 
+        DurabilitySettings.ApplyDurableAcks(own, kafka);
         var corrections = InternalTopicSettings.Correct(kafka);
         if (kafka.TryGetValue("replica.selector.class", out var selector) && selector.Length > 0
             && !selector.EndsWith(".RackAwareReplicaSelector", StringComparison.Ordinal))

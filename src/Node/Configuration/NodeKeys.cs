@@ -91,6 +91,7 @@ public static class NodeKeys
         MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve, TierUrl, .. TierSettings.Keys,
         LogLevel, LogFormat, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls,
         ClusterId, Loggers, PostgresListen, PostgresPlainPasswords,
+        .. DurabilitySettings.Keys,
         ConsoleMaskTags, ConsoleMaskFields, ConsoleMaskExcept,
         HubKey, HubFeeds, HubInstallers,
         AuditTopic, AuditEvents, AlertsWebhook, AlertsIntervalMs, AlertsHoldMs, AlertsLag, AlertsLagMs,
