@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Replication;
 
-/// <summary>Appends with acks=all that wait for the high watermark to pass them, in the order of the log.</summary>
+/// <summary>Appends that wait for an offset to pass them, the high watermark or the flushed offset, in the order of the log.</summary>
 internal sealed class PendingAppends
 {
     private readonly Queue<(long CommittedAt, AppendOutcome Outcome, AppendCompletion Reply, long DeadlineMs)> _waiting = new();

@@ -64,7 +64,7 @@ public sealed partial class ReplicaActor
         StopLeadingAndFollowing();
         _replica.Leadership = new Leadership(registration.Leader, registration.LeaderEpoch, IsLeader: false, IsOffline: false);
         _host.Directory.Add(_replica);
-        _pending.FailAll(ErrorCode.NotLeaderOrFollower);
+        FailPending(ErrorCode.NotLeaderOrFollower);
         WakeAll();
         if (registration.Leader != PartitionRegistration.NoLeader)
         {
@@ -117,7 +117,7 @@ public sealed partial class ReplicaActor
             FlushBeforeJoining();
         }
 
-        return default;
+        return new FollowResult { Flushed = log.MustFlush ? _host.Logs.FlushRecordsAsync(log) : null };
     });
 
     /// <summary>

@@ -31,6 +31,12 @@ public sealed partial class ReplicaActor
         public static PendingDue Instance { get; } = new();
     }
 
+    /// <summary>The flush that the leader waited for has ended. The log shows how far it has come.</summary>
+    private sealed record Flushed : INoSerializationVerificationNeeded
+    {
+        public static Flushed Instance { get; } = new();
+    }
+
     /// <summary>How late a timeout may be reported for an append whose deadline is earlier than that of the appends before it.</summary>
     private const long MaxPendingCheckMs = 1000;
 
@@ -48,6 +54,9 @@ public sealed partial class ReplicaActor
     /// </summary>
     private const long RoundMs = 30_000;
 
+    /// <summary>How far the leader's own copy counts for acknowledgements: its log end offset, unless <c>flush.messages</c> is reached.</summary>
+    private long _ownOffset;
+    private bool _isFlushing;
     private bool _watchesPending;
     private long _handedOverMs = long.MinValue / 2;
     private long _lacksNothingFromMs = long.MinValue;
@@ -61,10 +70,12 @@ public sealed partial class ReplicaActor
         }
 
         var log = _replica.Log;
+        _ownOffset = 0;
+        UpdateOwnOffset();
         _leader = new PartitionLeader(
             _replica.Id.BrokerId, registration, minInSyncReplicas, log.LogEndOffset, _replica.HighWatermark, _host.NowMs,
             (long)_host.Settings.MaxLag.TotalMilliseconds, _host.FollowerBrokers,
-            _host.Directory.InterruptedLead(_replica.Id));
+            _host.Directory.InterruptedLead(_replica.Id), _ownOffset);
         if (_leader.Proposal is { } inherited)
         {
             _host.Proposals.Submit(_replica.Id, inherited, Self);
@@ -76,7 +87,7 @@ public sealed partial class ReplicaActor
         }
 
         _replica.LedWith(_leader.Followers);
-        MoveHighWatermark();
+        CountOwnCopy();
         if (log.ProducerCount > 0)
         {
             MayLackFromNowOn();
@@ -95,7 +106,34 @@ public sealed partial class ReplicaActor
             _replica.Waiters.Wake();
         }
 
+        CountOwnCopy();
+    }
+
+    private void UpdateOwnOffset() =>
+        _ownOffset = _replica.Log.MustFlush ? Math.Max(_ownOffset, _replica.Log.FlushedOffset) : _replica.Log.LogEndOffset;
+
+    /// <summary>Acknowledges what the leader's own copy allows, and has the rest flushed. One flush runs at a time, and covers all appends.</summary>
+    private void CountOwnCopy()
+    {
+        var log = _replica.Log;
+        UpdateOwnOffset();
+        _pendingFlush.AnswerUpTo(_ownOffset);
+        _leader!.Appended(log.LogEndOffset, _ownOffset);
         MoveHighWatermark();
+        if (_ownOffset < log.LogEndOffset && !_isFlushing && log.Failure is null)
+        {
+            _isFlushing = true;
+            _host.Logs.FlushRecordsAsync(log).PipeTo(Self, success: () => Flushed.Instance);
+        }
+    }
+
+    private void OnFlushed()
+    {
+        _isFlushing = false;
+        if (_leader is not null)
+        {
+            CountOwnCopy();
+        }
     }
 
     private void OnFollowerFetched(FollowerFetched fetched)
@@ -131,7 +169,7 @@ public sealed partial class ReplicaActor
         MoveHighWatermark();
         if (_host.Contact.IsLost)
         {
-            _pending.FailAll(ErrorCode.NotLeaderOrFollower);
+            FailPending(ErrorCode.NotLeaderOrFollower);
         }
     }
 
@@ -221,7 +259,7 @@ public sealed partial class ReplicaActor
 
     private void WatchPending()
     {
-        if (_pending.Count > 0 && !_watchesPending)
+        if (_pending.Count + _pendingFlush.Count > 0 && !_watchesPending)
         {
             OnPendingDue();
         }
@@ -231,7 +269,8 @@ public sealed partial class ReplicaActor
     {
         var now = _host.NowMs;
         _watchesPending = false;
-        if (_pending.Expire(now) is { } earliest)
+        var earliest = Math.Min(_pending.Expire(now) ?? long.MaxValue, _pendingFlush.Expire(now) ?? long.MaxValue);
+        if (earliest < long.MaxValue)
         {
             _watchesPending = true;
             Timers!.StartSingleTimer(

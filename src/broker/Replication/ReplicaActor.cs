@@ -24,8 +24,10 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
 
     /// <summary>Append one validated batch; <paramref name="Reply"/> is completed exactly once.</summary>
     /// <param name="Batch">The base offset and leader epoch are written into it. It must not change until the reply releases it.</param>
-    /// <param name="Acks">1: when it is in the log; -1: when it is below the high watermark; 0: as 1, and the reply is ignored.</param>
-    /// <param name="TimeoutMs">How long an append with acks=-1 may wait to be committed.</param>
+    /// <param name="Acks">
+    /// 0: when it is in the log; 1: when it is also flushed as <c>flush.messages</c> demands; -1: when it is below the high watermark.
+    /// </param>
+    /// <param name="TimeoutMs">How long the append may wait to be flushed or committed.</param>
     /// <param name="LeaderEpoch">
     /// Append only in this leader epoch, because the state that the batch is based on may not hold in a later one. Any epoch for clients.
     /// </param>
@@ -69,6 +71,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
     private readonly ReplicaHost _host;
     private readonly Replica _replica;
     private readonly PendingAppends _pending = new();
+    private readonly PendingAppends _pendingFlush = new();
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private PartitionLeader? _leader;
 
@@ -96,6 +99,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         Command<CheckIsr>(_ => OnCheckIsr());
         Command<IsrAnswered>(OnIsrAnswered);
         Command<PendingDue>(_ => OnPendingDue());
+        Command<Flushed>(_ => OnFlushed());
         Command<AppendFetched>(OnAppendFetched);
         CommandAsync<Truncate>(OnTruncateAsync);
         CommandAsync<StartOver>(OnStartOverAsync);
@@ -123,7 +127,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         StopLeadingAndFollowing();
         _replica.Leadership = Leadership.None;
         _host.Directory.Remove(_replica);
-        _pending.FailAll(ErrorCode.NotLeaderOrFollower);
+        FailPending(ErrorCode.NotLeaderOrFollower);
         _movingStart?.Undelivered();
         WakeAll();
         _replica.End();
@@ -269,15 +273,22 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         }
 
         var outcome = new AppendOutcome(ErrorCode.None, result.BaseOffset, result.LogStartOffset, result.LogAppendTimeMs);
+        UpdateOwnOffset();
         // A duplicate batch may already be committed. Answer it at once then: in the queue it would wait, and perhaps fail, with uncommitted batches.
-        if (append.Acks == -1 && result.LastOffset >= _replica.HighWatermark)
+        var queue = append.Acks switch
         {
-            append.Reply.LetGoOfBatch();
-            _pending.Add(result.LastOffset + 1, outcome, append.Reply, _host.NowMs + append.TimeoutMs);
+            -1 when result.LastOffset >= _replica.HighWatermark => _pending,
+            1 when result.LastOffset >= _ownOffset => _pendingFlush,
+            _ => null,
+        };
+        if (queue is null)
+        {
+            append.Reply.Complete(outcome);
         }
         else
         {
-            append.Reply.Complete(outcome);
+            append.Reply.LetGoOfBatch();
+            queue.Add(result.LastOffset + 1, outcome, append.Reply, _host.NowMs + append.TimeoutMs);
         }
 
         AfterOwnAppend();
@@ -286,11 +297,16 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
     /// <summary>The leader's log has a new end.</summary>
     private void AfterOwnAppend()
     {
-        _leader!.Appended(_replica.Log.LogEndOffset);
-        MoveHighWatermark();
+        CountOwnCopy();
         _replica.AppendWaiters.Wake();
         WatchPending();
         _host.Logs.FlushIfDue(_replica.Log);
+    }
+
+    private void FailPending(ErrorCode error)
+    {
+        _pending.FailAll(error);
+        _pendingFlush.FailAll(error);
     }
 
     private ErrorCode Refusal(Append append) => _replica.Leadership switch
@@ -336,7 +352,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         _host.Directory.Add(_replica);
         // The controller elects another leader only if it knows that this replica is in the failed directory.
         _host.Moves.TellDirectory(_replica);
-        _pending.FailAll(ErrorCode.KafkaStorageError);
+        FailPending(ErrorCode.KafkaStorageError);
         WakeAll();
     }
 
@@ -347,7 +363,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         _host.Assignments.Withdraw(_replica.Id);
         _replica.Leadership = Leadership.None;
         _host.Directory.Remove(_replica);
-        _pending.FailAll(ErrorCode.UnknownTopicOrPartition);
+        FailPending(ErrorCode.UnknownTopicOrPartition);
         WakeAll();
         retire.Reply.SetResult();
         Context.Stop(Self);

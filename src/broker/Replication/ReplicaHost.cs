@@ -53,7 +53,7 @@ public sealed class ReplicaHost : IDisposable
         FollowerBrokers = new FollowerBrokers(Metadata.BrokerOf, Followers.IsSilent);
         LeaderThrottle = ReplicationThrottle.Leading(brokerId, new ReplicationQuota(time, Settings.QuotaWindows, Settings.QuotaWindow));
         FollowerThrottle = ReplicationThrottle.Following(brokerId, new ReplicationQuota(time, Settings.QuotaWindows, Settings.QuotaWindow));
-        Fetchers = new ReplicaFetchers(new FetcherContext(brokerId, Settings, connector, Metadata.BrokerOf, FollowerThrottle, time, logger));
+        Fetchers = new ReplicaFetchers(new FetcherContext(brokerId, Settings, connector, Metadata.BrokerOf, Logs, FollowerThrottle, time, logger));
         Proposals = new IsrProposals(brokerId, () => Metadata.BrokerEpoch, controller, time, logger);
         Assignments = new DirectoryAssignments(brokerId, () => Metadata.BrokerEpoch, controller, time, logger);
         Moves = new ReplicaMoves(Metadata, Directory, Logs, directories, DiskSpace, Assignments, Settings, time, logger);

@@ -37,6 +37,8 @@ public sealed class LeaderEpochs
     /// <summary>Null before the first batch.</summary>
     public int? Latest => _starts is [.., var last] ? last.Epoch : null;
 
+    internal bool IsSynced => !_unsynced;
+
     /// <param name="damaged">True if the file exists but is unreadable: the epochs must be read from the log.</param>
     internal static LeaderEpochs Open(IDisk disk, string folder, out bool damaged)
     {

@@ -214,21 +214,23 @@ public sealed partial class Log : IDisposable
         if (_closed) return;
         try
         {
-            if (_failure is null)
+            lock (_flushing)
             {
-                Guarded(() =>
-                {
-                    Active.Seal(trim: _settings.Preallocate);
-                    // A log that has not changed since it was opened needs no sync. On a large node that is true of most partitions.
-                    var snapshotWritten = WriteProducerSnapshot(sync: true);
-                    if (!FlushNow(long.MaxValue) && snapshotWritten) _environment.Disk.SyncFolder(Folder);
-                });
+                if (_failure is null) Guarded(WriteAll);
             }
         }
         finally
         {
             ReleaseAll();
         }
+    }
+
+    private void WriteAll()
+    {
+        Active.Seal(trim: _settings.Preallocate);
+        // A log that has not changed since it was opened needs no sync. On a large node that is true of most partitions.
+        var snapshotWritten = WriteProducerSnapshot(sync: true);
+        if (!FlushNow(long.MaxValue) && snapshotWritten) _environment.Disk.SyncFolder(Folder);
     }
 
     /// <summary>Closes the files without writing anything, as a crash would.</summary>

@@ -10,4 +10,8 @@ public sealed record FetchPosition(int LeaderEpoch, long Offset, int LastEpoch);
 
 /// <summary>The actor's answer to a fetcher's command.</summary>
 /// <param name="Next">The position of the next fetch; null if the replica no longer follows in that epoch.</param>
-public readonly record struct FollowResult(ErrorCode Error, FetchPosition? Next, string? Message = null);
+public readonly record struct FollowResult(ErrorCode Error, FetchPosition? Next, string? Message = null)
+{
+    /// <summary>The flush that must end before a fetch may report the new position; null if <c>flush.messages</c> asks for none.</summary>
+    public Task? Flushed { get; init; }
+}

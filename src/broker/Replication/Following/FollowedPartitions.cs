@@ -122,6 +122,19 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         }
     }
 
+    /// <summary>Ends the pause of a partition that <see cref="Next"/> left out until its log is flushed.</summary>
+    public void Flushed(FollowedPartition followed)
+    {
+        lock (_gate)
+        {
+            if (IsHere(followed) && _paused.Remove(followed.Key))
+            {
+                Change(followed.Key);
+                _added.TrySetResult();
+            }
+        }
+    }
+
     /// <summary>Collects the content of the next request.</summary>
     /// <param name="all">Whether the request must name all partitions.</param>
     public FetcherRound Next(bool all)
@@ -135,18 +148,34 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
 
             var (untilDue, untilAllowed) = (Resume(), Throttle());
             var untilNext = untilDue < untilAllowed ? untilDue : untilAllowed;
+            var unflushed = PauseUnflushed(all ? _all.Keys : _changed);
             if (_all.Count == _paused.Count + _heldBack.Count)
             {
                 // No request is sent, so the changes are kept for a later one.
-                return new FetcherRound([], [], IsIdle: true, _added.Task, untilNext);
+                return new FetcherRound([], [], IsIdle: true, _added.Task, untilNext, unflushed);
             }
 
             var named = all ? _all.Keys.Where(key => !_paused.Contains(key) && !_heldBack.Contains(key)) : _changed;
-            var round = new FetcherRound([.. named.Select(key => _all[key])], [.. _gone], IsIdle: false, _added.Task, untilNext);
+            var round = new FetcherRound([.. named.Select(key => _all[key])], [.. _gone], IsIdle: false, _added.Task, untilNext, unflushed);
             _changed.Clear();
             _gone.Clear();
             return round;
         }
+    }
+
+    /// <summary>A fetch acknowledges everything below its offset, so none may name a partition whose log has to be flushed first.</summary>
+    private IReadOnlyList<FollowedPartition> PauseUnflushed(IEnumerable<FollowedKey> named)
+    {
+        List<FollowedPartition> unflushed =
+            [.. named.Where(key => _all[key].Replica.Log.MustFlush && !_paused.Contains(key) && !_heldBack.Contains(key)).Select(key => _all[key])];
+        foreach (var followed in unflushed)
+        {
+            followed.DueAt = FollowedPartition.WhenFlushed;
+            _paused.Add(followed.Key);
+            Go(followed.Key);
+        }
+
+        return unflushed;
     }
 
     /// <returns>The time until the next paused partition is due; <c>TimeSpan.MaxValue</c> if none is paused.</returns>
@@ -159,7 +188,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         }
 
         var now = time.GetTimestamp();
-        foreach (var key in _paused.ToList())
+        foreach (var key in _paused.Where(key => _all[key].DueAt != FollowedPartition.WhenFlushed).ToList())
         {
             if (_all[key].DueAt <= now)
             {
@@ -243,5 +272,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
 /// Completes when the leader must learn something at once: a partition was added or must be named, or the throttle has changed.
 /// </param>
 /// <param name="UntilNext">The time until a paused or held-back partition is due; <c>TimeSpan.MaxValue</c> if there is none.</param>
+/// <param name="Unflushed">The partitions that are paused from this round on, until their logs are flushed.</param>
 internal readonly record struct FetcherRound(
-    IReadOnlyList<FollowedPartition> Changed, IReadOnlyList<FollowedKey> Gone, bool IsIdle, Task Added, TimeSpan UntilNext);
+    IReadOnlyList<FollowedPartition> Changed, IReadOnlyList<FollowedKey> Gone, bool IsIdle, Task Added, TimeSpan UntilNext,
+    IReadOnlyList<FollowedPartition> Unflushed);

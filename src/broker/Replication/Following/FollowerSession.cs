@@ -13,6 +13,9 @@ internal readonly record struct FollowedKey(Guid TopicId, int Partition)
 /// <param name="isInSync">Whether the metadata lists the replica in the ISR.</param>
 internal sealed class FollowedPartition(Replica replica, FetchPosition position, bool isInSync)
 {
+    /// <summary>The <see cref="DueAt"/> of a partition that waits for a flush, and not for a time.</summary>
+    public const long WhenFlushed = long.MaxValue;
+
     public Replica Replica { get; } = replica;
 
     public FollowedKey Key { get; } = FollowedKey.Of(replica);

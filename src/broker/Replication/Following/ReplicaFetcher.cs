@@ -15,6 +15,9 @@ internal sealed class ReplicaFetcher
     /// <summary>The first pause after an error that new metadata may resolve. It doubles up to <c>replica.fetch.backoff.ms</c>.</summary>
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>How long the next fetch waits for flushes. Partitions on a slower disk are left out of it, and join a later one.</summary>
+    private static readonly TimeSpan MaxFlushWait = TimeSpan.FromMilliseconds(50);
+
     /// <summary>The first Fetch version that carries the follower's broker epoch.</summary>
     private const short FirstVersion = 15;
 
@@ -82,6 +85,11 @@ internal sealed class ReplicaFetcher
     private async Task FetchWhatIsDueAsync()
     {
         var round = _partitions.Next(all: _connection is null || _session!.IsNew);
+        foreach (var followed in round.Unflushed)
+        {
+            _ = ResumeWhenFlushedAsync(followed);
+        }
+
         if (round.IsIdle)
         {
             await WaitAsync(round.Added, round.UntilNext).ConfigureAwait(false);
@@ -113,6 +121,19 @@ internal sealed class ReplicaFetcher
 
         await TakeAsync(response, connection).ConfigureAwait(false);
         _failures = 0;
+    }
+
+    private async Task ResumeWhenFlushedAsync(FollowedPartition followed)
+    {
+        await _context.Logs.FlushRecordsAsync(followed.Replica.Log).ConfigureAwait(false);
+        if (followed.Replica.Log.MustFlush)
+        {
+            // The disk has failed, or the log is closed. The replica's actor ends the following; until then the partition must not spin.
+            await Task.Delay(_context.Settings.BackOff, _context.Time, _stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        _partitions.Flushed(followed);
+        _connection?.Hurry();
     }
 
     private async Task WaitAsync(Task changed, TimeSpan atMost)
@@ -201,10 +222,20 @@ internal sealed class ReplicaFetcher
             }
         }
 
+        List<Task>? flushes = null;
         foreach (var (followed, highWatermark, step) in steps)
         {
-            await GoOnAsync(followed, step).ConfigureAwait(false);
+            if (await GoOnAsync(followed, step).ConfigureAwait(false) is { } flushed)
+            {
+                (flushes ??= []).Add(flushed);
+            }
+
             _partitions.Told(followed, highWatermark);
+        }
+
+        if (flushes is not null)
+        {
+            await Task.WhenAll(flushes).WaitAsync(MaxFlushWait, _context.Time, _stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         foreach (var told in outOfRange)
@@ -275,7 +306,8 @@ internal sealed class ReplicaFetcher
         await GoOnAsync(followed, reply.Task).ConfigureAwait(false);
     }
 
-    private async Task GoOnAsync(FollowedPartition followed, Task<FollowResult> step)
+    /// <returns><see cref="FollowResult.Flushed"/>.</returns>
+    private async ValueTask<Task?> GoOnAsync(FollowedPartition followed, Task<FollowResult> step)
     {
         if (!step.IsCompleted)
         {
@@ -283,7 +315,7 @@ internal sealed class ReplicaFetcher
             await Task.WhenAny(step, followed.Replica.Ended).ConfigureAwait(false);
             if (!step.IsCompleted)
             {
-                return;
+                return null;
             }
         }
 
@@ -291,7 +323,7 @@ internal sealed class ReplicaFetcher
         if (result.Error != ErrorCode.None)
         {
             PutOff(followed, result.Error, result.Message);
-            return;
+            return null;
         }
 
         // If the replica follows another leader by now, its actor has moved it to another fetcher, and this position is no longer used.
@@ -301,6 +333,8 @@ internal sealed class ReplicaFetcher
             followed.Position = next;
             _partitions.GoOn(followed);
         }
+
+        return result.Flushed;
     }
 
     private void PutOff(FollowedPartition followed, ErrorCode error, string? message)

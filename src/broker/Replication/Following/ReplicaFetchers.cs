@@ -6,7 +6,7 @@ namespace Milena.Replication;
 /// <summary>What fetchers need of their broker.</summary>
 /// <param name="Broker">The committed registration of a broker.</param>
 internal sealed record FetcherContext(
-    int BrokerId, ReplicationSettings Settings, ILeaderConnector Connector, Func<int, BrokerRegistration?> Broker,
+    int BrokerId, ReplicationSettings Settings, ILeaderConnector Connector, Func<int, BrokerRegistration?> Broker, ReplicaLogs Logs,
     ReplicationThrottle Throttle, TimeProvider Time, ILogger Logger);
 
 /// <summary>The fetchers of this broker, one per leader, and which fetcher has which replica.</summary>

@@ -26,6 +26,7 @@ public sealed class PartitionLeader
     private PartitionRegistration _registration;
     private IsrProposal? _proposal;
     private long _logEndOffset;
+    private long _ownOffset;
     private long _nowMs;
     private long _noProposalBeforeMs = long.MinValue;
     private int _minInSyncReplicas = 1;
@@ -34,6 +35,7 @@ public sealed class PartitionLeader
     /// <param name="highWatermark">The high watermark it knew then: what is below it was committed under an earlier leader.</param>
     /// <param name="maxLagMs"><c>replica.lag.time.max.ms</c>.</param>
     /// <param name="interrupted">What the last actor of this replica knew. Its <see cref="Proposal"/> has to be submitted again.</param>
+    /// <param name="ownOffset"><inheritdoc cref="Appended" path="/param[@name='ownOffset']"/></param>
     public PartitionLeader(
         int self,
         PartitionRegistration registration,
@@ -43,8 +45,10 @@ public sealed class PartitionLeader
         long nowMs,
         long maxLagMs,
         FollowerBrokers brokers,
-        InterruptedLead? interrupted = null)
+        InterruptedLead? interrupted = null,
+        long? ownOffset = null)
     {
+        _ownOffset = ownOffset ?? logEndOffset;
         (_self, _maxLagMs, _brokers, _nowMs, _minInSyncReplicas) = (self, maxLagMs, brokers, nowMs, minInSyncReplicas);
         (_logEndOffset, _epochStartOffset, HighWatermark) = (logEndOffset, logEndOffset, highWatermark);
         (LeaderEpoch, PartitionEpoch, _isr, _registration) = (registration.LeaderEpoch, registration.PartitionEpoch, registration.Isr, registration);
@@ -89,10 +93,14 @@ public sealed class PartitionLeader
     /// <summary>The state that the replica's next actor needs if it leads in the same epoch.</summary>
     public InterruptedLead Interrupt() => new(LeaderEpoch, PartitionEpoch, _isr, _minInSyncReplicas, _proposal);
 
+    /// <param name="ownOffset">
+    /// How far the leader's own copy counts: less than its log end offset while records wait for a flush. Null for the log end offset.
+    /// </param>
     /// <returns>The resulting high watermark.</returns>
-    public long Appended(long logEndOffset)
+    public long Appended(long logEndOffset, long? ownOffset = null)
     {
         _logEndOffset = logEndOffset;
+        _ownOffset = ownOffset ?? logEndOffset;
         return Advance();
     }
 
@@ -284,7 +292,7 @@ public sealed class PartitionLeader
     // already have read up to it.
     private long Advance()
     {
-        var smallest = _logEndOffset;
+        var smallest = _ownOffset;
         foreach (var (replica, progress) in _followers)
         {
             if (progress.LogEndOffset < smallest && HoldsBack(replica, progress))

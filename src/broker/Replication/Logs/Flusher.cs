@@ -1,49 +1,98 @@
-using System.Collections.Concurrent;
 using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Flushes logs one at a time on its own thread. A sync can take very long, and must not block an actor or a pool thread.</summary>
+/// <summary>Flushes the logs of one log directory. A sync can take very long, and must not block an actor or a pool thread.</summary>
+/// <remarks>
+/// Appends go on during a flush, and the next flush covers all of them with one sync (group commit). Flushes that producers wait for have several
+/// threads, because a disk syncs several files almost as fast as one, and never queue behind the flush of a whole segment. Thread-safe.
+/// </remarks>
 internal sealed class Flusher : IDisposable
 {
-    private readonly ConcurrentDictionary<Log, TaskCompletionSource> _queued = new();
-    private readonly WorkThread _thread = new("milena.flush");
+    private const int MaxConcurrentSyncs = 8;
 
-    /// <summary>Queues a flush. A log that is already queued is flushed once, up to the end that it has by then.</summary>
+    private readonly FlushQueue _records = new(new DiskThreads("milena.sync", MaxConcurrentSyncs), log => log.FlushRecords());
+    private readonly FlushQueue _everything = new(new DiskThreads("milena.flush", most: 1), log => log.Flush());
+
+    /// <summary>Queues <see cref="Log.FlushRecords"/>.</summary>
+    /// <returns><inheritdoc cref="FlushAsync" path="/returns"/></returns>
+    public Task FlushRecordsAsync(Log log) => _records.Enqueue(log);
+
+    /// <summary>Queues <see cref="Log.Flush"/>.</summary>
     /// <returns>Completes when the log is flushed, has failed or is closed; never if the node stops first.</returns>
-    public Task Enqueue(Log log)
-    {
-        if (_queued.TryGetValue(log, out var queued))
-        {
-            return queued.Task;
-        }
-
-        var flushed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        queued = _queued.GetOrAdd(log, flushed);
-        if (queued == flushed)
-        {
-            _thread.Enqueue(() => Flush(log, flushed));
-        }
-
-        return queued.Task;
-    }
+    public Task FlushAsync(Log log) => _everything.Enqueue(log);
 
     /// <summary>Finishes what is queued.</summary>
-    public void Dispose() => _thread.Dispose();
-
-    private void Flush(Log log, TaskCompletionSource flushed)
+    public void Dispose()
     {
-        _queued.TryRemove(log, out _);
-        try
+        _records.Dispose();
+        _everything.Dispose();
+    }
+
+    /// <summary>A log that is already queued is flushed once, up to the end that it has by then.</summary>
+    private sealed class FlushQueue(DiskThreads threads, Action<Log> flush) : IDisposable
+    {
+        private readonly object _gate = new();
+        private readonly Dictionary<Log, Task> _queued = [];
+        private int _unfinished;
+        private bool _disposed;
+
+        public Task Enqueue(Log log)
         {
-            log.Flush();
-        }
-        catch (Exception e) when (e is LogIOException or ObjectDisposedException)
-        {
-            // A failed log has reported to the error sink, which takes the directory offline. A log that was closed meanwhile
-            // was flushed by the close.
+            lock (_gate)
+            {
+                if (_disposed)
+                {
+                    return new TaskCompletionSource().Task;
+                }
+
+                if (!_queued.TryGetValue(log, out var flushed))
+                {
+                    _unfinished++;
+                    flushed = threads.RunAsync(() => Flush(log));
+                    _queued.Add(log, flushed);
+                }
+
+                return flushed;
+            }
         }
 
-        flushed.SetResult();
+        public void Dispose()
+        {
+            lock (_gate)
+            {
+                _disposed = true;
+                while (_unfinished > 0)
+                {
+                    Monitor.Wait(_gate);
+                }
+            }
+        }
+
+        private void Flush(Log log)
+        {
+            lock (_gate)
+            {
+                _queued.Remove(log);
+            }
+
+            try
+            {
+                flush(log);
+            }
+            catch (Exception e) when (e is LogIOException or ObjectDisposedException)
+            {
+                // A failed log has reported to the error sink, which takes the directory offline, and is never flushed again. A log that was closed
+                // meanwhile was flushed by the close.
+            }
+            finally
+            {
+                lock (_gate)
+                {
+                    _unfinished--;
+                    Monitor.PulseAll(_gate);
+                }
+            }
+        }
     }
 }

@@ -10,7 +10,7 @@ namespace Milena.Replication;
 public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directories, DirectoryCordons cordons, DiskSpace space, ILogger logger)
     : IDisposable
 {
-    private readonly Flusher _flusher = new();
+    private readonly Dictionary<string, Flusher> _flushers = directories.All.ToDictionary(directory => directory.FullPath, _ => new Flusher());
 
     /// <summary>
     /// Truncations have their own thread, so that they do not queue behind flushes: a follower cannot change its role until its log is truncated.
@@ -73,18 +73,24 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
         }
     });
 
-    /// <summary>Queues a flush if the log is due for one.</summary>
+    /// <summary>Queues a flush that is due and that no acknowledgement waits for: by <c>flush.ms</c>, or after a roll.</summary>
     public void FlushIfDue(Log log)
     {
-        if (log.FlushDue && log.Failure is null)
+        if (!log.MustFlush && log.FlushDue && log.Failure is null)
         {
-            _ = _flusher.Enqueue(log);
+            _ = FlushAsync(log);
         }
     }
 
     /// <summary>Makes all that the log holds now durable.</summary>
-    /// <returns><inheritdoc cref="Flusher.Enqueue" path="/returns"/></returns>
-    public Task FlushAsync(Log log) => _flusher.Enqueue(log);
+    /// <returns><inheritdoc cref="Flusher.FlushAsync" path="/returns"/></returns>
+    public Task FlushAsync(Log log) => FlusherOf(log).FlushAsync(log);
+
+    /// <summary>Makes the records that the log holds now durable, ahead of other flushes.</summary>
+    /// <returns><inheritdoc cref="Flusher.FlushAsync" path="/returns"/></returns>
+    public Task FlushRecordsAsync(Log log) => FlusherOf(log).FlushRecordsAsync(log);
+
+    private Flusher FlusherOf(Log log) => _flushers[Path.GetDirectoryName(log.Folder)!];
 
     /// <inheritdoc cref="Log.AdoptPurgedOffset"/>
     public Task AdoptPurgedOffsetAsync(Log log, long ofLeader) => directories.RunAsync(() => log.AdoptPurgedOffset(ofLeader));
@@ -160,6 +166,9 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
     public void Dispose()
     {
         _truncating.Dispose();
-        _flusher.Dispose();
+        foreach (var flusher in _flushers.Values)
+        {
+            flusher.Dispose();
+        }
     }
 }

@@ -141,7 +141,20 @@ public sealed class PhysicalDisk : IDisk
 
         public SafeFileHandle Handle => handle;
 
-        public void Sync() => RandomAccess.FlushToDisk(handle);
+        public void Sync()
+        {
+            if (!OperatingSystem.IsLinux())
+            {
+                RandomAccess.FlushToDisk(handle);
+                return;
+            }
+            // The runtime's own call returns normally when fsync fails.
+            while (LibC.SyncData(handle) != 0)
+            {
+                var error = Marshal.GetLastPInvokeError();
+                if (error != LibC.Interrupted) throw new IOException($"A sync failed: {Marshal.GetPInvokeErrorMessage(error)}.", error);
+            }
+        }
 
         public void Evict(long position, long length)
         {
@@ -157,6 +170,7 @@ internal static partial class LibC
 {
     public const int ReadOnly = 0;
     public const int DontNeed = 4;
+    public const int Interrupted = 4;
 
     public const int LockOpenFile = 37;
     public const short WriteLock = 1;
@@ -169,6 +183,10 @@ internal static partial class LibC
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
     public static partial int Fsync(int descriptor);
+
+    /// <summary>Syncs a file's bytes and length, but not its times.</summary>
+    [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
+    public static partial int SyncData(SafeFileHandle descriptor);
 
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     public static partial int Advise(SafeFileHandle descriptor, nint offset, nint length, int advice);
