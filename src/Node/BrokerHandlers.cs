@@ -52,6 +52,7 @@ internal static class BrokerHandlers
             new ProduceHandler(context, schemas, entry),
             fetches,
             new FetchCompressedHandler(fetches),
+            new ReadReplicaHandler(context),
             new ListOffsetsHandler(context),
             new OffsetForLeaderEpochHandler(context),
             new CreateTopicsHandler(context),

@@ -69,7 +69,8 @@ public sealed class MilenaNode : IAsyncDisposable
             time,
             logs.CreateLogger("Milena.Replication"),
             recordTime,
-            configuration.Tier?.Open());
+            configuration.Tier?.Open(),
+            configuration.Repair);
         _lifecycle = new BrokerLifecycle(
             configuration.NodeId,
             _metadata.Controller,
@@ -173,7 +174,7 @@ public sealed class MilenaNode : IAsyncDisposable
         var work = new WorkService(_connect, _sql, _metadata.Store, http);
         _reporter = new NodeReporter(
             () => [.. _ports.Listeners?.CertificateEnds ?? [], .. bootstrap.Tls is { } tls ? new[] { ("cluster", tls.CertificateEnd) } : []],
-            _replicas.DiskSpace,
+            _replicas,
             work.Reader,
             configuration.Alerts.Limits);
         _alerts = new AlertsService(

@@ -1,14 +1,34 @@
+using Milena.Model;
+using Milena.Replication;
+using Milena.Settings;
+using Milena.Storage;
+
 namespace Milena.Node.Configuration;
 
-/// <summary>The node's settings for what an acknowledgement promises.</summary>
+/// <summary>The node's settings for what an acknowledgement promises, and for finding and repairing damaged records.</summary>
 public static class DurabilitySettings
 {
     /// <summary>Whether records are on disk before they are acknowledged, in every topic that does not set <c>flush.messages</c> itself.</summary>
     public const string DurableAcks = "milena.durable-acks";
 
+    public const string ScrubBytesPerSecond = "milena.scrub.bytes-per-second";
+    public const string ScrubIntervalMs = "milena.scrub.interval-ms";
+
+    /// <summary>The partitions, as <c>topic-0</c>, that go on without damaged records which no replica can give.</summary>
+    public const string AcceptLoss = "milena.repair.accept-loss";
+
     private const string FlushMessages = "log.flush.interval.messages";
 
-    internal static IReadOnlyList<string> Keys { get; } = [DurableAcks];
+    internal static IReadOnlyList<string> Keys { get; } = [DurableAcks, ScrubBytesPerSecond, ScrubIntervalMs, AcceptLoss];
+
+    internal static RepairSettings ReadRepair(Dictionary<string, string> own)
+    {
+        var defaults = ScrubSettings.Default;
+        var scrub = new ScrubSettings(
+            NodeConfiguration.Number(own, ScrubBytesPerSecond, defaults.BytesPerSecond, 0, long.MaxValue),
+            TimeSpan.FromMilliseconds(NodeConfiguration.Number(own, ScrubIntervalMs, (long)defaults.Interval.TotalMilliseconds, 1, int.MaxValue)));
+        return new RepairSettings(scrub, SettingDefinition.SplitList(own.GetValueOrDefault(AcceptLoss) ?? "").Select(PartitionOf).ToHashSet());
+    }
 
     /// <summary>
     /// Turns <see cref="DurableAcks"/> into the broker's default of <c>flush.messages</c>. All state of the platform lies in topics, so that default
@@ -28,4 +48,8 @@ public static class DurabilitySettings
 
         kafka[FlushMessages] = "1";
     }
+
+    private static TopicPartition PartitionOf(string name) => TopicPartition.TryParse(name, out var partition)
+        ? partition
+        : throw new StartupException($"'{name}' is no value for {AcceptLoss}: it takes partitions such as orders-0, with commas in between.");
 }

@@ -102,6 +102,8 @@ public sealed record NodeConfiguration(
 
     internal HubSettings Hub { get; init; } = new();
 
+    internal Replication.RepairSettings Repair { get; init; } = Replication.RepairSettings.Default;
+
     /// <summary>The topic for audit events; null for no audit.</summary>
     public string? AuditTopic { get; init; }
 
@@ -392,6 +394,7 @@ public sealed record NodeConfiguration(
             RegistrySearchesContexts = Flag(own, NodeKeys.RegistrySearchesContexts, false),
             Console = ConsoleSettings.Read(own),
             Hub = HubSettings.Read(own),
+            Repair = DurabilitySettings.ReadRepair(own),
             AuditTopic = kafka.GetValueOrDefault(NodeKeys.AuditTopic),
             AuditEvents = AuditEventsOf(own.GetValueOrDefault(NodeKeys.AuditEvents) ?? "management"),
             Alerts = AlertSettings.Read(own),

@@ -42,6 +42,7 @@ internal sealed class ReplicaMetrics(ReplicaHost replicas, MetadataStore metadat
         text.Gauge("milena_metrics_partitions_left_out", "Replicas on this broker without metrics of their own: they are too many.")
             .Add(Math.Max(0, all.Count - MetricsPage.MostPartitions));
         WriteDisks(text);
+        WriteRepairs(text, all);
     }
 
     private static void WriteLogs(MetricsText text, IReadOnlyList<Replica> replicas)
@@ -58,6 +59,15 @@ internal sealed class ReplicaMetrics(ReplicaHost replicas, MetadataStore metadat
                 text.Add(of(replica), ("topic", replica.TopicPartition.Topic), ("partition", $"{replica.TopicPartition.Partition}"));
             }
         }
+    }
+
+    private void WriteRepairs(MetricsText text, List<Replica> all)
+    {
+        var repairs = replicas.Repairs;
+        text.Gauge("milena_log_damaged_replicas", "Replicas on this broker that wait for a repair.")
+            .Add(all.Count(replica => replica.Log.NeedsRepair || replica.Log.ExpectedEndOffset > replica.Log.LogEndOffset));
+        text.Counter("milena_log_repaired_segments_total", "Damaged segments that this broker has replaced.").Add(repairs.Repaired);
+        text.Counter("milena_log_scrub_passes_total", "How often the background check has read all logs of this broker.").Add(repairs.Scrubber.Passes);
     }
 
     private void WriteDisks(MetricsText text)

@@ -222,14 +222,14 @@ public sealed partial class ReplicaActor
     }
 
     /// <summary>
-    /// Asks the controller to let the next in-sync replica lead, because its disk may have space. If no replica has space, leadership soon returns,
-    /// and then stays here for <see cref="HandOverAgainMs"/>.
+    /// Asks the controller to let the next in-sync replica lead, because its disk may have space, or its log may be intact. If no replica is
+    /// better off, leadership soon returns, and then stays here for <see cref="HandOverAgainMs"/>.
     /// </summary>
-    private void HandOver()
+    private void HandOver(bool waitsForFollowers = true)
     {
         // Hand over only if no in-sync follower is silent or lacks records: a dead follower would leave the partition without a leader, and a lagging
         // follower would lose records. No new records are taken, so the followers catch up quickly.
-        if (_leader!.HeldByIsr >= _replica.Log.LogEndOffset && _leader.Isr.Length > 1
+        if (_leader!.Isr.Length > 1 && (!waitsForFollowers || _leader.HeldByIsr >= _replica.Log.LogEndOffset)
             && _leader.Isr.All(id => id == _replica.Id.BrokerId || !_host.Followers.IsSilent(id))
             && _host.NowMs - _handedOverMs >= HandOverAgainMs)
         {

@@ -106,6 +106,10 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         CommandAsync<AdoptPurged>(OnAdoptPurgedAsync);
         Command<AppendMirrored>(OnAppendMirrored);
         CommandAsync<BeginMirrored>(OnBeginMirroredAsync);
+        Command<RepairDue>(_ => OnRepairDue());
+        Command<DamageConfirmed>(_ => StepDownIfDamaged());
+        Command<RepairEnded>(OnRepairEnded);
+        CommandAsync<ChangeLog>(OnChangeLogAsync);
     }
 
     public override string PersistenceId { get; }
@@ -168,6 +172,8 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
         _replica.Log.UpdateSettings(assign.Settings);
         _mirror = assign.Mirror;
         (_heldBack, _replica.WaitsForStore) = (null, false);
+        _takeover = null;
+        var mustCompareLog = MustCompareLog(registration);
         if (registration.Leader != _replica.Id.BrokerId)
         {
             Follow(registration);
@@ -176,10 +182,16 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
                 // The leader has added this replica to the ISR again, based on an earlier fetch.
                 LeaveInSync();
             }
+
+            StepDownIfDamaged();
         }
         else if (!current.IsLeader && IsNewInUnknownDirectory(registration))
         {
             WaitToLead(registration);
+        }
+        else if (mustCompareLog)
+        {
+            BeginTakeover(assign);
         }
         else if (HasPerhapsLostRecords(registration))
         {
@@ -194,6 +206,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
                 {
                     Lead(registration, assign.MinInSyncReplicas);
                     AbortMirroredTransactions();
+                    StepDownIfDamaged();
                 });
         }
         else
@@ -201,6 +214,8 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
             AdoptWhileLeading(registration, assign.MinInSyncReplicas);
             AbortMirroredTransactions();
         }
+
+        OnRepairDue();
     }
 
     /// <summary>
@@ -348,6 +363,7 @@ public sealed partial class ReplicaActor : ReceivePersistentActor, IWithTimers
     private void GiveUpDisk()
     {
         StopLeadingAndFollowing();
+        _takeover = null;
         _replica.Leadership = _replica.Leadership with { IsLeader = false, IsOffline = true };
         _host.Directory.Add(_replica);
         // The controller elects another leader only if it knows that this replica is in the failed directory.

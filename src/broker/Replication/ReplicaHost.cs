@@ -24,6 +24,7 @@ public sealed class ReplicaHost : IDisposable
     /// <param name="connector">Reaches the leaders of the partitions that this broker follows.</param>
     /// <param name="recordTime">See <see cref="RecordTime"/>; null to use <paramref name="time"/>.</param>
     /// <param name="tierStore">The store to which sealed segments are copied; null without tiered storage.</param>
+    /// <param name="repair">Null for the defaults.</param>
     public ReplicaHost(
         int brokerId,
         LogDirectories directories,
@@ -34,7 +35,8 @@ public sealed class ReplicaHost : IDisposable
         TimeProvider time,
         ILogger logger,
         TimeProvider? recordTime = null,
-        ITierStore? tierStore = null)
+        ITierStore? tierStore = null,
+        RepairSettings? repair = null)
     {
         (LogDirectories, _configs, Time, RecordTime, _logger) = (directories, configs, time, recordTime ?? time, logger);
         _started = time.GetTimestamp();
@@ -59,6 +61,8 @@ public sealed class ReplicaHost : IDisposable
         Moves = new ReplicaMoves(Metadata, Directory, Logs, directories, DiskSpace, Assignments, Settings, time, logger);
         _moveRequests = new MoveRequests(Metadata, Directory, directories, _cordons, Lost, Moves);
         _compaction = new LogCompaction(directories, metadata, configs, CopiedOffset, time, logger);
+        var peers = new PeerReplicas(Metadata, Settings, connector, time);
+        Repairs = new ReplicaRepairs(repair ?? RepairSettings.Default, Metadata, Directory, Logs, peers, time, logger);
         Tiers = tierStore is null
             ? null
             : new TierUpkeep(Directory, Contact, tierStore, new TierQuotas(configs, time), Settings.TierInterval, time, RecordTime, logger);
@@ -68,6 +72,7 @@ public sealed class ReplicaHost : IDisposable
         }
 
         directories.Failed += OnDirectoryFailed;
+        directories.Damaged += log => Find(log.TopicPartition)?.Actor.Tell(ReplicaActor.RepairDue.Instance, ActorRefs.NoSender);
     }
 
     public int BrokerId => Metadata.BrokerId;
@@ -100,6 +105,8 @@ public sealed class ReplicaHost : IDisposable
 
     /// <summary>The limit of what this broker fetches as a follower.</summary>
     public ReplicationThrottle FollowerThrottle { get; }
+
+    public ReplicaRepairs Repairs { get; }
 
     /// <summary>Null without tiered storage.</summary>
     public TierUpkeep? Tiers { get; }
@@ -151,7 +158,7 @@ public sealed class ReplicaHost : IDisposable
     /// <param name="threads"><inheritdoc cref="LoadedLogs.Load" path="/param[@name='threads']"/></param>
     public void LoadLogs(int threads)
     {
-        new LoadedLogs(Metadata, LogDirectories, _logger).Load(threads);
+        Logs.Load(threads);
         foreach (var id in Lost.Find())
         {
             if (BrokerOf(BrokerId)?.IsOnline(Metadata.RegistrationOf(id)!.DirectoryOf(BrokerId)) == true)
@@ -163,6 +170,7 @@ public sealed class ReplicaHost : IDisposable
         // Measure before clients connect, so that their writes cannot fill the disk.
         DiskSpace.Measure();
         _compaction.Start();
+        Repairs.Scrubber.Start();
         Tiers?.Start();
     }
 
@@ -187,6 +195,7 @@ public sealed class ReplicaHost : IDisposable
         Proposals.Dispose();
         Assignments.Dispose();
         Moves.Stop();
+        Repairs.Stop();
     }
 
     /// <inheritdoc cref="ReplicaLogs.Close"/>
@@ -205,6 +214,7 @@ public sealed class ReplicaHost : IDisposable
         _compaction.Dispose();
         Tiers?.Dispose();
         Moves.Dispose();
+        Repairs.Dispose();
         Logs.Dispose();
     }
 

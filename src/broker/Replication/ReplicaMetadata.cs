@@ -42,6 +42,8 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
             ? MirrorRole.Adjust(settings, image.Mirrors, topic.Id, partition.Partition)
             : settings;
 
+    public bool AllowsUncleanElection(string topic) => bool.Parse(configs.TopicValue(store.Current, topic, "unclean.leader.election.enable")!);
+
     /// <param name="image">The same image from which the ISR is taken, because leaders compare the two.</param>
     public int MinInSyncReplicasOf(MetadataImage image, string topic) => _settings.MinInSyncReplicas(image, topic);
 }

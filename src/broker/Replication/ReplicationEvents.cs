@@ -80,4 +80,19 @@ internal static partial class ReplicationEvents
 
     [LoggerMessage(21, LogLevel.Error, "{Folder}: the old copy of a moved replica cannot be deleted. The next start tries again")]
     public static partial void FolderStays(ILogger logger, string folder, Exception error);
+
+    [LoggerMessage(22, LogLevel.Information, "{Partition}: the segment at offset {BaseOffset} is repaired")]
+    public static partial void Repaired(ILogger logger, TopicPartition partition, long baseOffset);
+
+    [LoggerMessage(23, LogLevel.Warning, "{Partition}: offsets {First} to {Last} were missing here, and are copied from broker {Source}")]
+    public static partial void CaughtUp(ILogger logger, TopicPartition partition, long first, long last, int source);
+
+    [LoggerMessage(24, LogLevel.Error, "{Partition}: the records at offsets {First} to {Last} are lost, and consumers skip them: {Reason}")]
+    public static partial void RecordsLost(ILogger logger, TopicPartition partition, long first, long last, string reason);
+
+    [LoggerMessage(25, LogLevel.Warning, "{Partition}: its folder is gone, and held records up to offset {EndOffset} at the last checkpoint")]
+    public static partial void FolderMissing(ILogger logger, TopicPartition partition, long endOffset);
+
+    [LoggerMessage(26, LogLevel.Warning, "{Folder}: the topic id in partition.metadata was damaged, and is written again")]
+    public static partial void TopicIdRepaired(ILogger logger, string folder);
 }

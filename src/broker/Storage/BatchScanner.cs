@@ -26,7 +26,7 @@ internal ref struct BatchScanner(IDiskFile file, int position, int end, Span<byt
     public bool MoveNext()
     {
         if (_next >= end || Damaged) return false;
-        if (end - _next < RecordBatchHeader.Size) return Stop();
+        if (_next < 0 || end - _next < RecordBatchHeader.Size) return Stop();
         if (_next + RecordBatchHeader.Size > _bufferedFrom + _buffered)
         {
             _bufferedFrom = _next;

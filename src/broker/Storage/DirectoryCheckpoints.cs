@@ -24,7 +24,15 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     /// <summary>The checkpointed state of a partition's log, from which its recovery starts.</summary>
     public LogRecovery RecoveryOf(TopicPartition partition, bool cleanShutdown) => new(
         cleanShutdown, _recoveryPoints.Of(partition), _logStartOffsets.Of(partition), _highWatermarks.Of(partition), _cleanedOffsets.Of(partition),
-        _recoveryPoints.IsLost);
+        _recoveryPoints.IsLost)
+    {
+        IsReplica = true,
+        IsForeign = !_recoveryPoints.HadChecksum && !_highWatermarks.HadChecksum,
+        LogStartIsLost = _logStartOffsets.IsLost && _highWatermarks.HadChecksum,
+    };
+
+    /// <summary>The recovery point of each partition, as last written.</summary>
+    public IReadOnlyDictionary<TopicPartition, long> RecoveryPoints => _recoveryPoints.Offsets;
 
     /// <summary>
     /// Writes the recovery point file if it was missing or damaged. Call it when the logs are loaded: from then on, a log without an entry
@@ -144,6 +152,10 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
 
         /// <summary>The file is missing or damaged.</summary>
         public bool IsLost => _written is null;
+
+        public bool HadChecksum => _file.HasChecksum;
+
+        public IReadOnlyDictionary<TopicPartition, long> Offsets => _written ?? [];
 
         public bool Has(TopicPartition partition) => _written?.ContainsKey(partition) ?? false;
 

@@ -105,6 +105,16 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         return count;
     }
 
+    /// <summary>Reads the entries that the index has now, a block at a time.</summary>
+    public IEnumerable<T> Entries<T>(Func<ReadOnlySpan<byte>, T> parse)
+    {
+        var block = new byte[_mostInMemory * entryBytes];
+        for (int at = 0, count = Count, read; at < count && (read = Math.Min(Read(at, block), count - at)) > 0; at += read)
+        {
+            for (var i = 0; i < read; i++) yield return parse(block.AsSpan(i * entryBytes, entryBytes));
+        }
+    }
+
     /// <summary>Finds the last entry whose key is not above <paramref name="key"/>.</summary>
     /// <param name="entry">Receives the entry; unchanged if there is none.</param>
     /// <returns>Its index; -1 when there is none.</returns>

@@ -98,6 +98,9 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
 
     public bool IsClosed => Volatile.Read(ref _holders) < 0;
 
+    /// <summary>Whether <see cref="StayClosed"/> was called.</summary>
+    public bool IsForbidden => Volatile.Read(ref _staysClosed);
+
     /// <summary>Closes the file if it is not held and has not been used since the last call.</summary>
     /// <returns>False when it stays open.</returns>
     public bool CloseIfIdle()

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Text;
+using Milena.Model;
 
 namespace Milena.Storage;
 
@@ -36,6 +38,8 @@ public sealed class LeaderEpochs
 
     /// <summary>Null before the first batch.</summary>
     public int? Latest => _starts is [.., var last] ? last.Epoch : null;
+
+    internal uint Checksum => Crc32C.Compute(Encoding.ASCII.GetBytes(string.Join('\n', Lines())));
 
     internal bool IsSynced => !_unsynced;
 
@@ -83,11 +87,41 @@ public sealed class LeaderEpochs
     public int? EpochOf(long offset)
     {
         var starts = _starts;
-        for (var i = starts.Length - 1; i >= 0; i--)
+        int low = 0, high = starts.Length - 1;
+        while (low <= high)
         {
-            if (starts[i].StartOffset <= offset) return starts[i].Epoch;
+            var middle = (low + high) >>> 1;
+            if (starts[middle].StartOffset <= offset) low = middle + 1;
+            else high = middle - 1;
         }
-        return null;
+        return high < 0 ? null : starts[high].Epoch;
+    }
+
+    /// <summary>
+    /// The offset below which this log and another one have the same history. An epoch has one leader, so two logs agree up to the earlier end of the
+    /// latest epoch that both have. 0 if they have none in common.
+    /// </summary>
+    public long CommonEndOffset(long logEndOffset, IReadOnlyList<EpochStart> other, long otherEndOffset)
+    {
+        for (var i = other.Count - 1; i >= 0; i--)
+        {
+            var own = EndOf(other[i].Epoch, logEndOffset);
+            if (_starts.Any(start => start.Epoch == other[i].Epoch))
+                return Math.Min(own.EndOffset, i < other.Count - 1 ? other[i + 1].StartOffset : otherEndOffset);
+        }
+        return 0;
+    }
+
+    /// <summary>Corrects the list by the batches of a restored range, which it may have been rebuilt without.</summary>
+    /// <param name="seen">The first batch of each epoch in the range.</param>
+    internal void Restore(IReadOnlyList<EpochStart> seen, long endOffset, long logStartOffset)
+    {
+        var isRight = seen.All(first => first.StartOffset < logStartOffset || EpochOf(first.StartOffset) == first.Epoch);
+        if (seen[0].Epoch < 0 || (isRight && EpochOf(endOffset - 1) == seen[^1].Epoch)) return;
+        var before = _starts.Where(start => start.StartOffset < seen[0].StartOffset && start.Epoch <= seen[0].Epoch);
+        var after = _starts.Where(start => start.StartOffset >= endOffset && start.Epoch > seen[^1].Epoch);
+        Replace([.. before.Concat(seen).Concat(after).DistinctBy(start => start.Epoch)]);
+        TruncateFromStart(logStartOffset);
     }
 
     /// <returns>True if an epoch was removed.</returns>
@@ -118,9 +152,8 @@ public sealed class LeaderEpochs
         lock (_writing)
         {
             if (_closed) return;
-            var lines = _starts.Select(start => string.Create(CultureInfo.InvariantCulture, $"{start.Epoch} {start.StartOffset}"));
             // The caller syncs the folder afterwards, once for all files of the log.
-            TextCheckpoint.Write(_disk, _path, lines, sync, syncFolder: false);
+            TextCheckpoint.Write(_disk, _path, Lines(), sync, syncFolder: false);
             _unsynced = !sync;
         }
     }
@@ -135,6 +168,8 @@ public sealed class LeaderEpochs
     {
         lock (_writing) _closed = true;
     }
+
+    private IEnumerable<string> Lines() => _starts.Select(start => string.Create(CultureInfo.InvariantCulture, $"{start.Epoch} {start.StartOffset}"));
 
     private void Replace(ImmutableArray<EpochStart> starts, bool write = true)
     {

@@ -33,7 +33,7 @@ public sealed partial class Log
     internal Cleanable? FindCleanable()
     {
         var settings = Settings;
-        if (!settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact) || IsClosed || Failure is not null) return null;
+        if (!settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact) || IsClosed || Failure is not null || NeedsRepair) return null;
         int truncations;
         // Read the count before any other state, and under the lock, so that no truncation is half done.
         lock (_segmentsLock) truncations = _truncations;
@@ -97,25 +97,43 @@ public sealed partial class Log
         {
             if (_closed || _failure is not null || truncations != _truncations || !_settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact))
                 return false;
-            var segments = _segments;
-            var at = Array.IndexOf(segments, old[0]);
-            if (at < 0 || at + old.Length >= segments.Length || !old.SequenceEqual(segments.AsSpan(at, old.Length))) return false;
-            try
+            if (!Holds(old)) return false;
+            Swap(old, [cleaned]);
+            return true;
+        }
+    }
+
+    /// <summary>Whether these are consecutive sealed segments of the log. The caller holds the lock.</summary>
+    private bool Holds(ReadOnlySpan<Segment> old)
+    {
+        var at = Array.IndexOf(_segments, old[0]);
+        return at >= 0 && at + old.Length < _segments.Length && old.SequenceEqual(_segments.AsSpan(at, old.Length));
+    }
+
+    private void Swap(ReadOnlySpan<Segment> old, Segment[] replacements)
+    {
+        var at = Array.IndexOf(_segments, old[0]);
+        try
+        {
+            // The last one first: a replacement at an old base offset makes recovery delete the old segment, which later replacements continue.
+            foreach (var segment in Enumerable.Reverse(replacements)) segment.File.Rename(segment.PathOf(LogFiles.LogSuffix) + LogFiles.SwapSuffix);
+            Volatile.Write(ref _segments, [.. _segments[..at], .. replacements, .. _segments[(at + old.Length)..]]);
+            foreach (var segment in old) Condemn(segment);
+            foreach (var segment in replacements)
             {
-                cleaned.File.Rename(cleaned.PathOf(LogFiles.LogSuffix) + LogFiles.SwapSuffix);
-                Volatile.Write(ref _segments, [.. segments[..at], cleaned, .. segments[(at + old.Length)..]]);
-                foreach (var segment in old) Condemn(segment);
-                cleaned.RenameIndexes(mark: "");
-                cleaned.File.Rename(cleaned.PathOf(LogFiles.LogSuffix));
-                // Delete the producer snapshots at the base offsets of the segments that no longer exist.
-                foreach (var segment in old[1..]) _environment.Disk.DeleteFile(LogFiles.Path(Folder, segment.BaseOffset, LogFiles.SnapshotSuffix));
-                return true;
+                segment.RenameIndexes(mark: "");
+                segment.File.Rename(segment.PathOf(LogFiles.LogSuffix));
             }
-            catch (Exception error)
+            // Delete the producer snapshots at the base offsets of the segments that no longer exist.
+            foreach (var baseOffset in old.ToArray().Select(segment => segment.BaseOffset).Except(replacements.Select(segment => segment.BaseOffset)))
             {
-                // Any error fails the log, because only reopening it can complete a half-done swap.
-                throw FailWriting(error);
+                _environment.Disk.DeleteFile(LogFiles.Path(Folder, baseOffset, LogFiles.SnapshotSuffix));
             }
+        }
+        catch (Exception error)
+        {
+            // Any error fails the log, because only reopening it can complete a half-done swap.
+            throw FailWriting(error);
         }
     }
 
@@ -124,6 +142,7 @@ public sealed partial class Log
     internal bool TryAdvanceCleanedOffset(long offset, int truncations)
     {
         // The renames of the new segments must be durable before a checkpoint says that they are compacted.
+        WriteSummary();
         _environment.Disk.SyncFolder(Folder);
         lock (_segmentsLock)
         {

@@ -73,6 +73,7 @@ public sealed partial class Log
         if (target <= from && truncations == _syncedTruncations) return false;
         SyncSegments(from, target);
         LeaderEpochs.Sync();
+        if (active != _flushedSegment || truncations != _syncedTruncations) WriteSummary();
         _environment.Disk.SyncFolder(Folder);
         if (target >= active.BaseOffset) _flushedSegment = active;
         Flushed(target, recoveryPoint: target, truncations);

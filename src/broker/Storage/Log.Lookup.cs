@@ -14,10 +14,10 @@ public sealed partial class Log
         foreach (var segment in Segments)
         {
             if (segment.BaseOffset >= maxOffsetExclusive) break;
-            if (segment.LargestTimestamp < timestampMs || !segment.TryAcquire()) continue;
+            if ((segment.LargestTimestamp < timestampMs && segment.Damage.IsEmpty) || !segment.TryAcquire()) continue;
             try
             {
-                var found = FindIn(segment, startOffset, timestampMs, segment.Times.FloorOffset(timestampMs));
+                var found = FindChecked(segment, startOffset, timestampMs);
                 if (found.IsFound) return found.Offset < maxOffsetExclusive ? found : TimestampOffset.None;
             }
             finally
@@ -61,13 +61,36 @@ public sealed partial class Log
     /// <summary>Where <paramref name="epoch"/>, or the largest known below it, ends in this log (OffsetForLeaderEpoch).</summary>
     public EpochEnd EndOffsetForEpoch(int epoch) => LeaderEpochs.EndOf(epoch, LogEndOffset);
 
+    /// <returns>The offset of a damaged batch if the search meets one: the record may be there, and the client's fetch then gets the error.</returns>
+    private TimestampOffset FindChecked(Segment segment, long fromOffset, long timestampMs)
+    {
+        if (BoundsOf(segment) is not { } bounds) return FindIn(segment, fromOffset, timestampMs, segment.BaseOffset);
+        var startAt = segment.BaseOffset;
+        if (segment.Times.Floor(timestampMs) is { } entry)
+        {
+            if (segment.TryLocate(entry.Offset, bounds.Size, out _, out var header) && header.MaxTimestamp == entry.Timestamp) startAt = entry.Offset;
+            else if (entry.Offset < bounds.EndOffset) Suspect(segment);
+        }
+        using var reader = new BatchReader(bounds, LeaderEpochs, readBytes: 1 << 14);
+        reader.Seek(Math.Max(startAt, fromOffset));
+        while (reader.MoveNext())
+        {
+            if (reader.Header.RecordCount == 0 || reader.Header.MaxTimestamp < timestampMs || reader.Header.LastOffset < fromOffset) continue;
+            if (FindInBatch(reader.Batch, reader.Header, fromOffset, timestampMs) is { IsFound: true } found) return found;
+        }
+        if (reader.Fault is null) return TimestampOffset.None;
+        NoteFault(segment, reader);
+        var offset = Math.Max(reader.NextOffset, fromOffset);
+        return new TimestampOffset(timestampMs, offset, LeaderEpochs.EpochOf(offset) ?? -1);
+    }
+
     // Skips batches by the maximum timestamp in their header. Only a batch that may hold the record is read and decompressed.
     [SkipLocalsInit]
     private static TimestampOffset FindIn(Segment segment, long fromOffset, long timestampMs, long startAt)
     {
         var end = segment.Size;
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
-        var position = segment.Offsets.Floor(Math.Max(startAt, segment.BaseOffset)).Position;
+        segment.TryFindStart(Math.Max(startAt, segment.BaseOffset), end, out var position, out _);
         var scanner = new BatchScanner(segment.File, Math.Min(position, end), end, buffer);
         while (scanner.MoveNext())
         {
@@ -92,7 +115,7 @@ public sealed partial class Log
     {
         var end = segment.Size;
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
-        var position = segment.Offsets.Floor(Math.Max(fromOffset, segment.BaseOffset)).Position;
+        segment.TryFindStart(Math.Max(fromOffset, segment.BaseOffset), end, out var position, out _);
         var scanner = new BatchScanner(segment.File, Math.Min(position, end), end, buffer);
         var latest = TimestampOffset.None;
         (RecordBatchHeader Header, int Position)? batch = null;

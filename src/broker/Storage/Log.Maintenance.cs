@@ -115,7 +115,8 @@ public sealed partial class Log
             var last = count == _segments.Length - 1;
             var end = last ? _logEndOffset : _segments[count + 1].BaseOffset;
             if (end > highWatermark || (last && segment.Size == 0)) break;
-            var aged = deletes && IsAged(segment, now);
+            // The newest records of a damaged segment may be the unreadable ones, so the next segment's age decides with it.
+            var aged = deletes && IsAged(segment, now) && (last || !segment.IsDamaged || IsAged(_segments[count + 1], now));
             var exceeds = deletes && retentionBytes >= 0 && excess - segment.Size >= 0;
             var below = end <= _logStartOffset;
             if (!aged && !exceeds && !below) break;
@@ -140,6 +141,7 @@ public sealed partial class Log
             Condemn(segment);
             _environment.Disk.DeleteFile(LogFiles.Path(Folder, segment.BaseOffset, LogFiles.SnapshotSuffix));
         }
+        if (gone > 0 && _isReplica) DamagedFiles.DeleteBelow(_environment.Disk, Folder, _segments[0].BaseOffset);
         LeaderEpochs.TruncateFromStart(offset);
         _producers.OnLogStart(offset);
         PublishFirstUnstableOffset();

@@ -5,7 +5,17 @@ namespace Milena.Storage;
 
 public sealed partial class Log
 {
+    /// <summary>Batches are sent without a check for at most twice this time after their append.</summary>
+    private const long FreshMs = 250;
+
+    private long _freshFromOffset = long.MaxValue;
+    private long _freshSinceMs;
+
     /// <summary>Reads bytes of one segment, starting at the batch that holds <paramref name="offset"/>. Lock-free and thread-safe.</summary>
+    /// <remarks>
+    /// Each whole batch is checked first, because most clients do not check. Only batches that were appended a moment ago are not: they come from
+    /// memory, and followers and live consumers read almost nothing else.
+    /// </remarks>
     /// <param name="maxOffsetExclusive">No batch from this offset on is returned: the high watermark, the last stable or the log end offset.</param>
     /// <param name="maxBytes">The last batch may be cut to fit, as clients expect; the first one never is.</param>
     /// <param name="atLeastOneBatch">Whether a first batch above <paramref name="maxBytes"/> is returned whole, or not at all (KIP-74).</param>
@@ -14,7 +24,10 @@ public sealed partial class Log
     /// <see cref="ErrorCode.CorruptMessage"/> if the file holds no valid batch there, or <see cref="ErrorCode.NotLeaderOrFollower"/> if the
     /// log was closed meanwhile.
     /// </returns>
-    public LogSlice? Read(long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info)
+    public LogSlice? Read(long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info) =>
+        Read(new ReadRange(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch, Checks: !IsFresh(offset)), out info);
+
+    private LogSlice? Read(in ReadRange range, out LogReadInfo info)
     {
         info = default;
         LogSlice? slice = null;
@@ -24,7 +37,7 @@ public sealed partial class Log
             if (!_readSinceEviction) _readSinceEviction = true;
             try
             {
-                slice = ReadUnguarded(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch, out info);
+                slice = ReadUnguarded(range, out info);
             }
             catch (Exception error) when (error.IsDiskError())
             {
@@ -35,7 +48,7 @@ public sealed partial class Log
         // A log that was closed during the read has no readable segments. Report an error, so that this is not mistaken for the log's end.
         if (slice is null && Volatile.Read(ref _closed))
         {
-            info = new LogReadInfo(ErrorCode.NotLeaderOrFollower, new LogPosition(offset, -1, -1), 0, LogStartOffset, LogEndOffset);
+            info = new LogReadInfo(ErrorCode.NotLeaderOrFollower, new LogPosition(range.Offset, -1, -1), 0, LogStartOffset, LogEndOffset);
         }
         return slice;
     }
@@ -46,7 +59,7 @@ public sealed partial class Log
         long bytes = 0;
         while (offset < maxOffsetExclusive && bytes < limit)
         {
-            using var slice = Read(offset, maxOffsetExclusive, int.MaxValue, atLeastOneBatch: true, out var info);
+            using var slice = Read(new ReadRange(offset, maxOffsetExclusive, int.MaxValue, AtLeastOneBatch: true, Checks: false), out var info);
             if (slice is null) break;
             bytes += slice.Length;
             offset = NextSegmentBase(info.Start.SegmentBaseOffset) ?? maxOffsetExclusive;
@@ -55,7 +68,7 @@ public sealed partial class Log
     }
 
     /// <summary>The aborted transactions that a READ_COMMITTED reader of these offsets has to skip.</summary>
-    /// <exception cref="LogIOException">The disk failed, or meanwhile the log was closed or these records were deleted.</exception>
+    /// <exception cref="LogIOException">The disk failed, an index is damaged, or the log was closed or these records were deleted.</exception>
     public ImmutableArray<AbortedTransaction> AbortedTransactions(long fromOffset, long toExclusive)
     {
         var found = ImmutableArray.CreateBuilder<AbortedTransaction>();
@@ -79,6 +92,11 @@ public sealed partial class Log
         {
             return segment.Transactions.Find(fromOffset, toExclusive, found);
         }
+        catch (InvalidDataException error)
+        {
+            if (!segment.IsDamaged) Suspect(segment);
+            throw new LogIOException(error.Message, error);
+        }
         catch (Exception error) when (error.IsDiskError())
         {
             throw Fail(error);
@@ -89,77 +107,131 @@ public sealed partial class Log
         }
     }
 
-    private LogSlice? ReadUnguarded(long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info)
+    private LogSlice? ReadUnguarded(ReadRange range, out LogReadInfo info)
     {
+        var offset = range.Offset;
         while (true)
         {
-            var truncations = Volatile.Read(ref _truncations);
+            var truncations = Truncations;
             var segments = Segments;
             var startOffset = LogStartOffset;
-            // Read the size before the end offset; see Publish.
-            var activeSize = segments[^1].Size;
-            var endOffset = LogEndOffset;
-            var inRange = offset >= startOffset && offset <= endOffset;
+            var active = BoundsOf(segments, segments.Length - 1);
+            var inRange = offset >= startOffset && offset <= active.EndOffset;
             info = new LogReadInfo(
-                inRange ? ErrorCode.None : ErrorCode.OffsetOutOfRange, new LogPosition(offset, -1, -1), 0, startOffset, endOffset);
-            var max = Math.Min(maxOffsetExclusive, endOffset);
+                inRange ? ErrorCode.None : ErrorCode.OffsetOutOfRange, new LogPosition(offset, -1, -1), 0, startOffset, active.EndOffset);
+            var max = Math.Min(range.MaxOffset, active.EndOffset);
             if (!inRange || offset >= max) return null;
-            var retry = false;
-            for (var i = FloorSegment(segments, offset); i < segments.Length; i++)
+            for (var i = FloorSegment(segments, offset); ; i++)
             {
-                var segment = segments[i];
-                if (segment.BaseOffset >= max) return null;
-                if (!segment.TryAcquire())
+                if (i == segments.Length || segments[i].BaseOffset >= max) return null;
+                var bounds = i < segments.Length - 1 ? BoundsOf(segments, i) : active;
+                if (!bounds.Segment.TryAcquire())
                 {
-                    // Retention has just deleted the segment. Retry, because the segment list and perhaps the log start offset have changed.
-                    retry = true;
+                    // Retention or the cleaner has just removed the segment, or the log is closed.
+                    if (ReferenceEquals(segments, Segments)) return null;
                     break;
                 }
-                var limit = i < segments.Length - 1 ? segments[i + 1].BaseOffset : endOffset;
-                var end = i < segments.Length - 1 ? segment.Size : activeSize;
                 LogSlice? slice = null;
                 try
                 {
-                    slice = SliceOf(segment, offset, max, max >= limit, end, maxBytes, atLeastOneBatch, ref info);
-                    if (slice is not null) return slice;
-                    if (info.FirstBatchBytes > 0) return null;
-                    if (info.Error != ErrorCode.None)
-                    {
-                        // Retry after a concurrent truncation: other records may have replaced those that were looked for.
-                        retry = truncations != Volatile.Read(ref _truncations);
-                        break;
-                    }
+                    slice = range.Checks
+                        ? CheckedSliceOf(bounds, range with { MaxOffset = max }, ref info)
+                        : SliceOf(bounds, range with { MaxOffset = max }, ref info);
                 }
                 finally
                 {
-                    if (slice is null) Release(segment);
+                    if (slice is null) Release(bounds.Segment);
                 }
+                // After a concurrent truncation, other records may have replaced those that were looked for.
+                if (info.Error != ErrorCode.None && WasTruncatedSince(truncations)) break;
+                if (info.Error != ErrorCode.None || info.FirstBatchBytes > 0) return slice;
             }
-            if (!retry || ReferenceEquals(segments, Segments)) return null;
         }
     }
 
     // The caller holds the segment. A returned slice takes over that hold.
-    private LogSlice? SliceOf(
-        Segment segment, long offset, long max, bool all, int end, int maxBytes, bool atLeastOneBatch, ref LogReadInfo info)
+    private LogSlice? SliceOf(in SegmentBounds bounds, in ReadRange range, ref LogReadInfo info)
     {
-        if (!segment.TryLocate(offset, end, out var position, out var header))
+        var (segment, end, endOffset, _) = bounds;
+        if (!segment.TryLocate(range.Offset, end, out var position, out var header, trustsIndex: true))
         {
             // Report damage, because continuing in the next segment would skip records. Bytes that a concurrent truncation removed are no damage.
             if (position < end && segment.Size >= end) info = info with { Error = ErrorCode.CorruptMessage };
             return null;
         }
-        if (header.BaseOffset >= max) return null;
-        if (!all) segment.TryLocate(max, end, out end, out _);
-        info = info with
-        {
-            Start = new LogPosition(header.BaseOffset, segment.BaseOffset, position),
-            FirstBatchBytes = header.SizeInBytes,
-        };
-        // A consumer that gets only a piece of a partition's first batch takes the batch for unreadable, and fails.
-        if (header.SizeInBytes > maxBytes && !atLeastOneBatch) return null;
-        return new LogSlice(this, segment, position, Math.Min(end - position, Math.Max(maxBytes, header.SizeInBytes)));
+        if (!TryBegin(segment, header, position, range, ref info)) return null;
+        if (range.MaxOffset < endOffset) segment.TryLocate(range.MaxOffset, end, out end, out _, trustsIndex: true);
+        var length = Math.Min(end - position, Math.Max(range.MaxBytes, header.SizeInBytes));
+        return length > 0 ? new LogSlice(this, segment, position, length) : null;
     }
+
+    private LogSlice? CheckedSliceOf(in SegmentBounds bounds, in ReadRange range, ref LogReadInfo info)
+    {
+        var (segment, offset) = (bounds.Segment, range.Offset);
+        if (segment.Damage.Any(damage => damage.From <= offset && offset < damage.To))
+        {
+            info = info with { Error = ErrorCode.CorruptMessage };
+            return null;
+        }
+        using var reader = new BatchReader(bounds, LeaderEpochs, Math.Clamp(range.MaxBytes, BatchScanner.BufferBytes, 1 << 18));
+        if (!reader.Seek(offset) && !segment.IsDamaged) Suspect(segment);
+        // Do not read a batch that will not be returned.
+        if (!range.AtLeastOneBatch && reader.TryPeek(out var first) && first.LastOffset >= offset && first.SizeInBytes > range.MaxBytes)
+        {
+            info = info with { FirstBatchBytes = first.SizeInBytes };
+            return null;
+        }
+        do
+        {
+            if (reader.MoveNext()) continue;
+            if (reader.Fault is null) return null;
+            NoteFault(segment, reader);
+            info = info with { Error = ErrorCode.CorruptMessage };
+            return null;
+        }
+        while (reader.Header.LastOffset < offset);
+        var start = reader.Position;
+        if (!TryBegin(segment, reader.Header, start, range, ref info)) return null;
+        while (reader.NextOffset < range.MaxOffset)
+        {
+            if (reader.TryPeek(out var next) && next.BaseOffset >= range.MaxOffset && next.BaseOffset < bounds.EndOffset) break;
+            if (reader.TryPeek(out next) && (long)reader.Next - start + next.SizeInBytes > range.MaxBytes)
+                return new LogSlice(this, segment, start, Math.Max(range.MaxBytes, reader.Next - start));
+            if (!reader.MoveNext()) break;
+        }
+        if (reader.Fault is not null)
+        {
+            NoteFault(segment, reader);
+            info = info with { EndsAtDamage = true };
+        }
+        return new LogSlice(this, segment, start, reader.Next - start);
+    }
+
+    /// <returns>Whether a slice begins with this batch.</returns>
+    private static bool TryBegin(Segment segment, in RecordBatchHeader header, int position, in ReadRange range, ref LogReadInfo info)
+    {
+        if (header.BaseOffset >= range.MaxOffset) return false;
+        info = info with { Start = new LogPosition(header.BaseOffset, segment.BaseOffset, position), FirstBatchBytes = header.SizeInBytes };
+        // A consumer that gets only a piece of a partition's first batch takes the batch for unreadable, and fails.
+        return range.AtLeastOneBatch || header.SizeInBytes <= range.MaxBytes;
+    }
+
+    private void NoteFault(Segment segment, BatchReader reader)
+    {
+        if (!segment.Damage.Any(known => known.Position <= reader.Next && reader.Next <= known.ResumePosition)) Suspect(segment);
+    }
+
+    private void NoteFresh()
+    {
+        var now = _environment.NowMs;
+        if (now - _freshSinceMs is >= 0 and < FreshMs && _freshFromOffset <= _logEndOffset) return;
+        Volatile.Write(ref _freshFromOffset, _logEndOffset);
+        Volatile.Write(ref _freshSinceMs, now);
+    }
+
+    // Read the time first: with an older time, a newer offset only causes a needless check.
+    private bool IsFresh(long offset) =>
+        _environment.NowMs - Volatile.Read(ref _freshSinceMs) is >= 0 and < 2 * FreshMs && offset >= Volatile.Read(ref _freshFromOffset);
 
     /// <summary>The end offset of the segment that holds the given offset.</summary>
     /// <returns>Null for the active segment.</returns>
@@ -183,4 +255,8 @@ public sealed partial class Log
         }
         return Math.Max(high, 0);
     }
+
+    /// <param name="MaxOffset">Exclusive.</param>
+    /// <param name="Checks">Whether the batches are read and checked.</param>
+    private readonly record struct ReadRange(long Offset, long MaxOffset, int MaxBytes, bool AtLeastOneBatch, bool Checks);
 }

@@ -55,6 +55,10 @@ public sealed partial class Log : IDisposable
         _rollJitterMs = NextRollJitter();
         _topicId = PartitionMetadata.TryRead(environment.Disk, folder);
         _purgedOffset = ReadPurgedOffset();
+        _isReplica = recovery.IsReplica;
+        _gapsBelow = loaded.GapsBelow;
+        _mayBeIncomplete = loaded.MayBeIncomplete;
+        _expectedEndOffset = loaded.ExpectedEndOffset;
         // Apply the high watermark now. It may not move until the next append, and READ_COMMITTED consumers would wait until then.
         _producers.OnHighWatermark(_highWatermark);
         PublishFirstUnstableOffset();
@@ -153,8 +157,9 @@ public sealed partial class Log : IDisposable
             var loaded = loader.Load();
             if (replaced?.LogEndOffset == loaded.LogEndOffset) loaded = loaded with { Producers = replaced._producers };
             var log = new Log(folder, topicPartition, settings, environment, loaded, recovery);
-            if (loaded.Report.IsClean) return log;
-            StorageEvents.Repaired(environment.Logger, topicPartition, loaded.Report);
+            log.ReportRecovery();
+            // The checkpoints that prove a loss are lowered next.
+            if (loaded.GapsBelow > 0 || loaded.ExpectedEndOffset > 0) log.WriteSummary();
             return log;
         }
         catch (Exception error) when (error.IsDiskError())
@@ -164,6 +169,14 @@ public sealed partial class Log : IDisposable
             environment.Errors.DiskFailed(Path.GetDirectoryName(folder)!, error);
             throw new LogIOException($"Cannot open the log of {topicPartition} in '{folder}': {error.Message}", error);
         }
+    }
+
+    private void ReportRecovery()
+    {
+        var logger = _environment.Logger;
+        if (!Recovery.IsClean) StorageEvents.Repaired(logger, TopicPartition, Recovery);
+        if (ExpectedEndOffset > 0) StorageEvents.EndsEarly(logger, TopicPartition, LogEndOffset, ExpectedEndOffset);
+        foreach (var range in Damage) StorageEvents.Damaged(logger, TopicPartition, range.From, range.To - 1, range.Reason);
     }
 
     /// <summary>The last stable offset for a high watermark: below it no transaction is open.</summary>
@@ -231,6 +244,7 @@ public sealed partial class Log : IDisposable
         // A log that has not changed since it was opened needs no sync. On a large node that is true of most partitions.
         var snapshotWritten = WriteProducerSnapshot(sync: true);
         if (!FlushNow(long.MaxValue) && snapshotWritten) _environment.Disk.SyncFolder(Folder);
+        WriteSummary(withActive: true);
     }
 
     /// <summary>Closes the files without writing anything, as a crash would.</summary>

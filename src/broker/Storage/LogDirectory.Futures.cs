@@ -50,7 +50,10 @@ public sealed partial class LogDirectory
         {
             var topicPartition = source.TopicPartition;
             var future = _futures[topicPartition];
-            var recovery = new LogRecovery(CleanShutdown: true, future.LogEndOffset, future.LogStartOffset, future.HighWatermark);
+            var recovery = new LogRecovery(CleanShutdown: true, future.LogEndOffset, future.LogStartOffset, future.HighWatermark)
+            {
+                IsReplica = true,
+            };
             var epoch = future.LeaderEpochs.Latest;
             future.Close();
             var folder = Path.Combine(FullPath, topicPartition.ToString());
@@ -59,6 +62,7 @@ public sealed partial class LogDirectory
             _environment.Disk.SyncFolder(FullPath);
             _futures.TryRemove(topicPartition, out _);
             var log = Log.Open(folder, settings, _environment, recovery, replaced: source);
+            if (source.MayBeIncomplete) log.MarkIncomplete(source.ExpectedEndOffset);
             // Assign the latest epoch again in case it has no records yet: epochs that are rebuilt from the batches would lack it.
             if (epoch is { } latest) log.AssignLeaderEpoch(latest);
             return _logs[topicPartition] = log;

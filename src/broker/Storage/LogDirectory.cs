@@ -58,6 +58,9 @@ public sealed partial class LogDirectory : IDisposable
 
     public IReadOnlyDictionary<TopicPartition, Log> Logs => _logs;
 
+    /// <summary>The partitions that had a recovery point and no folder when the logs were loaded. After a crash, some were just deleted.</summary>
+    public IReadOnlyDictionary<TopicPartition, long> MissingLogs { get; private set; } = ImmutableDictionary<TopicPartition, long>.Empty;
+
     /// <summary>Creates the directory if it is missing, locks it, and checks or writes its cluster id and node id.</summary>
     /// <param name="clusterId">The cluster that this node belongs to.</param>
     /// <param name="problem">If the result is false, a sentence that explains why.</param>
@@ -111,6 +114,7 @@ public sealed partial class LogDirectory : IDisposable
     {
         var found = FolderSurvey.Take(_environment.Disk, FullPath);
         foreach (var folder in found.ToDelete) _environment.Disk.DeleteFolder(folder);
+        MissingLogs = _checkpoints.RecoveryPoints.ExceptBy(found.Partitions, entry => entry.Key).ToDictionary();
         var repaired = new ConcurrentDictionary<TopicPartition, RecoveryReport>();
         InParallel(found.Partitions, threads, partition =>
         {
@@ -137,8 +141,10 @@ public sealed partial class LogDirectory : IDisposable
         {
             if (_logs.TryGetValue(topicPartition, out var open)) return open;
             var folder = Path.Combine(FullPath, topicPartition.ToString());
-            if (!_environment.Disk.FolderExists(folder)) _checkpoints.Free(topicPartition);
+            var isNew = !_environment.Disk.FolderExists(folder);
+            if (isNew) _checkpoints.Free(topicPartition);
             var log = Log.Open(folder, settings, _environment, _checkpoints.RecoveryOf(topicPartition, WasCleanShutdown));
+            if (isNew) log.MarkComplete();
             _environment.Disk.SyncFolder(FullPath);
             return _logs[topicPartition] = log;
         }

@@ -9,6 +9,11 @@ public interface IDiskErrorSink
 {
     /// <summary>Called on whichever thread met the error, at least once per failing log; must not block or throw.</summary>
     void DiskFailed(string logDirectory, Exception error);
+
+    /// <summary>The disk works, and the log <see cref="Log.NeedsRepair"/>. Called on any thread; must not block or throw.</summary>
+    void DamageFound(Log log)
+    {
+    }
 }
 
 /// <summary>The dependencies of a log: disk, clock, random numbers, error sink and logger.</summary>

@@ -14,12 +14,16 @@ public static class LogFiles
     public const string DeletedSuffix = ".deleted";
     public const string CleanedSuffix = ".cleaned";
     public const string SwapSuffix = ".swap";
+    public const string DamagedSuffix = ".damaged";
     public const string TemporarySuffix = ".tmp";
     public const string LeaderEpochs = "leader-epoch-checkpoint";
     public const string Metadata = "partition.metadata";
 
     /// <summary>Holds <see cref="Log.PurgedOffset"/>. Kafka has no such file, and ignores it.</summary>
     public const string PurgedOffset = "purged-offset-checkpoint";
+
+    /// <summary>Holds the <see cref="LogSummary"/>.</summary>
+    public const string Summary = "log-summary";
 
     /// <summary>A folder that waits for its removal: <c>topic-0.{32 hex digits}-delete</c>.</summary>
     public const string DeletedFolderSuffix = "-delete";

@@ -1,6 +1,4 @@
-using System.Buffers;
-using System.Runtime.CompilerServices;
-using Microsoft.Extensions.Logging;
+using System.Collections.Immutable;
 using Milena.Model;
 
 namespace Milena.Storage;
@@ -12,14 +10,24 @@ internal sealed record LoadedLog(
     long LogStartOffset,
     long LogEndOffset,
     long RecoveryPoint,
-    RecoveryReport Report);
+    RecoveryReport Report)
+{
+    /// <inheritdoc cref="LogSummary.GapsBelow"/>
+    public long GapsBelow { get; init; }
+
+    /// <inheritdoc cref="Log.MayBeIncomplete"/>
+    public bool MayBeIncomplete { get; init; }
+
+    /// <summary><see cref="Log.ExpectedEndOffset"/> if the log ends below it; else 0.</summary>
+    public long ExpectedEndOffset { get; init; }
+}
 
 /// <summary>
 /// Opens a partition's folder: cleans up after an interrupted process, checks what a crash may have damaged, and rebuilds indexes and state.
 /// </summary>
 /// <remarks>
-/// After a clean shutdown, only the batches after the last index entry are read. Otherwise the CRC of every batch is checked, from the segment of the
-/// recovery point on. The log ends at the first bad batch; what follows is deleted and reported.
+/// After a clean shutdown, only the batches after the last index entry are read. Otherwise every batch is checked, from the segment of the recovery
+/// point on. A bad batch above the recovery point is a torn write, and the log ends there. Below it, it is damage: see <see cref="Log.Damage"/>.
 /// </remarks>
 internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery)
 {
@@ -28,30 +36,53 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     private readonly List<Segment> _rebuilt = [];
     private readonly ProducerStates _producers = new() { OwnFromEpoch = settings.OwnFromEpoch };
     private LeaderEpochs _epochs = null!;
+    private ImmutableArray<EpochStart> _storedEpochs;
+    private LogSummary? _summary;
+    private Dictionary<long, SegmentSummary> _summaries = [];
+    private long _expectedEndOffset;
     private bool _epochsDamaged;
     private bool _epochsChanged;
     private bool _producersLoaded;
     private RecoveryReport _report = new();
+
+    /// <summary>A bad batch below this offset is damage, and no torn write. Without a recovery point, committed records count as durable.</summary>
+    private long DurableOffset => recovery switch
+    {
+        { IsReplica: false } => 0,
+        { CheckpointIsLost: false } => recovery.RecoveryPoint,
+        { CleanShutdown: true } => long.MaxValue - 1,
+        _ => recovery.HighWatermark,
+    };
 
     public LoadedLog Load()
     {
         _disk.CreateFolder(folder);
         FolderTidying.Run(_disk, folder);
         _epochs = LeaderEpochs.Open(_disk, folder, out _epochsDamaged);
+        _storedEpochs = _epochs.Starts;
         if (_epochsDamaged) StorageEvents.Unreadable(environment.Logger, Path.Combine(folder, LogFiles.LeaderEpochs));
+        _summary = recovery is { IsReplica: true, IsForeign: false } ? LogSummary.TryRead(_disk, folder) : null;
+        _summaries = _summary?.Segments.ToDictionary(segment => segment.BaseOffset) ?? [];
+        var areEpochsIntact = _summary?.EpochsChecksum == _epochs.Checksum;
         FindSegments();
         var logEndOffset = RecoverSegments();
-        var logStartOffset = Math.Max(recovery.LogStartOffset, _segments.Count > 0 ? _segments[0].BaseOffset : 0);
+        SuspectShortenedSegments();
+        var storedStart = StoredStartOffset(areEpochsIntact);
+        if (recovery.IsReplica) AddLostFirstSegment(storedStart);
+        var logStartOffset = Math.Max(storedStart, _segments.Count > 0 ? _segments[0].BaseOffset : 0);
         if (_segments.Count == 0 || logEndOffset < logStartOffset)
         {
             StartEmptyAt(logStartOffset);
             logEndOffset = logStartOffset;
         }
-        if (_epochsDamaged || (_epochs.Latest is null && logEndOffset > logStartOffset)) RebuildEpochs();
+        var epochCheck = new LeaderEpochCheck(_epochs, _segments, logStartOffset, logEndOffset);
+        if (_epochsDamaged || (!areEpochsIntact && !epochCheck.MatchesBatches())) epochCheck.Rebuild();
         else if (_epochsChanged) _epochs.Write(sync: false);
         // After a clean shutdown, keep a last epoch that has no records. It distinguishes a partition that never had records from a
         // partition that has lost them.
-        _epochs.TruncateFromEnd(recovery.CleanShutdown ? logEndOffset + 1 : logEndOffset);
+        _expectedEndOffset = Math.Max(_expectedEndOffset, Math.Max(recovery.RecoveryPoint, _summary?.ExpectedEndOffset ?? 0));
+        var hasLostEnd = recovery.IsReplica && _expectedEndOffset > logEndOffset;
+        _epochs.TruncateFromEnd(recovery.CleanShutdown && (areEpochsIntact || _summary is null) ? logEndOffset + 1 : logEndOffset);
         _epochs.TruncateFromStart(logStartOffset);
         var producersAreThere = _producersLoaded && _producers.EndOffset <= logEndOffset;
         new ProducerRebuild(environment, folder, _segments, _producers).Run(logEndOffset, force: !producersAreThere);
@@ -60,7 +91,13 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         DeleteSnapshotsAbove(logEndOffset);
         _segments[^1].MakeWritable();
         SyncRebuilt();
-        return new LoadedLog(_segments, _producers, _epochs, logStartOffset, logEndOffset, RecoveryPoint: logEndOffset, _report);
+        return new LoadedLog(_segments, _producers, _epochs, logStartOffset, logEndOffset, RecoveryPoint: logEndOffset, _report)
+        {
+            GapsBelow = _summary?.GapsBelow ?? FindGapsOfKafka(),
+            MayBeIncomplete = recovery.IsReplica
+                && (!recovery.CleanShutdown || recovery.CheckpointIsLost || hasLostEnd || _summary is { MayBeIncomplete: true }),
+            ExpectedEndOffset = hasLostEnd ? _expectedEndOffset : 0,
+        };
     }
 
     /// <summary>Closes what a failed <see cref="Load"/> had opened.</summary>
@@ -97,6 +134,61 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         }
     }
 
+    /// <summary>Marks the segments that are shorter than the summary says, or whose successor is gone, so that they are checked at once.</summary>
+    private void SuspectShortenedSegments()
+    {
+        var at = 0;
+        foreach (var summary in _summary?.Segments ?? [])
+        {
+            while (at < _segments.Count - 1 && _segments[at + 1].BaseOffset <= summary.BaseOffset) at++;
+            if (at >= _segments.Count - 1 || summary.BaseOffset < _segments[at].BaseOffset) continue;
+            var segment = _segments[at];
+            // The cleaner may have merged the two segments since the summary was written. The first one has another size then.
+            var isGone = segment.BaseOffset < summary.BaseOffset && SummaryOf(segment) is not null;
+            segment.IsSuspect |= isGone || (segment.BaseOffset == summary.BaseOffset && segment.Size < summary.Size);
+            // Transactions that were aborted in the lost segment may have begun before it.
+            if (isGone && summary.TransactionsChecksum != 0) DistrustTransactions(segment);
+        }
+    }
+
+    private static void DistrustTransactions(Segment segment)
+    {
+        segment.Transactions.MarkDamaged();
+        segment.NeedsRewrite = true;
+    }
+
+    /// <summary>The first leader epoch begins at the log start offset, and so stands in for a damaged checkpoint.</summary>
+    private long StoredStartOffset(bool areEpochsIntact) =>
+        recovery.LogStartIsLost && areEpochsIntact && _storedEpochs is [var first, ..] ? first.StartOffset : recovery.LogStartOffset;
+
+    /// <summary>Adds an empty, damaged segment if the log began before its first file, so that other replicas can fill it.</summary>
+    private void AddLostFirstSegment(long storedStart)
+    {
+        if (_storedEpochs.IsEmpty || _segments.Count == 0) return;
+        var start = Math.Max(storedStart, _storedEpochs[0].StartOffset);
+        if (start >= _segments[0].BaseOffset) return;
+        var segment = new Segment(_disk, folder, start, environment.NowMs)
+        {
+            Damage = [new DamagedRange(start, _segments[0].BaseOffset, $"no file before {Path.GetFileName(_segments[0].Path)}")],
+        };
+        _segments.Insert(0, segment);
+        segment.ResetIndexes();
+        segment.File.SetLength(0);
+        segment.Seal(trim: false);
+    }
+
+    /// <returns>The offset up to which there are gaps between segments that a cleaner may have left; 0 if there is none.</returns>
+    private long FindGapsOfKafka()
+    {
+        var isCompacted = settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact) || recovery.CleanedOffset > 0;
+        if (!isCompacted || (recovery.IsReplica && !recovery.IsForeign)) return 0;
+        for (var i = _segments.Count - 2; i >= 0; i--)
+        {
+            if (_segments[i].Damage.IsEmpty && _segments[i].ReadTail() < _segments[i + 1].BaseOffset) return _segments[i + 1].BaseOffset;
+        }
+        return 0;
+    }
+
     /// <returns>The log end offset.</returns>
     private long RecoverSegments()
     {
@@ -105,31 +197,53 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         for (var i = 0; i < _segments.Count; i++)
         {
             var segment = _segments[i];
-            // If a transaction index is damaged, replay all segments from here on: aborted transactions follow from the batches of all producers.
-            if (i < firstUnchecked && !segment.Transactions.TryOpen()) firstUnchecked = i;
             var last = i == _segments.Count - 1;
+            if (i < firstUnchecked && !TryOpenTransactions(segment, last)) firstUnchecked = i;
             var lastUnchecked = i == firstUnchecked - 1;
-            if (i < firstUnchecked && TryOpen(segment, readTail: lastUnchecked, out logEndOffset))
+            if (i < firstUnchecked && TryOpen(segment, readTail: lastUnchecked, out logEndOffset) && MatchesSummary(segment))
             {
                 if (lastUnchecked && !last) CloseTimes(segment);
-                continue;
+                if (!last || !EndsElsewhere(logEndOffset)) continue;
             }
-            var checkBatches = i >= firstUnchecked || last;
+            if (last) firstUnchecked = Math.Min(firstUnchecked, i);
             if (i == firstUnchecked) StartCheckingAt(segment);
-            var limit = last ? long.MaxValue : _segments[i + 1].BaseOffset;
-            var intact = Rebuild(segment, checkBatches, replay: i >= firstUnchecked, limit, out logEndOffset);
-            if (intact && !EndsTooEarly(i, checkBatches, logEndOffset))
+            if (Rebuild(segment, replay: i >= firstUnchecked, last ? long.MaxValue : _segments[i + 1].BaseOffset, out logEndOffset))
             {
                 // Seal now to free the indexes' memory: a log may have thousands of segments to rebuild.
                 if (!last) segment.Seal(trim: false);
                 continue;
             }
             // Delete all later segments: their records were appended after the lost ones, and would leave a hole.
-            DeleteSegmentsAfter(i);
+            DeleteSegmentsAfter(i, keepsFiles: IsCommitted(logEndOffset));
             break;
         }
         return logEndOffset;
     }
+
+    /// <returns>False if all segments from here on must be replayed: aborted transactions follow from the batches of all producers.</returns>
+    private bool TryOpenTransactions(Segment segment, bool isLast)
+    {
+        if (segment.Transactions.TryOpen() && (SummaryOf(segment) is not { } summary || summary.TransactionsChecksum == segment.Transactions.Checksum))
+            return true;
+        if (isLast || !recovery.IsReplica) return false;
+        // A repair reads only this segment, and the start does not wait for it.
+        DistrustTransactions(segment);
+        StorageEvents.Unreadable(environment.Logger, segment.Transactions.File.Path);
+        return true;
+    }
+
+    private SegmentSummary? SummaryOf(Segment segment) =>
+        _summaries.TryGetValue(segment.BaseOffset, out var summary) && summary.Size == segment.Size ? summary : null;
+
+    /// <summary>A wrong timestamp would make retention delete the segment early, and then on all replicas.</summary>
+    private bool MatchesSummary(Segment segment) => SummaryOf(segment) is not { } summary
+        || (summary.OffsetEntries == segment.Offsets.Count && summary.LargestTimestamp == segment.LargestTimestamp);
+
+    /// <summary>A clean shutdown leaves the recovery point at the log's end.</summary>
+    private bool EndsElsewhere(long logEndOffset) =>
+        recovery is { IsReplica: true, CheckpointIsLost: false, RecoveryPoint: > 0 } && logEndOffset != recovery.RecoveryPoint;
+
+    private bool IsCommitted(long offset) => recovery.IsReplica && offset < Math.Max(recovery.HighWatermark, recovery.RecoveryPoint);
 
     // Drop the producer snapshots and leader epochs from this segment on, and rebuild them from the batches. They may describe records that the crash
     // lost, or replaced with records that an earlier truncation had removed.
@@ -141,9 +255,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         _producersLoaded = true;
     }
 
-    private void Replay(Segment segment, in RecordBatchHeader header, int position)
+    private void Replay(Segment segment, BatchReader reader)
     {
-        if (ProducerRebuild.Apply(_producers, segment, header, position) is not { Aborted: true } aborted) return;
+        EndTransactionMarker? marker = reader.Header.IsControl && EndTransactionMarker.TryRead(reader.Batch, out var read) ? read : null;
+        if (_producers.Apply(reader.Header, marker) is not { Aborted: true } aborted) return;
         segment.Transactions.Append(
             new AbortedTransaction(aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, _producers.LastStableOffset(aborted)));
     }
@@ -188,65 +303,93 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     /// <summary>Builds both indexes from the batches; with <paramref name="replay"/> the transaction index and the producers too.</summary>
-    /// <returns>False when the segment was cut.</returns>
-    [SkipLocalsInit]
-    private bool Rebuild(Segment segment, bool checkBatches, bool replay, long limit, out long endOffset)
+    /// <param name="limit">The next segment's base offset; <c>long.MaxValue</c> for the last segment.</param>
+    /// <returns>False when the log ends in this segment, which was cut.</returns>
+    private bool Rebuild(Segment segment, bool replay, long limit, out long endOffset)
     {
-        _report = checkBatches
-            ? _report with { SegmentsChecked = _report.SegmentsChecked + 1 }
-            : _report with { IndexesRebuilt = _report.IndexesRebuilt + 1 };
+        _report = replay ? _report with { SegmentsChecked = _report.SegmentsChecked + 1 } : _report with { IndexesRebuilt = _report.IndexesRebuilt + 1 };
         _rebuilt.Add(segment);
         segment.ResetIndexes(rebuild: true);
         if (replay) segment.Transactions.File.MakeEmptyAndWritable(rebuild: true);
 
-        Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
-        var scanner = new BatchScanner(segment.File, 0, segment.Size, buffer);
-        endOffset = segment.BaseOffset;
-        var valid = 0;
-        var epoch = replay ? _epochs.Latest ?? int.MinValue : int.MinValue;
-        string? fault = null;
-        while (fault is null && scanner.MoveNext())
+        // Writes reach the disk in any order, so a segment's tail may be missing although the next segment exists.
+        var isLast = limit == long.MaxValue;
+        var mayEndEarly = isLast || MayBeCompactedByKafka(limit) || !(replay || recovery.IsReplica);
+        using var reader = new BatchReader(new SegmentBounds(segment, segment.Size, limit, mayEndEarly), epochs: null);
+        if (replay) reader.Epoch = _epochs.Latest ?? int.MinValue;
+        while (true)
         {
-            var header = scanner.Header;
-            if (header.NextOffset > limit) return CutOverlap(segment, valid, endOffset);
-            fault = FaultOf(segment, header, scanner.Position, endOffset, epoch, checkBatches);
-            if (fault is not null) break;
-            segment.Index(header, scanner.Position, settings.IndexIntervalBytes);
-            _epochsChanged |= _epochs.Assign(header.LeaderEpoch, header.BaseOffset, write: false);
-            if (replay) Replay(segment, header, scanner.Position);
-            endOffset = header.NextOffset;
-            epoch = header.LeaderEpoch;
-            valid = scanner.Next;
+            var position = reader.Next;
+            endOffset = reader.NextOffset;
+            var isBatch = reader.MoveNext();
+            if (isBatch && isLast && reader.IsLast && DoubtAboutLast(reader.Header, endOffset) is { } doubt)
+                return Cut(segment, position, endOffset, doubt);
+            if (isBatch)
+            {
+                segment.Index(reader.Header, reader.Position, settings.IndexIntervalBytes);
+                _epochsChanged |= _epochs.Assign(reader.Header.LeaderEpoch, reader.Header.BaseOffset, write: false);
+                if (replay) Replay(segment, reader);
+                continue;
+            }
+            if (reader.Fault is not { } fault)
+            {
+                // A truncation did not reach the disk, but the segment that was started after it did.
+                if (position < segment.Size) Cut(segment, position, endOffset, "records that the next segment replaces");
+                return true;
+            }
+            if (!IsCommitted(endOffset) && endOffset >= DurableOffset) return Cut(segment, position, endOffset, fault);
+            var damage = reader.SkipDamage();
+            if (damage.To <= DurableOffset)
+            {
+                KeepAsDamage(segment, damage, replay);
+                continue;
+            }
+            if (damage.ResumePosition < segment.Size) SetAside(segment, position, endOffset);
+            return Cut(segment, position, endOffset, fault);
         }
-        if (scanner.Damaged) fault = "bytes that are no whole batch";
-        if (fault is null) return true;
-        Cut(segment, valid, endOffset, fault);
-        return false;
     }
 
-    // The segment overlaps the next one: a truncation did not reach the disk, but the segment that was started after it did.
-    private bool CutOverlap(Segment segment, int valid, long endOffset)
+    /// <summary>No later batch can show that the offset or the epoch of the log's last batch is wrong.</summary>
+    private string? DoubtAboutLast(in RecordBatchHeader header, long expectedOffset)
     {
-        Cut(segment, valid, endOffset, "records that the next segment replaces");
-        return true;
+        if (!recovery.IsReplica) return null;
+        var isAtRecoveryPoint = header.NextOffset - recovery.RecoveryPoint is 0 or 1;
+        if (header.BaseOffset > expectedOffset && !isAtRecoveryPoint && !settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact))
+            return $"a batch with the offset {header.BaseOffset}";
+        // The list of epochs is written before an epoch's first batch, and synced with it.
+        var epoch = header.LeaderEpoch;
+        return epoch > _epochs.Latest && !recovery.IsForeign && !_storedEpochs.IsEmpty && !_storedEpochs.Any(start => start.Epoch == epoch)
+            ? $"a batch of the unknown leader epoch {epoch}"
+            : null;
     }
 
-    // Writes reach the disk in any order, so a segment's tail may be missing although the next segment exists.
-    private bool EndsTooEarly(int index, bool checkedBatches, long endOffset)
+    private void KeepAsDamage(Segment segment, DamagedRange damage, bool replay)
     {
-        if (!checkedBatches || index == _segments.Count - 1) return false;
-        var next = _segments[index + 1].BaseOffset;
-        if (next == endOffset || MayBeCompactedByKafka(next)) return false;
-        Cut(_segments[index], _segments[index].Size, endOffset, "a gap before the next segment");
-        return true;
+        segment.Damage = segment.Damage.Add(damage);
+        segment.WasReplayedAcrossDamage |= replay;
+        // The damaged range may hold the marker that aborted an open transaction.
+        if (replay && _producers.Producers.Values.Any(producer => producer.InTransaction)) DistrustTransactions(segment);
+        foreach (var start in _storedEpochs.Where(start => start.StartOffset >= damage.From && start.StartOffset < damage.To))
+        {
+            _epochsChanged |= _epochs.Assign(start.Epoch, start.StartOffset, write: false);
+        }
+    }
+
+    /// <summary>Intact committed batches follow the bad one. They cannot stay in the log, and may be the last copy.</summary>
+    private void SetAside(Segment segment, int position, long offset)
+    {
+        DamagedFiles.Keep(_disk, segment, position, offset);
+        _expectedEndOffset = recovery.HighWatermark;
     }
 
     // Only Kafka's cleaner leaves gaps between segments. Milena's keeps the last batch of each segment, and followers roll at their log end offset.
-    private bool MayBeCompactedByKafka(long segmentEnd) =>
-        settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact)
-        && (recovery.CheckpointIsLost || segmentEnd <= Math.Max(recovery.RecoveryPoint, recovery.CleanedOffset));
+    private bool MayBeCompactedByKafka(long segmentEnd) => recovery is { IsReplica: true, IsForeign: false }
+        ? segmentEnd <= _summary?.GapsBelow
+        : settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact)
+            && (recovery.CheckpointIsLost || segmentEnd <= Math.Max(recovery.RecoveryPoint, recovery.CleanedOffset));
 
-    private void Cut(Segment segment, int valid, long endOffset, string reason)
+    /// <returns>False, as <see cref="Rebuild"/> does for a log that ends here.</returns>
+    private bool Cut(Segment segment, int valid, long endOffset, string reason)
     {
         _report = _report with
         {
@@ -258,33 +401,20 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         segment.CutToSize();
         segment.Transactions.TruncateTo(endOffset);
         segment.File.Sync();
+        return false;
     }
 
-    private static string? FaultOf(Segment segment, in RecordBatchHeader header, int position, long expected, int epoch, bool checkCrc)
-    {
-        if (header.BaseOffset < expected || !segment.CanHold(header.LastOffset)) return $"a batch with the offset {header.BaseOffset}";
-        if (!checkCrc) return null;
-        // Epochs never descend. If they do, a truncation did not reach the disk, and the old leader's records reappear after the new leader's.
-        if (header.LeaderEpoch < epoch) return $"a batch of the earlier leader epoch {header.LeaderEpoch}";
-        var bytes = ArrayPool<byte>.Shared.Rent(header.SizeInBytes);
-        try
-        {
-            var batch = bytes.AsSpan(0, header.SizeInBytes);
-            if (segment.File.Read(position, batch) != batch.Length) return "a batch that ends too early";
-            return RecordBatchHeader.ComputeCrc(batch) == header.Crc ? null : "a batch with a wrong CRC";
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(bytes);
-        }
-    }
-
-    private void DeleteSegmentsAfter(int index)
+    private void DeleteSegmentsAfter(int index, bool keepsFiles = false)
     {
         // Delete the last segment first: after a crash, the next recovery then finds the same damage, and never a log with a hole.
         foreach (var segment in Enumerable.Reverse(_segments[(index + 1)..]))
         {
             _report = _report with { BytesCut = _report.BytesCut + segment.Size, SegmentsDeleted = _report.SegmentsDeleted + 1 };
+            if (keepsFiles && segment.Size > 0)
+            {
+                DamagedFiles.Keep(_disk, segment);
+                _expectedEndOffset = recovery.HighWatermark;
+            }
             segment.Condemn();
             segment.Release();
         }
@@ -304,19 +434,6 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         _epochsDamaged = false;
         _producers.Clear(offset);
         _producersLoaded = true;
-    }
-
-    [SkipLocalsInit]
-    private void RebuildEpochs()
-    {
-        Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
-        _epochs.Clear();
-        foreach (var segment in _segments)
-        {
-            var scanner = new BatchScanner(segment.File, 0, segment.Size, buffer);
-            while (scanner.MoveNext()) _epochs.Assign(scanner.Header.LeaderEpoch, scanner.Header.BaseOffset, write: false);
-        }
-        _epochs.Write(sync: false);
     }
 
     private void DeleteSnapshotsAbove(long offset)

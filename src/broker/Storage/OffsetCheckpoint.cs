@@ -1,10 +1,15 @@
 using System.Globalization;
+using System.Text;
 using Microsoft.Extensions.Logging;
 using Milena.Model;
 
 namespace Milena.Storage;
 
 /// <summary>A log directory's file of one offset per partition, lines of "topic partition offset".</summary>
+/// <remarks>
+/// One changed digit could delete records or skip their recovery, and Kafka's format has no checksum. So the last line holds one, as the offset of a
+/// partition whose name no topic can have. Kafka and earlier versions ignore that line, and drop it when they write the file.
+/// </remarks>
 public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, ILogger logger)
 {
     public const string RecoveryPoints = "recovery-point-offset-checkpoint";
@@ -12,7 +17,12 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
     public const string HighWatermarks = "replication-offset-checkpoint";
     public const string CleanedOffsets = "cleaner-offset-checkpoint";
 
+    private const string ChecksumTopic = "#crc32c";
+
     private readonly string _path = Path.Combine(directory, name);
+
+    /// <summary>Whether the file had a checksum when it was read.</summary>
+    internal bool HasChecksum { get; private set; }
 
     /// <summary>The offsets last written. Empty if the file is missing or damaged, because the offsets only save work. Damage is logged.</summary>
     public Dictionary<TopicPartition, long> Read() => TryRead() ?? [];
@@ -24,6 +34,12 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
         // Kafka creates its checkpoints empty.
         if (disk.FileLength(_path) == 0) return null;
         var entries = TextCheckpoint.TryRead(disk, _path, fields: 3);
+        HasChecksum = entries is [.., [ChecksumTopic, _, _]];
+        if (HasChecksum)
+        {
+            var lines = entries!.ConvertAll(entry => string.Join(' ', entry));
+            entries = lines[^1] == ChecksumLine(lines[..^1]) ? entries[..^1] : null;
+        }
         foreach (var entry in entries ?? [])
         {
             if (!TextCheckpoint.TryInt(entry[1], out var partition) || !TextCheckpoint.TryLong(entry[2], out var offset) || offset < 0)
@@ -39,9 +55,13 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
     }
 
     /// <summary>Replaces the file and syncs it. Blocks on the disk, so do not call it on an actor's thread.</summary>
-    public void Write(IEnumerable<KeyValuePair<TopicPartition, long>> offsets) => TextCheckpoint.Write(
-        disk,
-        _path,
-        offsets.Select(entry => string.Create(CultureInfo.InvariantCulture, $"{entry.Key.Topic} {entry.Key.Partition} {entry.Value}")),
-        sync: true);
+    public void Write(IEnumerable<KeyValuePair<TopicPartition, long>> offsets)
+    {
+        List<string> lines =
+            [.. offsets.Select(entry => string.Create(CultureInfo.InvariantCulture, $"{entry.Key.Topic} {entry.Key.Partition} {entry.Value}"))];
+        TextCheckpoint.Write(disk, _path, [.. lines, ChecksumLine(lines)], sync: true);
+    }
+
+    private static string ChecksumLine(List<string> lines) =>
+        string.Create(CultureInfo.InvariantCulture, $"{ChecksumTopic} 0 {Crc32C.Compute(Encoding.UTF8.GetBytes(string.Join('\n', lines)))}");
 }

@@ -43,6 +43,17 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
         return _entries.Floor(offset - baseOffset, entry) < 0 ? (baseOffset, 0) : Parse(entry);
     }
 
+    /// <summary>Like <see cref="Floor"/>, with the entry's number: -1 when there is none.</summary>
+    public int FloorIndex(long offset, out (long Offset, int Position) found)
+    {
+        Span<byte> entry = stackalloc byte[EntryBytes];
+        var index = _entries.Floor(offset - baseOffset, entry);
+        found = index < 0 ? (baseOffset, 0) : Parse(entry);
+        return index;
+    }
+
+    public IEnumerable<(long Offset, int Position)> Entries() => _entries.Entries(Parse);
+
     /// <summary>The largest indexed batch position that is not above <paramref name="position"/>; 0 if there is none.</summary>
     public int FloorPosition(int position)
     {

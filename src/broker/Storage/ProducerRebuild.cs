@@ -18,7 +18,8 @@ internal sealed class ProducerRebuild(LogEnvironment environment, string folder,
         {
             var segment = segments[i];
             if (segment.Size == 0 || (i < segments.Count - 1 && segments[i + 1].BaseOffset <= producers.EndOffset)) continue;
-            var scanner = new BatchScanner(segment.File, segment.Offsets.Floor(producers.EndOffset).Position, segment.Size, buffer);
+            segment.TryFindStart(producers.EndOffset, segment.Size, out var position, out _);
+            var scanner = new BatchScanner(segment.File, position, segment.Size, buffer);
             while (scanner.MoveNext() && scanner.Header.BaseOffset < offset)
             {
                 if (scanner.Header.BaseOffset >= producers.EndOffset) Apply(producers, segment, scanner.Header, scanner.Position);

@@ -154,7 +154,7 @@ internal sealed class ProducerStates
         if (header.IsTransactional && !producer.InTransaction)
         {
             producer.TransactionFirstOffset = header.BaseOffset;
-            _ongoing.Add(header.BaseOffset, long.MaxValue);
+            _ongoing[header.BaseOffset] = long.MaxValue;
         }
         return null;
     }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Milena.Model;
 
@@ -11,11 +12,15 @@ namespace Milena.Storage;
 /// </remarks>
 internal sealed class Segment
 {
+    /// <summary>How many wrong index entries in a row a lookup tries before it starts at the segment's beginning.</summary>
+    private const int MaxWrongEntries = 8;
+
     private readonly IDisk _disk;
     private int _holders = 1;
     private volatile int _size;
     private volatile bool _condemned;
     private volatile bool _truncated;
+    private volatile bool _isSuspect;
     private long _largestTimestamp = RecordBatchHeader.None;
     private int _bytesSinceIndexEntry;
 
@@ -52,6 +57,25 @@ internal sealed class Segment
 
     /// <summary>The maximum timestamp of the first batch, against which <c>segment.ms</c> is measured; null in an empty segment.</summary>
     public long? FirstTimestamp { get; private set; }
+
+    /// <summary>A reader has met a fault, and the segment has not been checked since.</summary>
+    public bool IsSuspect
+    {
+        get => _isSuspect;
+        set => _isSuspect = value;
+    }
+
+    public ImmutableArray<DamagedRange> Damage { get; set; } = [];
+
+    /// <summary>The records can be read, but the files must be written again from them.</summary>
+    public bool NeedsRewrite { get; set; }
+
+    /// <summary>Recovery has rebuilt the producers' state without the damaged batches of this segment.</summary>
+    public bool WasReplayedAcrossDamage { get; set; }
+
+    public bool IsDamaged => NeedsRewrite || !Damage.IsEmpty;
+
+    public bool IsFilePresent => _size == 0 || _disk.FileLength(Path) >= _size;
 
     /// <summary>The time of the segment's last write as retention sees it, in milliseconds.</summary>
     public long RetentionTimestamp(long fallbackMs) => LargestTimestamp >= 0 ? LargestTimestamp : fallbackMs;
@@ -90,16 +114,58 @@ internal sealed class Segment
 
     public void Preallocate(int bytes) => File.SetLength(bytes);
 
+    /// <summary>Reads the records' file. A file that was deleted reads as empty: that is damage to one log, and no failure of the disk.</summary>
+    public int ReadIfPresent(int position, Span<byte> destination)
+    {
+        try
+        {
+            return File.Read(position, destination);
+        }
+        catch (FileNotFoundException) when (!File.IsForbidden)
+        {
+            return 0;
+        }
+    }
+
+    /// <summary>Finds a batch at or before an offset from which it is safe to scan: the index and the batch's own header agree on it.</summary>
+    /// <returns>False if an index entry disagrees with its batch. The result is right then too.</returns>
+    [SkipLocalsInit]
+    public bool TryFindStart(long offset, int end, out int position, out long baseOffset)
+    {
+        var damage = Damage.LastOrDefault(range => range.To <= offset);
+        position = damage?.ResumePosition ?? 0;
+        baseOffset = damage?.To ?? BaseOffset;
+        Span<byte> bytes = stackalloc byte[RecordBatchHeader.Size];
+        var index = Offsets.FloorIndex(offset, out var entry);
+        for (var tried = 0; index >= 0 && tried < MaxWrongEntries; tried++)
+        {
+            if (damage is not null && entry.Offset < damage.To) return tried == 0;
+            if (entry.Position >= 0 && entry.Position <= end - bytes.Length && ReadIfPresent(entry.Position, bytes) == bytes.Length
+                && RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None && header.LastOffset == entry.Offset && entry.Offset <= offset)
+            {
+                position = entry.Position;
+                baseOffset = header.BaseOffset;
+                return tried == 0;
+            }
+            if (--index < 0) return false;
+            entry = Offsets.At(index);
+        }
+        return index < 0;
+    }
+
     /// <summary>Finds the batch that holds <paramref name="offset"/>, or the first batch after it.</summary>
     /// <param name="position">
     /// The batch's position. If there is no such batch: <paramref name="end"/>, or the earlier position at which invalid bytes begin.
     /// </param>
+    /// <param name="trustsIndex">True for batches that were just appended, whose index entries are in memory.</param>
     /// <returns>False if there is no such batch before the position <paramref name="end"/>.</returns>
     [SkipLocalsInit]
-    public bool TryLocate(long offset, int end, out int position, out RecordBatchHeader header)
+    public bool TryLocate(long offset, int end, out int position, out RecordBatchHeader header, bool trustsIndex = false)
     {
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
-        var scanner = new BatchScanner(File, Math.Min(end, Offsets.Floor(offset).Position), end, buffer);
+        if (trustsIndex) position = Offsets.Floor(offset).Position;
+        else TryFindStart(offset, end, out position, out _);
+        var scanner = new BatchScanner(File, Math.Clamp(position, 0, end), end, buffer);
         while (scanner.MoveNext())
         {
             if (scanner.Header.LastOffset < offset) continue;
@@ -124,7 +190,8 @@ internal sealed class Segment
         if (ReadFirstTimestamp() is { } earliest) FirstTimestamp = earliest;
 
         var next = BaseOffset;
-        var scanner = new BatchScanner(File, Offsets.Count == 0 ? 0 : Offsets.At(Offsets.Count - 1).Position, _size, buffer);
+        TryFindStart(long.MaxValue, _size, out var start, out _);
+        var scanner = new BatchScanner(File, start, _size, buffer);
         while (scanner.MoveNext())
         {
             NoteTimestamp(scanner.Header.MaxTimestamp, scanner.Header.LastOffset);
@@ -194,11 +261,20 @@ internal sealed class Segment
     public int TruncateTo(long offset)
     {
         var size = _size;
-        TryLocate(offset, size, out var position, out _);
+        // Damage that reaches the new end goes with it, because the log's end must be readable.
+        foreach (var range in Damage.Reverse())
+        {
+            if (range.To >= offset) offset = Math.Min(offset, range.From);
+        }
+        var damaged = Damage.FirstOrDefault(range => range.From == offset);
+        TryLocate(offset, damaged?.Position ?? size, out var position, out _);
+        Damage = Damage.RemoveAll(range => range.Position >= position);
         Offsets.TruncateTo(offset);
         Times.TruncateTo(offset);
         MakeWritable();
-        Transactions.TruncateTo(offset);
+        if (position > 0) Transactions.TruncateTo(offset);
+        else Transactions.Clear();
+        NeedsRewrite &= position > 0;
         _size = position;
         _truncated = true;
         _bytesSinceIndexEntry = 0;

@@ -30,7 +30,7 @@ internal static partial class StorageEvents
     public static partial void Cleaned(
         ILogger logger, TopicPartition topicPartition, long offset, long bytesBefore, long bytesAfter, long milliseconds);
 
-    [LoggerMessage(8, LogLevel.Error, "{TopicPartition}: not compacted until the next start, because records are damaged: {Reason}")]
+    [LoggerMessage(8, LogLevel.Error, "{TopicPartition}: not compacted until it is repaired, because records are damaged: {Reason}")]
     public static partial void Uncleanable(ILogger logger, TopicPartition topicPartition, string reason);
 
     [LoggerMessage(9, LogLevel.Warning, "{TopicPartition}: not compacted now, and tried again later: {Reason}")]
@@ -38,4 +38,16 @@ internal static partial class StorageEvents
 
     [LoggerMessage(10, LogLevel.Error, "Compaction has failed, and goes on in {Pause}")]
     public static partial void CleanerFailed(ILogger logger, Exception error, TimeSpan pause);
+
+    [LoggerMessage(11, LogLevel.Error, "{TopicPartition}: the records at offsets {First} to {Last} are damaged: {Reason}")]
+    public static partial void Damaged(ILogger logger, TopicPartition topicPartition, long first, long last, string reason);
+
+    [LoggerMessage(12, LogLevel.Warning, "{Path}: the segment is written again from its records, because {Reason}")]
+    public static partial void Rewrites(ILogger logger, string path, string reason);
+
+    [LoggerMessage(13, LogLevel.Error, "The background check of the logs has failed, and starts again in {Pause}")]
+    public static partial void ScrubFailed(ILogger logger, Exception error, TimeSpan pause);
+
+    [LoggerMessage(14, LogLevel.Error, "{TopicPartition}: the log ends at offset {End}, and had reached {Expected} on disk")]
+    public static partial void EndsEarly(ILogger logger, TopicPartition topicPartition, long end, long expected);
 }

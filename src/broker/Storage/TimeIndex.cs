@@ -50,12 +50,14 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
     /// <summary>The last entry, which is a sealed segment's largest timestamp; (-1, base offset) when there is none.</summary>
     public (long Timestamp, long Offset) Last => Count is var count and > 0 ? At(count - 1) : (RecordBatchHeader.None, baseOffset);
 
-    /// <summary>The offset from which to look for the first timestamp of at least <paramref name="timestamp"/>.</summary>
-    public long FloorOffset(long timestamp)
+    /// <summary>The entry from which to look for the first timestamp of at least <paramref name="timestamp"/>; null for the segment's start.</summary>
+    public (long Timestamp, long Offset)? Floor(long timestamp)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
-        return _entries.Floor(timestamp - 1, entry) < 0 ? baseOffset : Parse(entry).Offset;
+        return _entries.Floor(timestamp - 1, entry) < 0 ? null : Parse(entry);
     }
+
+    public IEnumerable<(long Timestamp, long Offset)> Entries() => _entries.Entries(Parse);
 
     /// <summary>Drops the entries of <paramref name="offset"/> and above.</summary>
     public void TruncateTo(long offset)

@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using Milena.Model;
 
 namespace Milena.Storage;
 
@@ -9,7 +11,10 @@ namespace Milena.Storage;
 public readonly record struct AbortedTransaction(long ProducerId, long FirstOffset, long LastOffset, long LastStableOffset);
 
 /// <summary>The aborted transactions whose marker lies in one segment, in the order of the markers: int16 version 0 and four int64 each.</summary>
-/// <remarks>A segment without aborted transactions has no such file.</remarks>
+/// <remarks>
+/// A segment without aborted transactions has no such file. A changed entry would show aborted records or hide committed ones, and the format has no
+/// checksum. So one for each entry stays in memory.
+/// </remarks>
 internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
 {
     public const int EntryBytes = 34;
@@ -18,30 +23,49 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
     private const short Version = 0;
     private readonly IndexFile _entries = new(disk, path, EntryBytes, keyBytes: sizeof(long), keyAt: LastOffsetAt, mayBeMissing: true);
 
+    // An element is written before its entry is counted.
+    private volatile uint[] _checksums = [];
+    private volatile bool _isDamaged;
+
     public IndexFile File => _entries;
 
     /// <summary>The offset of the last marker; -1 if there is none.</summary>
     public long LastOffset => _entries.Count is var count and > 0 ? At(count - 1).LastOffset : -1;
 
+    /// <summary>A checksum of all entries. For a damaged index it matches no file, so that the damage is known after the next start too.</summary>
+    public uint Checksum
+    {
+        get
+        {
+            var count = _entries.Count;
+            var checksum = Crc32C.Compute(MemoryMarshal.AsBytes(_checksums.AsSpan(0, Math.Min(count, _checksums.Length))));
+            return _isDamaged ? ~checksum : checksum;
+        }
+    }
+
     /// <summary>False if the file is damaged and must be rebuilt.</summary>
     public bool TryOpen()
     {
         if (!disk.FileExists(_entries.Path)) return true;
-        if (!_entries.TryOpenSealed()) return false;
-        Span<byte> entries = stackalloc byte[EntriesAtOnce * EntryBytes];
+        var isWhole = _entries.TryOpenSealed();
+        _checksums = [.. _entries.Entries(Crc32C.Compute)];
         long last = -1;
-        for (int at = 0, read; (read = _entries.Read(at, entries)) > 0; at += read)
+        foreach (var (version, offset) in _entries.Entries(entry => (BinaryPrimitives.ReadInt16BigEndian(entry), Parse(entry).LastOffset)))
         {
-            for (var i = 0; i < read; i++)
-            {
-                var entry = entries.Slice(i * EntryBytes, EntryBytes);
-                var offset = Parse(entry).LastOffset;
-                if (BinaryPrimitives.ReadInt16BigEndian(entry) != Version || offset <= last) return false;
-                last = offset;
-            }
+            if (version != Version || offset <= last) return false;
+            last = offset;
         }
-        return true;
+        return isWhole;
     }
+
+    /// <summary>From now on <see cref="Find"/> fails.</summary>
+    public void MarkDamaged() => _isDamaged = true;
+
+    /// <summary>Reads the file again. False if it is damaged.</summary>
+    public bool Verify() =>
+        !_isDamaged && _entries.Entries(Crc32C.Compute).Index().All(entry => IsIntact(entry.Index, entry.Item));
+
+    public IEnumerable<AbortedTransaction> Entries() => _entries.Entries(Parse);
 
     public void Append(in AbortedTransaction aborted)
     {
@@ -51,23 +75,32 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
         BinaryPrimitives.WriteInt64BigEndian(entry[10..], aborted.FirstOffset);
         BinaryPrimitives.WriteInt64BigEndian(entry[LastOffsetAt..], aborted.LastOffset);
         BinaryPrimitives.WriteInt64BigEndian(entry[26..], aborted.LastStableOffset);
+        var count = _entries.Count;
+        var checksums = _checksums;
+        if (count >= checksums.Length) Array.Resize(ref checksums, Math.Max(8, 2 * count));
+        checksums[count] = Crc32C.Compute(entry);
+        _checksums = checksums;
         _entries.Append(entry);
     }
 
     /// <summary>Adds the transactions that a reader of these offsets has to skip to <paramref name="found"/>.</summary>
     /// <returns>False if later segments cannot hold more such transactions.</returns>
+    /// <exception cref="InvalidDataException">An entry is damaged, or a concurrent truncation has removed it.</exception>
     public bool Find(long fromOffset, long toExclusive, ImmutableArray<AbortedTransaction>.Builder found)
     {
+        if (_isDamaged) throw Damaged();
         if (_entries.Count == 0) return true;
         Span<byte> entries = stackalloc byte[EntriesAtOnce * EntryBytes];
-        var first = _entries.Floor(fromOffset - 1, entries[..EntryBytes]) + 1;
+        // Begin with the last entry below the range: if that one is intact, damage elsewhere has not misled the search.
+        var first = Math.Max(0, _entries.Floor(fromOffset - 1, entries[..EntryBytes]));
         for (int at = first, read; (read = _entries.Read(at, entries)) > 0; at += read)
         {
             for (var i = 0; i < read; i++)
             {
-                var aborted = Parse(entries.Slice(i * EntryBytes, EntryBytes));
-                // A marker is never at offset 0. These are the zeros of an entry that a concurrent truncation has removed.
-                if (aborted.LastOffset == 0) return false;
+                var entry = entries.Slice(i * EntryBytes, EntryBytes);
+                if (!IsIntact(at + i, Crc32C.Compute(entry))) throw Damaged();
+                var aborted = Parse(entry);
+                if (aborted.LastOffset < fromOffset) continue;
                 if (aborted.FirstOffset < toExclusive) found.Add(aborted);
                 // No transaction was open below this last stable offset, so those with later markers begin above the range.
                 if (aborted.LastStableOffset >= toExclusive) return false;
@@ -83,7 +116,17 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
         _entries.Truncate(_entries.Floor(offset - 1, entry) + 1);
     }
 
+    public void Clear()
+    {
+        _entries.MakeEmptyAndWritable();
+        _isDamaged = false;
+    }
+
     public void Dispose() => _entries.Dispose();
+
+    private bool IsIntact(int index, uint checksum) => _checksums is var checksums && index < checksums.Length && checksums[index] == checksum;
+
+    private InvalidDataException Damaged() => new($"The transaction index '{_entries.Path}' is damaged.");
 
     private AbortedTransaction At(int index)
     {

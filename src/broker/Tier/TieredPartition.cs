@@ -102,7 +102,8 @@ public sealed partial class TieredPartition
 
         var start = Math.Max(CopiedTo, log.LogStartOffset);
         using var slice = log.Read(start, stableOffset, int.MaxValue, atLeastOneBatch: true, out var info);
-        if (slice is null || log.NextSegmentBase(info.Start.SegmentBaseOffset) is not { } end || end > stableOffset)
+        // A damaged segment is copied after its repair. Followers delete what is copied, and may have the only intact batches.
+        if (slice is null || info.EndsAtDamage || log.NextSegmentBase(info.Start.SegmentBaseOffset) is not { } end || end > stableOffset)
         {
             return false;
         }

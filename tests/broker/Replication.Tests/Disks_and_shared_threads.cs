@@ -88,7 +88,7 @@ public sealed class Disks_and_shared_threads
         };
         try
         {
-            await node.AppendAsync(slow, Batches.Plain(), acks: 1);
+            await node.AppendAsync(slow, Batches.Plain(), acks: 0);
             await TestCluster.UntilAsync("the other log is flushed", () => flushes.IsSet);
             cluster.Network.HealAll();
             cluster.Controller.Elect(Orders, 2);

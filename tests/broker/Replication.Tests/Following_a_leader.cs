@@ -280,8 +280,12 @@ public sealed class Following_a_leader
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.AppendAsync(other, Batches.Plain());
         await cluster.SyncedAsync(Orders);
-        // A record that rots in the leader's file: its batch is refused by every follower.
-        cluster.DiskOf(1).CorruptByte(Path.Combine(cluster.Nodes[1].Find(Orders)!.Log.Folder, "00000000000000000000.log"), 75);
+        // A record that rots in the files of both other replicas: broker 3 can get it from nowhere.
+        foreach (var id in (int[])[1, 2])
+        {
+            cluster.DiskOf(id).CorruptByte(Path.Combine(cluster.Nodes[id].Find(Orders)!.Log.Folder, "00000000000000000000.log"), 75);
+        }
+
         await cluster.CrashAsync(3, losesPower: false);
         cluster.DiskOf(3).DeleteFolder(Path.GetFullPath("/data"));
         cluster.Controller.Fence(3);

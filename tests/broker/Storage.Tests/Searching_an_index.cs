@@ -54,7 +54,7 @@ public sealed class Searching_an_index
         for (var timestamp = 0; timestamp <= 10 * count; timestamp++)
         {
             var before = Math.Min(count - 1, ((timestamp + 9) / 10) - 1);
-            Assert.Equal(before < 0 ? 1000 : 1000 + (3 * before), index.FloorOffset(timestamp));
+            Assert.Equal(before < 0 ? 1000 : 1000 + (3 * before), index.Floor(timestamp)?.Offset ?? 1000);
         }
     }
 

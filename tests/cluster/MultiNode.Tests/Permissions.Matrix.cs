@@ -40,6 +40,7 @@ public sealed partial class Permissions
         AddPartitionsToTxn            Write TransactionalId secret, Write Topic open                      TransactionalIdAuthorizationFailed
         AddOffsetsToTxn               Write TransactionalId secret, Read Group group                      TransactionalIdAuthorizationFailed
         EndTxn                        Write TransactionalId secret                                        TransactionalIdAuthorizationFailed
+        ReadReplica                   ClusterAction Cluster kafka-cluster                                 ClusterAuthorizationFailed
         WriteTxnMarkers               ClusterAction Cluster kafka-cluster                                 ClusterAuthorizationFailed
         TxnOffsetCommit               Write TransactionalId secret, Read Group group, Read Topic open     TransactionalIdAuthorizationFailed
         DescribeProducers             Read Topic secret                                                   TopicAuthorizationFailed

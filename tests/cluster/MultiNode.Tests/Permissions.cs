@@ -44,6 +44,7 @@ public sealed partial class Permissions : IDisposable
         AddPartitionsToTxn: Write TransactionalId, Write Topic, ClusterAction Cluster
         AddOffsetsToTxn: Write TransactionalId, Read Group
         EndTxn: Write TransactionalId
+        ReadReplica: ClusterAction Cluster
         WriteTxnMarkers: ClusterAction Cluster
         TxnOffsetCommit: Write TransactionalId, Read Group, Read Topic
         DescribeProducers: Read Topic
@@ -132,6 +133,7 @@ public sealed partial class Permissions : IDisposable
             new AddPartitionsToTxnRequest { V3AndBelowTransactionalId = Secret, V3AndBelowTopics = [new() { Name = Open, Partitions = [0] }] }),
         (ApiKey.AddOffsetsToTxn, 4, new AddOffsetsToTxnRequest { TransactionalId = Secret, GroupId = Group }),
         (ApiKey.EndTxn, 4, new EndTxnRequest { TransactionalId = Secret }),
+        (ApiKey.ReadReplica, 0, new ReadReplicaRequest()),
         (ApiKey.WriteTxnMarkers, 1, new WriteTxnMarkersRequest { Markers = [new() { Topics = [new() { Name = Open, PartitionIndexes = [0] }] }] }),
         (ApiKey.TxnOffsetCommit, 4,
             new TxnOffsetCommitRequest { TransactionalId = Secret, GroupId = Group, Topics = [new() { Name = Open, Partitions = [new()] }] }),

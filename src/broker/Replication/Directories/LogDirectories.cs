@@ -21,6 +21,9 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     /// </summary>
     public event Action<string, Exception>? Failed;
 
+    /// <summary>Raised when a log needs a repair. Runs on the thread that found it, so handlers must not block.</summary>
+    public event Action<Log>? Damaged;
+
     /// <summary>The directories that could be opened at the start, including those that have failed since.</summary>
     public ImmutableArray<LogDirectory> All => _all;
 
@@ -51,6 +54,8 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
             Failed?.Invoke(Path.GetFullPath(logDirectory), error);
         }
     }
+
+    public void DamageFound(Log log) => Damaged?.Invoke(log);
 
     /// <summary>The directory with exactly this configured path, even if it has failed; null if there is none.</summary>
     public LogDirectory? Find(string path) => _all.FirstOrDefault(directory => directory.FullPath == path);

@@ -11,7 +11,8 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
 {
     /// <summary>Opens every log of every directory, several at a time.</summary>
     /// <param name="threads">Threads per directory (<c>num.recovery.threads.per.data.dir</c>).</param>
-    public void Load(int threads)
+    /// <returns>The replicas that belong here and have no log, each with the end offset that its log is known to have had, or 0.</returns>
+    public Dictionary<ReplicaId, long> Load(int threads)
     {
         Parallel.ForEach(directories.All, directory =>
         {
@@ -32,6 +33,45 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
             }
         });
         SettleDuplicates();
+        return FindMissing();
+    }
+
+    private Dictionary<ReplicaId, long> FindMissing()
+    {
+        var missing = new Dictionary<ReplicaId, long>();
+        foreach (var topic in metadata.Current.TopicsById.Values)
+        {
+            for (var index = 0; index < topic.Partitions.Length; index++)
+            {
+                var partition = new Model.TopicPartition(topic.Name, index);
+                if (!topic.Partitions[index].Replicas.Contains(metadata.BrokerId) || directories.Holding(partition) is not null)
+                {
+                    continue;
+                }
+
+                var home = directories.All.FirstOrDefault(directory => directory.MissingLogs.GetValueOrDefault(partition) > 0);
+                if (home is not null)
+                {
+                    ReplicationEvents.FolderMissing(logger, partition, home.MissingLogs[partition]);
+                }
+
+                // After a crash, the checkpoint may be that of a deleted topic with the same name.
+                missing.Add(new ReplicaId(topic.Id, index, metadata.BrokerId), home is { WasCleanShutdown: true } ? home.MissingLogs[partition] : 0);
+            }
+        }
+
+        return missing;
+    }
+
+    /// <summary>Topic ids are random, so an id that differs from the topic's in one character is that id, damaged.</summary>
+    private void RepairTopicId(Log log)
+    {
+        if (log.TopicId is { } stored && metadata.Current.FindTopic(log.TopicPartition.Topic) is { } topic
+            && Model.Uuid.ToText(stored).Zip(Model.Uuid.ToText(topic.Id)).Count(pair => pair.First != pair.Second) == 1)
+        {
+            log.WriteTopicId(topic.Id);
+            ReplicationEvents.TopicIdRepaired(logger, log.Folder);
+        }
     }
 
     /// <summary>A partition that the metadata does not place on this broker keeps its records, in a folder that nothing opens or deletes.</summary>
@@ -39,6 +79,7 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
     {
         foreach (var (partition, log) in directory.Logs)
         {
+            RepairTopicId(log);
             if (!IsPlacedHere(partition, log.TopicId) && directory.SetAsideAsStray(partition) is { } folder)
             {
                 ReplicationEvents.StraySetAside(logger, partition, folder);

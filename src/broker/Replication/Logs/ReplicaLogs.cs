@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Milena.Metadata.Image;
 using Milena.Model;
@@ -17,11 +18,17 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
     /// </summary>
     private readonly WorkThread _truncating = new("milena.truncate");
 
+    /// <summary>As <see cref="LoadedLogs.Load"/> returns them, until their new logs are created.</summary>
+    private ConcurrentDictionary<ReplicaId, long> _missing = new();
+
     /// <summary>
     /// Every open log of this broker, including those of replicas that are not running. Any log may be closed at any moment, because its replica
     /// is deleted or has moved.
     /// </summary>
     public IEnumerable<Log> All => directories.All.SelectMany(directory => directory.Logs.Values);
+
+    /// <inheritdoc cref="LoadedLogs.Load" path="/summary"/>
+    internal void Load(int threads) => _missing = new(new LoadedLogs(metadata, directories, logger).Load(threads));
 
     /// <summary>Null where the replica has no log, or the metadata does not know its topic.</summary>
     public Log? Find(ReplicaId id) => metadata.Current.FindTopic(id.TopicId) is { } topic
@@ -39,7 +46,13 @@ public sealed class ReplicaLogs(ReplicaMetadata metadata, LogDirectories directo
         var topic = image.FindTopic(id.TopicId) ?? throw new InvalidOperationException($"There is no topic with the id {id.TopicId}.");
         var wanted = topic.Find(id.Partition)?.DirectoryOf(metadata.BrokerId) ?? DirectoryIds.Unassigned;
         var partition = new TopicPartition(topic.Name, id.Partition);
-        return directories.Open(partition, id.TopicId, metadata.SettingsOf(partition), wanted, Avoided(image));
+        var log = directories.Open(partition, id.TopicId, metadata.SettingsOf(partition), wanted, Avoided(image));
+        if (_missing.TryRemove(id, out var expectedEndOffset))
+        {
+            log.MarkIncomplete(expectedEndOffset);
+        }
+
+        return log;
     }
 
     /// <summary>The directories that get a new replica only if no other directory is left.</summary>

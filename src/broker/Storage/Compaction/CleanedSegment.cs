@@ -2,23 +2,25 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>The segment that the cleaner writes to replace other segments.</summary>
+/// <summary>The segment that the cleaner or a repair writes to replace other segments.</summary>
 internal sealed class CleanedSegment : IDisposable
 {
     private const int WriteBytes = 1 << 20;
     private readonly PooledBytes _pending;
-    private readonly CleanerThrottle _throttle;
+    private readonly CleanerThrottle? _throttle;
     private readonly int _indexIntervalBytes;
 
     /// <param name="first">The first of the segments that it replaces.</param>
     /// <param name="pending">A write buffer, borrowed until this object is disposed.</param>
-    public CleanedSegment(LogEnvironment environment, Segment first, int indexIntervalBytes, PooledBytes pending, CleanerThrottle throttle)
+    /// <param name="baseOffset">Null for that of <paramref name="first"/>.</param>
+    public CleanedSegment(
+        LogEnvironment environment, Segment first, int indexIntervalBytes, PooledBytes pending, CleanerThrottle? throttle, long? baseOffset = null)
     {
         (_indexIntervalBytes, _pending, _throttle) = (indexIntervalBytes, pending, throttle);
         _pending.Clear();
         // Use a random file name: if the topic is deleted and created again meanwhile, another cleaner thread may write to the same folder.
         var mark = $".{environment.NextRandom():x8}{LogFiles.CleanedSuffix}";
-        Segment = new Segment(environment.Disk, first.Folder, first.BaseOffset, first.CreatedMs, mark);
+        Segment = new Segment(environment.Disk, first.Folder, baseOffset ?? first.BaseOffset, first.CreatedMs, mark);
         Segment.ResetIndexes();
         Segment.Transactions.File.MakeEmptyAndWritable();
         Segment.File.SetLength(0);
@@ -57,7 +59,7 @@ internal sealed class CleanedSegment : IDisposable
     private void WritePending()
     {
         if (_pending.Length == 0) return;
-        _throttle.Take(_pending.Length);
+        _throttle?.Take(_pending.Length);
         Segment.Write(_pending.Span);
         Segment.Publish(Size);
         _pending.Clear();

@@ -21,8 +21,8 @@ public sealed class LogCleaner(
     private readonly CancellationTokenSource _stopping = new();
     private readonly HashSet<Log> _busy = [];
 
-    // Damaged logs are skipped until they are opened again, because another pass would find the same damage.
-    private readonly HashSet<Log> _damaged = [];
+    // Damaged logs are skipped until their next repair, because another pass would find the same damage.
+    private readonly HashSet<(Log Log, int Repairs)> _damaged = [];
 
     // Logs whose pass failed are skipped until no other log needs a pass, so that one full disk does not stop compaction on the others.
     private readonly HashSet<Log> _putOff = [];
@@ -74,13 +74,14 @@ public sealed class LogCleaner(
     /// <returns>False if the pass is postponed.</returns>
     private bool TryClean(LogDirectory directory, Log log, in Cleanable cleanable)
     {
+        var repairs = log.Repairs;
         try
         {
             Clean(directory, log, cleanable);
         }
         catch (UncleanableLogException error)
         {
-            lock (_lock) _damaged.Add(log);
+            lock (_lock) _damaged.Add((log, repairs));
             StorageEvents.Uncleanable(logger, log.TopicPartition, error.Message);
         }
         catch (Exception error) when (error.IsDiskError() || error is ObjectDisposedException)
@@ -133,11 +134,11 @@ public sealed class LogCleaner(
             var moving = directories().SelectMany(directory => directory.Futures.Keys).ToHashSet();
             foreach (var directory in directories())
             {
-                _damaged.RemoveWhere(log => log.IsClosed);
+                _damaged.RemoveWhere(damaged => damaged.Log.IsClosed || damaged.Log.Repairs != damaged.Repairs);
                 foreach (var log in directory.Logs.Values)
                 {
-                    if (moving.Contains(log.TopicPartition) || _busy.Contains(log) || _damaged.Contains(log) || _putOff.Contains(log)
-                        || log.FindCleanable() is not { } cleanable)
+                    if (moving.Contains(log.TopicPartition) || _busy.Contains(log) || _damaged.Contains((log, log.Repairs))
+                        || _putOff.Contains(log) || log.FindCleanable() is not { } cleanable)
                         continue;
                     var need = (cleanable.IsOverdue, cleanable.DirtyRatio);
                     if (!cleanable.IsOverdue && cleanable.DirtyRatio <= log.Settings.MinCleanableDirtyRatio) continue;

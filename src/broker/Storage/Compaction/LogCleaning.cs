@@ -24,7 +24,6 @@ internal sealed class LogCleaning(
 
     // Epoch 0 is left out, because no earlier epoch ends at its start.
     private readonly HashSet<long> _epochStarts = [.. log.LeaderEpochs.Starts.Where(start => start.Epoch > 0).Select(start => start.StartOffset)];
-    private readonly PooledBytes _read = new(settings.IoBufferSize);
     private readonly PooledBytes _written = new(settings.IoBufferSize);
     private long _bytesBefore;
     private long _bytesAfter;
@@ -59,11 +58,10 @@ internal sealed class LogCleaning(
             : null;
     }
 
-    public void Dispose()
-    {
-        _read.Dispose();
-        _written.Dispose();
-    }
+    public void Dispose() => _written.Dispose();
+
+    private static UncleanableLogException Unreadable(BatchReader batches, string what) =>
+        new($"There is {what} at offset {batches.Header.BaseOffset}.");
 
     /// <returns>False when the log has dropped a segment.</returns>
     private bool TryFill(OffsetMap map, CleanerTransactions transactions)
@@ -81,7 +79,7 @@ internal sealed class LogCleaning(
     }
 
     /// <returns>False when the map is full.</returns>
-    private bool AddTo(OffsetMap map, WholeBatches batches, CleanerTransactions transactions)
+    private bool AddTo(OffsetMap map, BatchReader batches, CleanerTransactions transactions)
     {
         while (batches.MoveNext())
         {
@@ -95,18 +93,18 @@ internal sealed class LogCleaning(
         return true;
     }
 
-    private bool TryAdd(OffsetMap map, in RecordBatchHeader header, WholeBatches batches)
+    private bool TryAdd(OffsetMap map, in RecordBatchHeader header, BatchReader batches)
     {
         var section = batches.Batch[RecordBatchHeader.Size..];
         if (header.Codec == CompressionCodec.None) return TryAdd(map, header, section, batches);
         if (!Compression.TryDecompress(header.Codec, section, Compression.MaxDecompressedBound, out var unpacked, out var reason))
         {
-            throw batches.Damaged($"a batch that cannot be unpacked ({reason})");
+            throw Unreadable(batches, $"a batch that cannot be unpacked ({reason})");
         }
         using (unpacked) return TryAdd(map, header, unpacked!.Span, batches);
     }
 
-    private bool TryAdd(OffsetMap map, in RecordBatchHeader header, ReadOnlySpan<byte> section, WholeBatches batches)
+    private bool TryAdd(OffsetMap map, in RecordBatchHeader header, ReadOnlySpan<byte> section, BatchReader batches)
     {
         var reader = new RecordReader(section);
         while (reader.TryRead(out var record))
@@ -116,7 +114,7 @@ internal sealed class LogCleaning(
             if (record.HasKey && !map.TryPut(record.Key, offset)) return false;
             map.LatestOffset = offset;
         }
-        return reader.Failed ? throw batches.Damaged("a malformed record") : true;
+        return reader.Failed ? throw Unreadable(batches, "a malformed record") : true;
     }
 
     /// <summary>Rewrites as many segments as fit into one, and replaces them with it.</summary>
@@ -144,7 +142,7 @@ internal sealed class LogCleaning(
         return count;
     }
 
-    private void Clean(WholeBatches batches, CleanedSegment cleaned, BatchCleaner cleaner)
+    private void Clean(BatchReader batches, CleanedSegment cleaned, BatchCleaner cleaner)
     {
         while (batches.MoveNext())
         {
@@ -159,7 +157,7 @@ internal sealed class LogCleaning(
             }
             catch (InvalidDataException error)
             {
-                throw batches.Damaged($"a batch that cannot be read ({error.Message})");
+                throw Unreadable(batches, $"a batch that cannot be read ({error.Message})");
             }
             if (!batch.IsEmpty) cleaned.Append(batch);
             if (abortion is { } ended) cleaned.Append(ended);
@@ -173,13 +171,18 @@ internal sealed class LogCleaning(
         && cleaned.Segment.Times.Count + segment.Times.Count < (log.Settings.SegmentIndexBytes / TimeIndex.EntryBytes) - 1;
 
     /// <returns>False if the log has deleted or truncated the segment.</returns>
-    private bool TryRead(Segment segment, long fromOffset, Action<WholeBatches> action)
+    private bool TryRead(Segment segment, long fromOffset, Action<BatchReader> action)
     {
-        if (!segment.TryAcquire()) return false;
+        if (log.BoundsOf(segment) is not { } bounds || !segment.TryAcquire()) return false;
         try
         {
-            action(new WholeBatches(segment, segment.Offsets.Floor(fromOffset).Position, _read, settings.IoBufferSize, throttle));
-            return true;
+            // The reader checks each batch: a rewritten batch gets a new CRC, and a merged segment hides a gap.
+            using var batches = new BatchReader(bounds, log.LeaderEpochs, settings.IoBufferSize, throttle);
+            if (fromOffset > segment.BaseOffset) batches.Seek(fromOffset);
+            action(batches);
+            if (batches.Fault is null) return true;
+            log.Suspect(segment);
+            throw new UncleanableLogException($"There is {batches.FaultWithPlace}.");
         }
         catch (UncleanableLogException) when (log.WasTruncatedSince(cleanable.Truncations))
         {

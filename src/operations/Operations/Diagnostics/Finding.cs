@@ -74,6 +74,7 @@ public static class Checks
         new QuorumWithoutLeader(),
         new SilentTier(),
         new LeftRecords(),
+        new DamagedRecords(),
         new RefusedRecords(),
         new FullDisks(),
         new FailedConnectors(),

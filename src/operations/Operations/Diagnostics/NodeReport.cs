@@ -8,6 +8,12 @@ namespace Milena.Operations.Diagnostics;
 /// <param name="Listener">The listener's name, or <c>cluster</c> for the listener between nodes.</param>
 public sealed record CertificateFacts(string Listener, DateTimeOffset End);
 
+/// <summary>Records that a broker cannot serve.</summary>
+/// <param name="Partition">As <c>topic-0</c>.</param>
+/// <param name="To">Exclusive.</param>
+/// <param name="IsLost">False while the broker tries to get them from another replica; true once it has gone on without them.</param>
+public sealed record DamageFacts(string Partition, long From, long To, string Reason, bool IsLost, bool HasOtherReplicas);
+
 /// <summary>How far a consumer group may be behind.</summary>
 /// <param name="Records">How many unread records it may have; null for any number.</param>
 /// <param name="Age">How old its oldest unread record may be; null for any age.</param>
@@ -26,6 +32,8 @@ public sealed record NodeReport
 
     /// <summary>The log directories whose disks are so full that the broker refuses records.</summary>
     public IReadOnlyList<string> FullDirectories { get; init; } = [];
+
+    public IReadOnlyList<DamageFacts> Damage { get; init; } = [];
 
     /// <summary>Whether the node answers <see cref="NodeReports.Connectors"/>.</summary>
     public bool HasConnectors { get; init; }

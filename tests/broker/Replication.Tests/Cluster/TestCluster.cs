@@ -25,6 +25,9 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Done at a broker's next starts between the loading of its logs and its first look at the metadata.</summary>
     public Action? Loaded { get; set; }
 
+    /// <summary>How brokers check and repair their logs from their next start on; null for the defaults.</summary>
+    public RepairSettings? Repair { get; set; }
+
     public TestCluster(
         int seed = 1, Action<TestNode>? prepare = null, bool keepsEligibleLeaders = false, params (string Name, string Value)[] settings)
     {
@@ -107,7 +110,18 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public TestNode StartNode(int id) =>
         Nodes[id] = TestNode.Start(
-            id, _disks[id], _seed + (100 * _starts++), Controller, Network, Settings, _prepare, Directories, Clocks.GetValueOrDefault(id), Loaded);
+            id, _disks[id], _seed + (100 * _starts++), Controller, Network, Settings, _prepare, Directories, Clocks.GetValueOrDefault(id), Loaded,
+            Repair);
+
+    /// <summary>The node is fenced, closes its logs and ends.</summary>
+    public async Task StopAsync(int id)
+    {
+        Controller.Fence(id);
+        Nodes.Remove(id, out var node);
+        Network.Leave(id);
+        Controller.Forget(id);
+        await node!.StopAsync();
+    }
 
     public FaultyDisk DiskOf(int id) => _disks[id];
 
@@ -123,6 +137,20 @@ internal sealed class TestCluster : IAsyncDisposable
         if (losesPower)
         {
             _disks[id].Crash(Random);
+        }
+    }
+
+    /// <summary>All nodes lose power. The controller notices that of <paramref name="last"/> last, and so keeps it as the next leader.</summary>
+    public async Task CutPowerAsync(int last)
+    {
+        foreach (var id in Ids)
+        {
+            await CrashAsync(id, losesPower: true);
+        }
+
+        foreach (var id in Ids.OrderBy(id => id == last))
+        {
+            Controller.Fence(id);
         }
     }
 

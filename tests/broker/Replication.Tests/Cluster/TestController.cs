@@ -87,14 +87,14 @@ internal sealed class TestController
             context));
 
     /// <summary>A broker comes, as an incarnation that may lack what the one before held, and is let in.</summary>
-    public void Register(int broker, MetadataStore store, IReadOnlyList<Guid> directories)
+    public void Register(int broker, MetadataStore store, IReadOnlyList<Guid> directories, long previousEpoch = -1)
     {
         var request = new BrokerRegistrationRequest
         {
             BrokerId = broker,
             ClusterId = ClusterId,
             IncarnationId = Guid.NewGuid(),
-            PreviousBrokerEpoch = -1,
+            PreviousBrokerEpoch = previousEpoch,
             Listeners = [new() { Name = "PLAINTEXT", Host = "memory", Port = (ushort)broker }],
             Features =
             [
@@ -136,6 +136,21 @@ internal sealed class TestController
         lock (_gate)
         {
             Commit([Change(IdOf(partition), partition.Partition, leader, unclean ? [leader] : null)]);
+        }
+    }
+
+    /// <summary>Makes a broker the leader if it is in sync.</summary>
+    public bool TryElect(TopicPartition partition, int leader)
+    {
+        lock (_gate)
+        {
+            var registration = Find(partition);
+            if (registration.Isr.Contains(leader) && registration.Leader != leader)
+            {
+                Elect(partition, leader);
+            }
+
+            return registration.Isr.Contains(leader);
         }
     }
 

@@ -50,11 +50,12 @@ internal sealed class TestNode : IAsyncDisposable
 
     private TestNode(
         int id, FaultyDisk disk, int seed, TestController controller, TestNetwork network, StaticSettings settings, int directories,
-        TimeProvider time)
+        TimeProvider time, RepairSettings? repair)
     {
         (Id, _controller) = (id, controller);
-        var environment = new LogEnvironment(disk, TimeProvider.System, new Random(seed), _directories)
+        var environment = new LogEnvironment(disk, LogClock, new Random(seed), _directories)
         {
+            Logger = Said,
             Aside = action => _ = _directories.RunAsideAsync(action),
             CachedBytes = 0,
         };
@@ -74,7 +75,7 @@ internal sealed class TestNode : IAsyncDisposable
             _ = Task.Run(() => controller.DirectoriesFailed(id, [.. _directories.Offline.Select(directory => directory.Identity.DirectoryId)]));
         var configs = new ConfigResolver(settings, id);
         Host = new ReplicaHost(
-            id, _directories, Metadata, configs, new Link(id, controller, network), network.ConnectorOf(id), time, Said);
+            id, _directories, Metadata, configs, new Link(id, controller, network), network.ConnectorOf(id), time, Said, repair: repair);
         _system = ActorSystem.Create($"node-{id}", Akka);
         Said.Hear(_system);
         ReplicaHostExtension.Install(_system, Host);
@@ -84,6 +85,7 @@ internal sealed class TestNode : IAsyncDisposable
                 new FetchHandler(
                     Context, new FetchSessions(100, LookAtAll, time == TimeProvider.System ? Gather : TimeSpan.Zero, time, new Random(seed))),
                 new ListOffsetsHandler(Context),
+                new ReadReplicaHandler(Context),
                 new ProduceHandler(Context),
                 new DeleteRecordsHandler(Context)
             ],
@@ -93,6 +95,9 @@ internal sealed class TestNode : IAsyncDisposable
     public int Id { get; }
 
     public Said Said { get; } = new();
+
+    /// <summary>The system's time, which a test may put forward for the logs.</summary>
+    public ShiftedTime LogClock { get; } = new();
 
     public MetadataStore Metadata { get; } = new();
 
@@ -117,11 +122,12 @@ internal sealed class TestNode : IAsyncDisposable
         Action<TestNode>? prepare = null,
         int directories = 1,
         TimeProvider? time = null,
-        Action? loaded = null)
+        Action? loaded = null,
+        RepairSettings? repair = null)
     {
-        var node = new TestNode(id, disk, seed, controller, network, settings, directories, time ?? TimeProvider.System);
+        var node = new TestNode(id, disk, seed, controller, network, settings, directories, time ?? TimeProvider.System, repair);
         prepare?.Invoke(node);
-        controller.Register(id, node.Metadata, node._directories.OnlineIds);
+        controller.Register(id, node.Metadata, node._directories.OnlineIds, node._directories.All.Min(dir => dir.PreviousBrokerEpoch ?? -1));
         node.Host.LoadLogs(1);
         loaded?.Invoke();
         var region = node._system.ActorOf(Props.Create(() => new Region(node.Host)), "region");
@@ -173,6 +179,14 @@ internal sealed class TestNode : IAsyncDisposable
             1,
             null)
         { Authorizer = AllowEverything.Instance };
+
+    /// <summary>The process closes its logs and ends.</summary>
+    public async Task StopAsync()
+    {
+        Host.StopTalking();
+        await _system.Terminate().WaitAsync(Patience);
+        Host.Close(Host.BrokerOf(Id)!.Epoch);
+    }
 
     /// <summary>The process ends without a word; its disk keeps what it has until told otherwise.</summary>
     public async ValueTask DisposeAsync()

@@ -171,6 +171,16 @@ public sealed class Rules_of_checks
     }
 
     [Fact]
+    public void Damaged_records_are_named_with_their_partition_and_offsets()
+    {
+        static Facts With(params DamageFacts[] damage) => Brokers(In(new("/a")) with { Report = new NodeReport { Damage = damage } });
+        var damage = new DamageFacts("orders-0", 5, 8, "a batch with a wrong CRC", IsLost: false, HasOtherReplicas: true);
+        Finds<DamagedRecords>(Danger.Warning, "cannot read the records of orders-0 at offsets 5 to 7", With(damage), With());
+        Finds<DamagedRecords>(Danger.Serious, "orders-0 at offsets 5 to 7", With(damage with { HasOtherReplicas = false }), With());
+        Finds<DamagedRecords>(Danger.Serious, "has lost the records", With(damage with { IsLost = true }), With());
+    }
+
+    [Fact]
     public void The_greatest_danger_comes_first() => Assert.Equal(
         [Danger.Serious, Danger.Warning, Danger.Notice],
         Checks.Look(Machine(new(HugePages: "always", OpenFiles: 65536)) with { QuorumLeader = -1 }).Select(finding => finding.Danger));

@@ -1,0 +1,58 @@
+using Milena.Model;
+using Milena.Network;
+using Milena.Protocol;
+using Milena.Security;
+using Milena.Storage;
+
+namespace Milena.Broker.Fetching;
+
+/// <summary>Serves this broker's copy of a partition to a broker that repairs its own, whichever of them leads. The API is Milena's own.</summary>
+public sealed class ReadReplicaHandler(BrokerContext broker) : GuardedApiHandler<ReadReplicaRequest>(
+    ApiKey.ReadReplica, new(0, 0), [new(Operation.ClusterAction, ResourceType.Cluster)])
+{
+    private const int MaxBytes = 8 << 20;
+
+    protected override IResponseMessage Refuse(ReadReplicaRequest request, short version, ErrorCode error) =>
+        new ReadReplicaResponse { ErrorCode = error };
+
+    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ReadReplicaRequest request)
+    {
+        var error = broker.FindLeader(request.TopicId, request.PartitionIndex, request.CurrentLeaderEpoch, out var replica);
+        if (replica is null || error is not (ErrorCode.None or ErrorCode.NotLeaderOrFollower))
+        {
+            return Answer(new ReadReplicaResponse { ErrorCode = error });
+        }
+
+        try
+        {
+            return Answer(Read(replica.Log, request));
+        }
+        catch (LogIOException)
+        {
+            // The disk failure was reported where it happened.
+            return Answer(new ReadReplicaResponse { ErrorCode = ErrorCode.KafkaStorageError });
+        }
+    }
+
+    private static ReadReplicaResponse Read(Log log, ReadReplicaRequest request)
+    {
+        var response = new ReadReplicaResponse();
+        if (request.Offset >= 0)
+        {
+            using var slice = log.Read(request.Offset, long.MaxValue, Math.Clamp(request.MaxBytes, 0, MaxBytes), atLeastOneBatch: true, out var info);
+            response.ErrorCode = info.Error;
+            response.Batches = slice?.ToArray() ?? [];
+        }
+
+        // After the records: the cleaner raises the purged offset before it removes anything.
+        response.PurgedOffset = log.PurgedOffset;
+        response.LogStartOffset = log.LogStartOffset;
+        response.LogEndOffset = log.LogEndOffset;
+        response.Epochs = [.. log.LeaderEpochs.Starts.Select(start => new ReadReplicaResponse.EpochStart
+        {
+            Epoch = start.Epoch,
+            StartOffset = start.StartOffset,
+        })];
+        return response;
+    }
+}

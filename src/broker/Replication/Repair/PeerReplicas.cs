@@ -1,0 +1,120 @@
+using System.Collections.Concurrent;
+using Milena.Model;
+using Milena.Protocol;
+using Milena.Storage;
+
+namespace Milena.Replication;
+
+/// <summary>What another broker's replica holds, at the time of one response.</summary>
+internal sealed record PeerLog(
+    int BrokerId, long StartOffset, long EndOffset, long PurgedOffset, IReadOnlyList<EpochStart> Epochs, ReadOnlyMemory<byte> Batches)
+{
+    /// <summary>The leader epoch of its last record; -1 if it has none.</summary>
+    public int LastEpoch => Epochs.Where(start => start.StartOffset < EndOffset).Select(start => start.Epoch).DefaultIfEmpty(-1).Last();
+
+    /// <inheritdoc cref="LeaderEpochs.CommonEndOffset"/>
+    public long CommonEndOffset(Log log) => log.LeaderEpochs.CommonEndOffset(log.LogEndOffset, Epochs, EndOffset);
+}
+
+/// <param name="Log">Null if the replica could not be read.</param>
+/// <param name="IsAbsent">True if trying again soon is pointless: the broker is down, is too old to be asked, or has lost the replica's disk.</param>
+internal readonly record struct PeerResponse(PeerLog? Log, bool IsAbsent = false);
+
+/// <summary>Reads the replicas of other brokers (ReadReplica), over one connection for each broker that stays open while requests wait.</summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings settings, ILeaderConnector connector, TimeProvider time)
+{
+    private const int MaxBytes = 4 << 20;
+
+    /// <summary>For so long a broker's failure stands for all partitions, which would otherwise each wait for their own timeout.</summary>
+    private static readonly TimeSpan FailureLifetime = TimeSpan.FromMilliseconds(500);
+
+    private readonly ConcurrentDictionary<int, Link> _links = new();
+
+    /// <param name="leaderEpoch">The epoch that the replica must be in; -1 for any.</param>
+    /// <param name="offset">-1 to read no records.</param>
+    public async Task<PeerResponse> ReadAsync(int brokerId, ReplicaId id, int leaderEpoch, long offset, CancellationToken cancellationToken)
+    {
+        var request = new ReadReplicaRequest
+        {
+            TopicId = id.TopicId,
+            PartitionIndex = id.Partition,
+            CurrentLeaderEpoch = leaderEpoch,
+            Offset = offset,
+            MaxBytes = MaxBytes,
+        };
+        var link = _links.GetOrAdd(brokerId, _ => new Link());
+        Interlocked.Increment(ref link.Users);
+        await link.Turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return link.Failure is { } failure && time.GetElapsedTime(failure.At) < FailureLifetime
+                ? failure.Response
+                : await SendAsync(brokerId, link, request, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (Interlocked.Decrement(ref link.Users) == 0 || cancellationToken.IsCancellationRequested)
+            {
+                await link.CloseAsync().ConfigureAwait(false);
+            }
+
+            link.Turn.Release();
+        }
+    }
+
+    private async Task<PeerResponse> SendAsync(int brokerId, Link link, ReadReplicaRequest request, CancellationToken cancellationToken)
+    {
+        if (metadata.BrokerOf(brokerId) is not { } broker || broker.EndPoint(settings.ListenerName) is not { } endPoint)
+        {
+            return new PeerResponse(null, IsAbsent: true);
+        }
+
+        try
+        {
+            link.Connection ??= await connector.ConnectAsync(brokerId, endPoint, settings.SocketTimeout, cancellationToken).ConfigureAwait(false);
+            var response = await link.Connection
+                .AskAsync<ReadReplicaResponse>(ApiKey.ReadReplica, request, settings.SocketTimeout, cancellationToken).ConfigureAwait(false);
+            if (response.ErrorCode != ErrorCode.None)
+            {
+                var isOffline = metadata.Current.FindTopic(request.TopicId)?.Find(request.PartitionIndex) is { } partition
+                    && !broker.IsOnline(partition.DirectoryOf(brokerId));
+                return new PeerResponse(null, IsAbsent: isOffline || response.ErrorCode == ErrorCode.KafkaStorageError);
+            }
+
+            // The bytes belong to the connection, which the next request uses.
+            return new PeerResponse(new PeerLog(
+                brokerId, response.LogStartOffset, response.LogEndOffset, response.PurgedOffset,
+                response.Epochs.ConvertAll(start => new EpochStart(start.Epoch, start.StartOffset)), response.Batches.ToArray()));
+        }
+        catch (Exception e) when (e is IOException or TimeoutException or InvalidDataException)
+        {
+            // A fenced broker that accepts the connection and does not respond is starting, and loads its logs.
+            var failed = new PeerResponse(null, IsAbsent: e is InvalidDataException || (e is IOException && broker.Fenced));
+            link.Failure = (time.GetTimestamp(), failed);
+            await link.CloseAsync().ConfigureAwait(false);
+            return failed;
+        }
+    }
+
+    /// <summary>Only the request that has the turn uses the connection and the failure.</summary>
+    private sealed class Link
+    {
+        public int Users;
+
+        public SemaphoreSlim Turn { get; } = new(1);
+
+        public ILeaderConnection? Connection { get; set; }
+
+        public (long At, PeerResponse Response)? Failure { get; set; }
+
+        public async ValueTask CloseAsync()
+        {
+            if (Connection is { } connection)
+            {
+                Connection = null;
+                await connection.DisposeAsync().ConfigureAwait(false);
+            }
+        }
+    }
+}

@@ -1,0 +1,108 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Milena.Model;
+using Milena.Storage;
+
+namespace Milena.Replication;
+
+/// <param name="AcceptsLoss">The partitions whose records are given up if no replica that responds has them.</param>
+public sealed record RepairSettings(ScrubSettings Scrub, IReadOnlySet<TopicPartition> AcceptsLoss)
+{
+    public static RepairSettings Default { get; } = new(ScrubSettings.Default, new HashSet<TopicPartition>());
+}
+
+/// <summary>Records that a replica of this broker cannot serve.</summary>
+/// <param name="IsLost">False while the replica tries to get them from another one; true once it has gone on without them.</param>
+public sealed record ReplicaDamage(TopicPartition Partition, DamagedRange Range, bool IsLost, bool HasOtherReplicas);
+
+/// <summary>What the repairs of this broker's replicas share: the background check, a disk thread, and the list of what is damaged or lost.</summary>
+/// <remarks>Thread-safe.</remarks>
+public sealed class ReplicaRepairs : IDisposable
+{
+    private readonly RepairSettings _settings;
+    private readonly ReplicaMetadata _metadata;
+    private readonly ReplicaDirectory _replicas;
+    private readonly ILogger _logger;
+    private readonly WorkThread _thread = new("milena.repair");
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly ConcurrentQueue<(ReplicaId Id, DamagedRange Range)> _lost = new();
+    private long _repaired;
+
+    internal ReplicaRepairs(
+        RepairSettings settings, ReplicaMetadata metadata, ReplicaDirectory replicas, ReplicaLogs logs, PeerReplicas peers, TimeProvider time,
+        ILogger logger)
+    {
+        _settings = settings;
+        _metadata = metadata;
+        _replicas = replicas;
+        _logger = logger;
+        Peers = peers;
+        Scrubber = new LogScrubber(() => logs.All, settings.Scrub, time, logger);
+    }
+
+    public LogScrubber Scrubber { get; }
+
+    /// <summary>How many segments were replaced since the start.</summary>
+    public long Repaired => Interlocked.Read(ref _repaired);
+
+    /// <summary>What is damaged now, and what was given up since the start.</summary>
+    public IEnumerable<ReplicaDamage> Damage
+    {
+        get
+        {
+            var damaged = _replicas.All.SelectMany(replica => DamageOf(replica.Log), (replica, range) => (replica.Id, Range: range, IsLost: false));
+            foreach (var (id, range, isLost) in damaged.Concat(_lost.Select(lost => (lost.Id, lost.Range, IsLost: true))))
+            {
+                if (_metadata.PartitionOf(id) is { } partition)
+                {
+                    yield return new ReplicaDamage(partition, range, isLost, _metadata.RegistrationOf(id)?.Replicas.Length > 1);
+                }
+            }
+        }
+    }
+
+    internal PeerReplicas Peers { get; }
+
+    internal CancellationToken Stopping => _stopping.Token;
+
+    /// <summary>Ends the requests to other brokers. No further step of a repair begins.</summary>
+    internal void Stop() => _stopping.Cancel();
+
+    public void Dispose()
+    {
+        Stop();
+        Scrubber.Dispose();
+        _thread.Dispose();
+    }
+
+    internal bool AcceptsLoss(TopicPartition partition) => _settings.AcceptsLoss.Contains(partition);
+
+    /// <summary>Runs blocking disk work. One thread does it for all replicas, so that repairs leave the disk to clients.</summary>
+    internal Task<T> OnDiskAsync<T>(Func<T> work)
+    {
+        var task = new Task<T>(work, TaskCreationOptions.RunContinuationsAsynchronously);
+        return _thread.Enqueue(task.RunSynchronously) ? task : Task.FromCanceled<T>(Stopping);
+    }
+
+    internal void NoteRepaired(Replica replica, long baseOffset)
+    {
+        Interlocked.Increment(ref _repaired);
+        ReplicationEvents.Repaired(_logger, replica.TopicPartition, baseOffset);
+    }
+
+    internal void NoteCaughtUp(Replica replica, int source, long from) =>
+        ReplicationEvents.CaughtUp(_logger, replica.TopicPartition, from, replica.Log.LogEndOffset - 1, source);
+
+    internal void NoteLost(Replica replica, DamagedRange range)
+    {
+        _lost.Enqueue((replica.Id, range));
+        ReplicationEvents.RecordsLost(_logger, replica.TopicPartition, range.From, range.To - 1, range.Reason);
+    }
+
+    /// <summary>The range at its end that a log is known to have lost; null if there is none.</summary>
+    internal static DamagedRange? LostEndOf(Log log) => log.ExpectedEndOffset is var expected && log.LogEndOffset is var end && expected > end
+        ? new DamagedRange(end, expected, $"the files in {log.Folder} end early")
+        : null;
+
+    private static IEnumerable<DamagedRange> DamageOf(Log log) => LostEndOf(log) is { } end ? log.Damage.Append(end) : log.Damage;
+}

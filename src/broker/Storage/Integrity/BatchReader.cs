@@ -1,0 +1,178 @@
+using Milena.Model;
+
+namespace Milena.Storage;
+
+/// <summary>A segment with the limits that its batches must keep.</summary>
+/// <param name="Size">The position at which reading ends.</param>
+/// <param name="EndOffset">The next segment's base offset, or the log end offset.</param>
+/// <param name="MayEndEarly">Whether offsets may be missing between the last batch and <paramref name="EndOffset"/>.</param>
+internal readonly record struct SegmentBounds(Segment Segment, int Size, long EndOffset, bool MayEndEarly);
+
+/// <summary>Iterates over the batches of a segment, and stops with a <see cref="Fault"/> at the first one that is not intact.</summary>
+/// <remarks>
+/// A batch's CRC covers neither its base offset nor its leader epoch. The offset is checked against the batches on both sides, and the epoch against
+/// the log's list of epochs. A changed offset stays unnoticed only if the batch still fits into a gap that compaction has left.
+/// </remarks>
+/// <param name="epochs">Null while the list is being rebuilt: epochs must then only ascend.</param>
+/// <param name="readBytes">How much is read at once.</param>
+internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, int readBytes = 1 << 18, CleanerThrottle? throttle = null) : IDisposable
+{
+    /// <summary>A longer batch is loaded only if another one follows it, so that a damaged length takes no gigabyte of memory.</summary>
+    private const int MaxTrustedBytes = 16 << 20;
+
+    /// <summary>A follower begins a segment after a gap if the gap does not fit into a segment's 31-bit offsets.</summary>
+    private const long MinGapBetweenSegments = 1 << 30;
+
+    private readonly PooledBytes _buffer = new(Math.Min(readBytes, bounds.Size));
+    private int _bufferedFrom;
+    private int _buffered;
+    private RecordBatchHeader _header;
+
+    public ref readonly RecordBatchHeader Header => ref _header;
+
+    /// <summary>The bytes of the current batch; valid until the next call.</summary>
+    public Span<byte> Batch => Load(Position, _header.SizeInBytes, readBytes) is { IsEmpty: false } bytes
+        ? bytes
+        : throw new IOException($"'{bounds.Segment.Path}' became shorter while it was read.");
+
+    public int Position { get; private set; }
+
+    /// <summary>The position after the last intact batch.</summary>
+    public int Next { get; private set; }
+
+    /// <summary>The offset after the last intact batch.</summary>
+    public long NextOffset { get; private set; } = bounds.Segment.BaseOffset;
+
+    /// <summary>The leader epoch of the last intact batch.</summary>
+    public int Epoch { get; set; } = int.MinValue;
+
+    public bool IsLast => Next == bounds.Size || NextOffset == bounds.EndOffset;
+
+    /// <summary>What is wrong at <see cref="Next"/>; null at the segment's end, and before.</summary>
+    public string? Fault { get; private set; }
+
+    public string FaultWithPlace => $"{Fault} at position {Next} of {Path.GetFileName(bounds.Segment.Path)}";
+
+    /// <summary>Moves close to the batch that holds an offset, without reading the records before it where their headers fit together.</summary>
+    /// <returns>False if the segment's index is wrong.</returns>
+    public bool Seek(long offset)
+    {
+        var isIndexRight = bounds.Segment.TryFindStart(offset, bounds.Size, out var position, out var baseOffset);
+        Next = position;
+        NextOffset = baseOffset;
+        while (TryPeek(out var header) && header.LastOffset < offset && header.BaseOffset == NextOffset
+            && TryReadHeader(Next + header.SizeInBytes, out var following) && following.BaseOffset == header.NextOffset)
+        {
+            Next += header.SizeInBytes;
+            NextOffset = header.NextOffset;
+        }
+        return isIndexRight;
+    }
+
+    /// <summary>Reads the header of the next batch, without checking the batch.</summary>
+    public bool TryPeek(out RecordBatchHeader header) => TryReadHeader(Next, out header);
+
+    public bool MoveNext()
+    {
+        if (Fault is not null || NextOffset >= bounds.EndOffset) return false;
+        if (Next >= bounds.Size)
+        {
+            if (!bounds.MayEndEarly && bounds.EndOffset - NextOffset < MinGapBetweenSegments) Fault = "a gap before the next segment";
+            return false;
+        }
+        Fault = FaultAt(Next, out _header);
+        if (Fault is not null) return false;
+        Position = Next;
+        Next += _header.SizeInBytes;
+        NextOffset = _header.NextOffset;
+        Epoch = _header.LeaderEpoch;
+        return true;
+    }
+
+    /// <summary>Continues after a fault, at the next intact batch or at the segment's end.</summary>
+    public DamagedRange SkipDamage()
+    {
+        var found = FindIntactBatch(out var position, out var header);
+        var damage = new DamagedRange(NextOffset, found ? header.BaseOffset : bounds.EndOffset, FaultWithPlace)
+        {
+            Position = Next,
+            ResumePosition = found ? position : bounds.Size,
+        };
+        Fault = null;
+        Next = damage.ResumePosition;
+        NextOffset = damage.To;
+        return damage;
+    }
+
+    public void Dispose() => _buffer.Dispose();
+
+    private bool FindIntactBatch(out int position, out RecordBatchHeader header)
+    {
+        // Try the place that the damaged batch's length names first: its records may hold bytes that look like a batch.
+        if (TryPeek(out var damaged))
+        {
+            position = Next + damaged.SizeInBytes;
+            if (FaultAt(position, out header) is null && header.BaseOffset <= damaged.NextOffset) return true;
+        }
+        for (position = Next + 1; !Load(position, RecordBatchHeader.Size, readBytes).IsEmpty; position++)
+        {
+            var magics = _buffer.Span[(position - _bufferedFrom + RecordBatchHeader.MagicAt).._buffered];
+            var distance = magics.IndexOf(RecordBatchHeader.CurrentMagic);
+            position += distance < 0 ? magics.Length - 1 : distance;
+            if (distance >= 0 && FaultAt(position, out header) is null) return true;
+        }
+        header = default;
+        return false;
+    }
+
+    private string? FaultAt(int position, out RecordBatchHeader header)
+    {
+        if (!TryReadHeader(position, out header)) return "bytes that are no whole batch";
+        if (header.BaseOffset < NextOffset || !bounds.Segment.CanHold(header.LastOffset) || header.NextOffset > bounds.EndOffset)
+            return $"a batch with the offset {header.BaseOffset}";
+        // Epochs descend after a crash if a truncation did not reach the disk, and the old leader's records reappear after the new leader's.
+        if (epochs is null && header.LeaderEpoch < Epoch) return $"a batch of the earlier leader epoch {header.LeaderEpoch}";
+        if (epochs?.EpochOf(header.LastOffset) is { } epoch && epoch != header.LeaderEpoch)
+            return $"a batch of leader epoch {header.LeaderEpoch} in epoch {epoch}";
+        if (FaultByFollowing(position + header.SizeInBytes, header) is { } fault) return fault;
+        var batch = Load(position, header.SizeInBytes, readBytes);
+        if (batch.IsEmpty) return "a batch that ends too early";
+        return RecordBatchHeader.ComputeCrc(batch) == header.Crc ? null : "a batch with a wrong CRC";
+    }
+
+    /// <summary>A raised offset or epoch fits the batch before. It shows in the batch after, which would fit without this one.</summary>
+    private string? FaultByFollowing(int end, in RecordBatchHeader header)
+    {
+        var isAfterGap = header.BaseOffset > NextOffset;
+        var beginsEpoch = epochs is null && header.LeaderEpoch > Epoch;
+        var isLong = header.SizeInBytes > MaxTrustedBytes;
+        if (end == bounds.Size || !(isAfterGap || beginsEpoch || isLong)) return null;
+        if (!TryReadHeader(end, out var following)) return isLong && header.NextOffset < bounds.EndOffset ? "a batch with a wrong length" : null;
+        if (isAfterGap && following.BaseOffset < header.NextOffset && following.BaseOffset > NextOffset + header.LastOffsetDelta)
+            return $"a batch with the offset {header.BaseOffset}";
+        return beginsEpoch && following.LeaderEpoch < header.LeaderEpoch && following.LeaderEpoch >= Math.Max(Epoch, 0)
+            ? $"a batch of leader epoch {header.LeaderEpoch} before one of epoch {following.LeaderEpoch}"
+            : null;
+    }
+
+    private bool TryReadHeader(int position, out RecordBatchHeader header) =>
+        RecordBatchHeader.TryRead(Load(position, RecordBatchHeader.Size, BatchScanner.BufferBytes), out header) == ErrorCode.None
+        && header.LastOffsetDelta >= 0 && header.SizeInBytes <= bounds.Size - position;
+
+    /// <returns>Empty if the segment or its file ends earlier.</returns>
+    private Span<byte> Load(int position, int bytes, int readAhead)
+    {
+        if (bytes > bounds.Size - position) return [];
+        if (position < _bufferedFrom || position - _bufferedFrom > _buffered - bytes)
+        {
+            var wanted = Math.Min(Math.Max(bytes, readAhead), bounds.Size - position);
+            _buffer.Clear();
+            _buffer.Free(wanted);
+            _buffer.Advance(wanted);
+            throttle?.Take(wanted);
+            _bufferedFrom = position;
+            _buffered = bounds.Segment.ReadIfPresent(position, _buffer.Span);
+        }
+        return position - _bufferedFrom > _buffered - bytes ? [] : _buffer.Span.Slice(position - _bufferedFrom, bytes);
+    }
+}

@@ -1,0 +1,39 @@
+namespace Milena.Storage;
+
+/// <summary>The files <c>{offset}.log.damaged</c>: bytes that a log has given up although they may hold intact records. Nothing reads them.</summary>
+internal static class DamagedFiles
+{
+    private const string Suffix = LogFiles.LogSuffix + LogFiles.DamagedSuffix;
+    private const int ChunkBytes = 1 << 20;
+
+    /// <summary>Copies a segment from a position on, and makes the copy durable.</summary>
+    /// <param name="offset">The first offset that belongs at the position.</param>
+    public static void Keep(IDisk disk, Segment segment, int position, long offset)
+    {
+        using var copy = disk.Open(FreePath(disk, segment.Folder, offset), FileOpening.ReadWrite);
+        var chunk = new byte[Math.Min(ChunkBytes, segment.Size - position)];
+        for (int at = position, read; at < segment.Size && (read = segment.File.Read(at, chunk)) > 0; at += read)
+        {
+            copy.Write(at - position, chunk.AsSpan(0, read));
+        }
+        copy.Sync();
+    }
+
+    /// <summary>Renames a whole segment's file. The caller deletes its indexes.</summary>
+    public static void Keep(IDisk disk, Segment segment) => disk.MoveFile(segment.Path, FreePath(disk, segment.Folder, segment.BaseOffset));
+
+    /// <summary>Deletes the files that begin below the log's first segment: retention has passed them.</summary>
+    public static void DeleteBelow(IDisk disk, string folder, long offset)
+    {
+        foreach (var path in disk.Files(folder))
+        {
+            if (LogFiles.TryParse(path, Suffix, out var at) && at < offset) disk.DeleteFile(path);
+        }
+    }
+
+    private static string FreePath(IDisk disk, string folder, long offset)
+    {
+        while (disk.FileExists(LogFiles.Path(folder, offset, Suffix))) offset++;
+        return LogFiles.Path(folder, offset, Suffix);
+    }
+}

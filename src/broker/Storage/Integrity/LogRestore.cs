@@ -1,0 +1,185 @@
+using System.Collections.Immutable;
+using Milena.Model;
+
+namespace Milena.Storage;
+
+/// <summary>Writes replacements for sealed segments, from their intact batches and from batches that the caller gets from another replica.</summary>
+/// <remarks>
+/// The log is unchanged until <see cref="Log.TryInstall"/>, so a failed repair costs no record. All indexes are computed from the batches. Every
+/// method blocks on the disk, and may run concurrently with the log's writer.
+/// </remarks>
+public sealed class LogRestore : IDisposable
+{
+    private readonly Log _log;
+    private readonly ImmutableArray<SegmentBounds> _old;
+    private readonly bool _keepsIntactBatches;
+    private readonly ProducerStates _producers;
+    private readonly PooledBytes _pending = new(1 << 16);
+    private readonly List<CleanedSegment> _written = [];
+    private readonly List<AbortedTransaction> _aborted = [];
+    private readonly List<EpochStart> _epochs = [];
+    private readonly Dictionary<long, byte[]> _snapshots = [];
+    private readonly IEnumerator<long> _missing;
+    private SegmentBounds _current;
+    private CleanedSegment? _target;
+
+    /// <summary>The offset after the last batch written.</summary>
+    private long _endOffset;
+
+    /// <param name="old">Consecutive segments that the caller holds. This object releases them.</param>
+    /// <param name="producers">The state before the first of them.</param>
+    internal LogRestore(Log log, ImmutableArray<SegmentBounds> old, bool keepsIntactBatches, ProducerStates producers, int truncations)
+    {
+        _log = log;
+        _old = old;
+        _keepsIntactBatches = keepsIntactBatches;
+        _producers = producers;
+        Truncations = truncations;
+        _missing = CopyIntactBatches().GetEnumerator();
+    }
+
+    /// <summary>The first offset that <see cref="Add"/> has to supply.</summary>
+    public long MissingFrom { get; private set; }
+
+    /// <summary>Where the missing records end. Exclusive.</summary>
+    public long MissingTo => _missing.Current;
+
+    /// <summary>Whether records came from another replica.</summary>
+    public bool HasCopied { get; private set; }
+
+    /// <summary>The ranges that <see cref="GiveUp"/> has left out.</summary>
+    public ImmutableArray<DamagedRange> Lost { get; private set; } = [];
+
+    internal int Truncations { get; }
+    internal Segment[] Old => [.. _old.Select(bounds => bounds.Segment)];
+    internal Segment[] New => [.. _written.Select(segment => segment.Segment)];
+    internal long EndOffset => _old[^1].EndOffset;
+    internal IReadOnlyList<EpochStart> Epochs => _epochs;
+
+    /// <summary>The producers' state at the end of each new segment, as in a snapshot file.</summary>
+    internal IReadOnlyDictionary<long, byte[]> Snapshots => _snapshots;
+
+    /// <summary>Copies intact batches up to the next range that is missing.</summary>
+    /// <returns>False when the new segments are complete and durable.</returns>
+    public bool MoveToMissing() => _missing.MoveNext();
+
+    /// <summary>Takes another replica's batches from <see cref="MissingFrom"/> on. What lies after the missing range is ignored.</summary>
+    /// <param name="commonEndOffset">The two logs have the same history below it.</param>
+    /// <returns>False if the bytes hold nothing that continues this log.</returns>
+    public bool Add(ReadOnlySpan<byte> batches, long commonEndOffset)
+    {
+        var before = MissingFrom;
+        while (MissingFrom < MissingTo && RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None && header.SizeInBytes <= batches.Length)
+        {
+            var batch = batches[..header.SizeInBytes];
+            if (RecordBatchHeader.ComputeCrc(batch) != header.Crc || header.NextOffset <= MissingFrom) break;
+            var next = header.BaseOffset < MissingTo ? Math.Min(header.NextOffset, _current.EndOffset) : MissingTo;
+            if (next > commonEndOffset) break;
+            // A log whose start lies inside a batch holds the whole batch.
+            var beginsLog = _written.Count == 0 && header.BaseOffset < _log.LogStartOffset;
+            var fits = (header.BaseOffset >= _endOffset || beginsLog) && header.NextOffset <= _current.EndOffset;
+            if (header.BaseOffset < MissingTo && fits) Append(header, batch);
+            else if (header.BaseOffset < MissingTo && header.RecordCount > 0) break;
+            MissingFrom = next;
+            HasCopied = true;
+            batches = batches[header.SizeInBytes..];
+        }
+        return MissingFrom > before;
+    }
+
+    /// <summary>Leaves the missing range out, as a gap in the offsets.</summary>
+    public void GiveUp()
+    {
+        Lost = Lost.Add(new DamagedRange(MissingFrom, MissingTo, $"damage in {Path.GetFileName(_current.Segment.Path)}"));
+        MissingFrom = MissingTo;
+    }
+
+    /// <summary>Deletes the new files unless they were installed.</summary>
+    public void Dispose()
+    {
+        _missing.Dispose();
+        foreach (var bounds in _old) _log.Release(bounds.Segment);
+        _pending.Dispose();
+        foreach (var segment in _written) segment.Dispose();
+    }
+
+    /// <returns>The end of each missing range, again and again until the caller has supplied the range.</returns>
+    private IEnumerable<long> CopyIntactBatches()
+    {
+        foreach (var bounds in _old)
+        {
+            _current = bounds;
+            _endOffset = bounds.Segment.BaseOffset;
+            MissingFrom = Math.Max(_endOffset, _log.LogStartOffset);
+            using var reader = new BatchReader(bounds, _log.LeaderEpochs);
+            var isComplete = false;
+            while (_keepsIntactBatches)
+            {
+                var overlaps = CopyFrom(reader);
+                isComplete = !overlaps && reader.Fault is null;
+                if (reader.Fault is null) break;
+                var end = reader.SkipDamage().To;
+                while (MissingFrom < end) yield return end;
+            }
+            while (!isComplete && MissingFrom < bounds.EndOffset) yield return bounds.EndOffset;
+            if (_endOffset < bounds.EndOffset) AppendEmptyBatch(bounds.EndOffset - 1);
+            FinishTarget();
+        }
+    }
+
+    /// <returns>True if it stopped at a batch that overlaps those of the other replica.</returns>
+    private bool CopyFrom(BatchReader reader)
+    {
+        while (reader.MoveNext())
+        {
+            if (reader.Header.BaseOffset < _endOffset) return true;
+            Append(reader.Header, reader.Batch);
+            MissingFrom = Math.Max(MissingFrom, _endOffset);
+        }
+        return false;
+    }
+
+    /// <summary>A segment must end where the next one begins, or it counts as damaged.</summary>
+    private void AppendEmptyBatch(long offset)
+    {
+        var epoch = Math.Max(_log.LeaderEpochs.EpochOf(offset) ?? 0, _epochs.Count > 0 ? _epochs[^1].Epoch : 0);
+        var batch = EmptyBatch.Create(offset, offsets: 1, epoch);
+        _ = RecordBatchHeader.TryRead(batch, out var header);
+        Append(header, batch);
+    }
+
+    private void Append(in RecordBatchHeader header, ReadOnlySpan<byte> batch)
+    {
+        var settings = _log.Settings;
+        // The missing range may be several deleted segments.
+        var maxBytes = Math.Max(settings.SegmentBytes, _current.Size);
+        if (_target is not null && ((long)_target.Size + batch.Length > maxBytes || !_target.Segment.CanHold(header.LastOffset))) FinishTarget();
+        if (_target is null)
+        {
+            var baseOffset = header.LastOffset - _endOffset <= int.MaxValue ? Math.Min(_endOffset, header.BaseOffset) : header.BaseOffset;
+            _target = new CleanedSegment(_log.Environment, _current.Segment, settings.IndexIntervalBytes, _pending, throttle: null, baseOffset);
+            _written.Add(_target);
+        }
+        _target.Append(batch);
+        _endOffset = header.NextOffset;
+        if (_epochs.Count == 0 || header.LeaderEpoch > _epochs[^1].Epoch) _epochs.Add(new EpochStart(header.LeaderEpoch, header.BaseOffset));
+        EndTransactionMarker? marker = header.IsControl && EndTransactionMarker.TryRead(batch, out var read) ? read : null;
+        if (_producers.Apply(header, marker) is not { Aborted: true } aborted) return;
+        _aborted.Add(new AbortedTransaction(aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, _producers.LastStableOffset(aborted)));
+    }
+
+    private void FinishTarget()
+    {
+        var target = _target!;
+        // With batches left out, the old index knows the transactions better than the batches do.
+        var aborted = Lost.IsEmpty || !_current.Segment.Transactions.Verify() ? _aborted : _current.Segment.Transactions.Entries();
+        foreach (var transaction in aborted.Where(entry => entry.LastOffset >= target.Segment.BaseOffset && entry.LastOffset < _endOffset))
+        {
+            target.Append(transaction);
+        }
+        _aborted.Clear();
+        target.Finish();
+        _target = null;
+        if (Lost.IsEmpty) _snapshots[_endOffset] = ProducerSnapshot.Write(_producers.Producers.Values);
+    }
+}

@@ -1,0 +1,52 @@
+using Microsoft.Extensions.Logging;
+using Milena.Model;
+
+namespace Milena.Storage;
+
+/// <param name="BytesPerSecond">0 switches the check off.</param>
+/// <param name="Interval">The pause between two passes over all logs.</param>
+public sealed record ScrubSettings(long BytesPerSecond, TimeSpan Interval)
+{
+    public static ScrubSettings Default { get; } = new(8 << 20, TimeSpan.FromHours(1));
+}
+
+/// <summary>Reads all logs in the background at a bounded rate, so that damage is found while other replicas still have the records.</summary>
+/// <remarks>A damaged log reports itself to its error sink. Dispose the scrubber before the logs are closed.</remarks>
+/// <param name="logs">Returns the logs that are open now.</param>
+public sealed class LogScrubber(Func<IEnumerable<Log>> logs, ScrubSettings settings, TimeProvider clock, ILogger logger) : IDisposable
+{
+    /// <summary>The first pass leaves the disk to the start of the node, and still comes on a node that is restarted often.</summary>
+    private static readonly TimeSpan MaxFirstPause = TimeSpan.FromSeconds(30);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private Task _thread = Task.CompletedTask;
+    private long _passes;
+
+    /// <summary>The number of complete passes over all logs.</summary>
+    public long Passes => Interlocked.Read(ref _passes);
+
+    public void Start()
+    {
+        if (settings.BytesPerSecond <= 0) return;
+        var loop = SupervisedLoop.GoesOn((error, pause) => StorageEvents.ScrubFailed(logger, error, pause));
+        _thread = loop.StartThread("milena.scrub", Run, _stopping.Token, ThreadPriority.BelowNormal);
+    }
+
+    public void Dispose()
+    {
+        _stopping.Cancel();
+        _thread.Wait();
+    }
+
+    private void Run()
+    {
+        var throttle = new CleanerThrottle(clock, () => settings.BytesPerSecond, _stopping.Token);
+        var pause = settings.Interval < MaxFirstPause ? settings.Interval : MaxFirstPause;
+        while (!_stopping.Token.WaitHandle.WaitOne(pause))
+        {
+            foreach (var log in logs().ToList()) log.Scrub(throttle);
+            Interlocked.Increment(ref _passes);
+            pause = settings.Interval;
+        }
+    }
+}

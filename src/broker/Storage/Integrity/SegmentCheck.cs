@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using Milena.Model;
+
+namespace Milena.Storage;
+
+/// <summary>The result of reading a whole segment, and of comparing its indexes with its batches.</summary>
+/// <param name="IndexFault">Why the segment's files must be written again from its batches; null if they need not.</param>
+internal sealed record SegmentCheck(ImmutableArray<DamagedRange> Damage, string? IndexFault)
+{
+    /// <param name="isSealed">False if the indexes may grow beyond the bounds meanwhile.</param>
+    public static SegmentCheck Run(SegmentBounds bounds, bool isSealed, LeaderEpochs epochs, CleanerThrottle throttle)
+    {
+        var segment = bounds.Segment;
+        // Reads of a deleted file go on while it is open, and would fail after the next start.
+        var isFilePresent = segment.IsFilePresent;
+        var damage = ImmutableArray.CreateBuilder<DamagedRange>();
+        using var reader = new BatchReader(bounds, epochs, throttle: throttle);
+        var offsets = new IndexCursor<(long Offset, int Position)>(segment.Offsets.Entries());
+        var times = new IndexCursor<(long Timestamp, long Offset)>(segment.Times.Entries());
+        long largestTimestamp = RecordBatchHeader.None;
+        while (true)
+        {
+            while (reader.MoveNext())
+            {
+                var header = reader.Header;
+                largestTimestamp = Math.Max(largestTimestamp, header.MaxTimestamp);
+                if (offsets.Current == (header.LastOffset, reader.Position)) offsets.MoveNext();
+                if (times.Current is { } time && time.Timestamp == header.MaxTimestamp && time.Offset >= header.BaseOffset
+                    && time.Offset <= header.LastOffset)
+                    times.MoveNext();
+            }
+            if (reader.Fault is null) break;
+            damage.Add(reader.SkipDamage());
+        }
+        if (damage.Count > 0) return new SegmentCheck(damage.ToImmutable(), null);
+        if (!isFilePresent) return new SegmentCheck([], "its file is deleted");
+        if (!segment.Transactions.Verify()) return new SegmentCheck([], "its transaction index is damaged");
+        if (offsets.Current is { } offset && (isSealed || offset.Offset < reader.NextOffset)) return new SegmentCheck([], "its offset index is damaged");
+        var isTimeLeft = times.Current is { } left && (isSealed || left.Offset < reader.NextOffset);
+        return new SegmentCheck([], isTimeLeft || segment.LargestTimestamp < largestTimestamp ? "its time index is damaged" : null);
+    }
+
+    /// <summary>The first entry of an index that no batch has matched yet; null when all have matched.</summary>
+    private sealed class IndexCursor<T>
+        where T : struct
+    {
+        private readonly IEnumerator<T> _entries;
+
+        public IndexCursor(IEnumerable<T> entries)
+        {
+            _entries = entries.GetEnumerator();
+            MoveNext();
+        }
+
+        public T? Current { get; private set; }
+
+        public void MoveNext() => Current = _entries.MoveNext() ? _entries.Current : null;
+    }
+}
