@@ -5,7 +5,10 @@ using Milena.Storage;
 namespace Milena.Tier;
 
 /// <summary>What a reader gets from the store.</summary>
-/// <param name="Records">Consecutive batches; the last may be incomplete. Empty while they are still being read from the store.</param>
+/// <param name="Records">
+/// Consecutive batches; the last may be incomplete, the first never is. Empty while they are still being read from the store, and if the first does
+/// not fit (KIP-74).
+/// </param>
 /// <param name="Aborted">The aborted transactions with records among them.</param>
 /// <param name="IsBehind">The store has no more records below the local log's start: the reader continues in the local log.</param>
 public readonly record struct TierRecords(ReadOnlyMemory<byte> Records, ImmutableArray<AbortedTransaction> Aborted, bool IsBehind);
@@ -39,8 +42,12 @@ public sealed partial class TieredPartition
 
                 if (Cut(chunk, offset, end, maxBytes, atLeastOneBatch, out var next) is { } records)
                 {
-                    ReadAhead(part.Object, index, at);
+                    if (records.IsEmpty)
+                    {
+                        return new TierRecords(default, [], IsBehind: false);
+                    }
 
+                    ReadAhead(part.Object, index, at);
                     return new TierRecords(
                         records, [.. index.Aborted.Where(aborted => aborted.FirstOffset < next && aborted.LastOffset >= offset)], IsBehind: false);
                 }
@@ -99,7 +106,7 @@ public sealed partial class TieredPartition
         return TimestampOffset.None;
     }
 
-    /// <returns>Null if all batches are before the offset or after the end.</returns>
+    /// <returns>Null if all batches are before the offset or after the end; empty if the first batch does not fit.</returns>
     private static ReadOnlyMemory<byte>? Cut(byte[] chunk, long offset, long end, int maxBytes, bool atLeastOneBatch, out long next)
     {
         var (from, to, first) = (-1, 0, 0);
@@ -115,7 +122,13 @@ public sealed partial class TieredPartition
             next = header.NextOffset;
         }
 
-        return from < 0 ? null : chunk.AsMemory(from, Math.Min(to - from, atLeastOneBatch ? Math.Max(maxBytes, first) : maxBytes));
+        // Not a conditional expression: that would convert null to empty memory.
+        if (from < 0)
+        {
+            return null;
+        }
+
+        return chunk.AsMemory(from, first > maxBytes && !atLeastOneBatch ? 0 : Math.Min(to - from, Math.Max(maxBytes, first)));
     }
 
     private TierIndex? FindIndex(TierObject one) => _context.Cache.Find(

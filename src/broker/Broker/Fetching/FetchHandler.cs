@@ -110,7 +110,8 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     }
 
     private static bool IsEnough(in FetchLimits limits, in FetchPlan plan, FetchReadResult result) =>
-        result.Bytes >= limits.MinBytes || result.HasErrors || result.HasBetter || result.HasTiered || (result.HasNews && plan.SessionId != 0);
+        result.Bytes + result.WithheldBytes >= limits.MinBytes || result.HasErrors || result.HasBetter || result.HasTiered || result.HasLaterSegment
+        || (result.HasNews && plan.SessionId != 0);
 
     private async Task WokenOrLateAsync(FetchWait wait, TimeSpan left, CancellationToken closed)
     {
@@ -170,7 +171,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         }
 
         plan.Ready?.Gathering.Answered(result.Bytes);
-        if (plan is { SessionId: not 0, Ready: null } && result.Bytes > 0)
+        if (plan is { Incremental: true, Ready: null } && result.Bytes > 0)
         {
             sessions.ServedRecords(plan.SessionId, result.Partitions.Where(one => !one.Data.Records.IsEmpty).Select(one => one.State));
         }
@@ -240,6 +241,12 @@ public sealed class FetchReadResult : IDisposable
     public List<(FetchPartitionState State, FetchResponse.PartitionData Data)> Partitions { get; } = [];
 
     public long Bytes { get; set; }
+
+    /// <summary>Bytes that are readable but did not fit. They count toward the fetch's minimum, because waiting would not make them fit.</summary>
+    public long WithheldBytes { get; set; }
+
+    /// <summary>A partition was read in an older segment. A read never crosses segments, so waiting for more is useless.</summary>
+    public bool HasLaterSegment { get; set; }
 
     public bool HasErrors { get; set; }
 

@@ -29,6 +29,8 @@ public sealed class FetchReader(BrokerContext broker)
             result.HasErrors |= data.DivergingEpoch.Epoch >= 0;
             result.HasBetter |= data.PreferredReadReplica >= 0;
             result.HasTiered |= state.IsTiered;
+            result.HasLaterSegment |= state.HasLaterSegment;
+            result.WithheldBytes += state.WithheldBytes;
             result.HasNews |= limits.Follower is not null && !state.Knows(data.HighWatermark, data.LogStartOffset);
             if (state.HeldBackFor > TimeSpan.Zero && state.HeldBackFor < result.LookAgainIn)
             {
@@ -96,6 +98,7 @@ public sealed class FetchReader(BrokerContext broker)
         FetchPartitionState state, FetchResponse.PartitionData data, in FetchLimits limits, int maxBytes, bool atLeastOneBatch, bool isFirstLook)
     {
         (state.IsSettled, state.IsServed, state.IsOutrun, state.IsTiered, state.HeldBackFor) = (false, false, false, false, TimeSpan.Zero);
+        (state.WithheldBytes, state.HasLaterSegment) = (0, false);
         if (Locate(state, limits, out var replica) is var error and not ErrorCode.None)
         {
             if (error is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.TopicAuthorizationFailed))
@@ -212,18 +215,23 @@ public sealed class FetchReader(BrokerContext broker)
                 return info.Error;
             }
 
-            if (slice is not null)
+            if (slice is null)
             {
-                data.Records = new Records(slice);
-                // Read the purged offset again: the cleaner raises it before it swaps in the segment that was just read.
-                TellPurgedOffset(log, data, limits);
+                state.WithheldBytes = Math.Min(info.FirstBatchBytes, state.MaxBytes);
+                return ErrorCode.None;
             }
 
+            data.Records = new Records(slice);
+            // Read the purged offset again: the cleaner raises it before it swaps in the segment that was just read.
+            TellPurgedOffset(log, data, limits);
+            // A slice lies in one segment. Finding that segment's end takes a search, which most fetches do not need.
+            var sliceEnd = limits.Committed || limits.MinBytes > 1 ? Math.Min(end, log.NextSegmentBase(info.Start.SegmentBaseOffset) ?? end) : end;
+            state.HasLaterSegment = sliceEnd < end;
             if (limits.Committed)
             {
-                data.AbortedTransactions = [.. log.AbortedTransactions(offset, end)
+                data.AbortedTransactions = [.. log.AbortedTransactions(offset, sliceEnd)
                     .Select(aborted => new FetchResponse.AbortedTransaction { ProducerId = aborted.ProducerId, FirstOffset = aborted.FirstOffset })];
-                if (slice is not null && log.FirstSegmentOffset > info.Start.SegmentBaseOffset)
+                if (log.FirstSegmentOffset > info.Start.SegmentBaseOffset)
                 {
                     // The segment was deleted meanwhile, together with its list of aborted transactions. The next read finds the new log start.
                     slice.Dispose();

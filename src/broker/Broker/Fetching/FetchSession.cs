@@ -34,6 +34,12 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
     /// <summary>The last read found records that exist only in the tiered storage.</summary>
     public bool IsTiered { get; set; }
 
+    /// <summary>The bytes that the last read left out because the first batch did not fit, up to the partition's limit.</summary>
+    public int WithheldBytes { get; set; }
+
+    /// <summary>The last read was in a segment that later readable records follow.</summary>
+    public bool HasLaterSegment { get; set; }
+
     /// <summary>How long the leader's throttle holds the partition back, counted from the last read; zero if it is not throttled.</summary>
     public TimeSpan HeldBackFor { get; set; }
 

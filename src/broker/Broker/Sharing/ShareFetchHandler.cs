@@ -161,6 +161,7 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
         var records = (long)Math.Min(request.MaxRecords, MostRecords);
         var bytes = Math.Min(request.MaxBytes, broker.Settings.GetInt("fetch.max.bytes"));
         var isDone = false;
+        var atLeastOneBatch = true;
         foreach (var id in order)
         {
             var found = requests.Find(context, id, out var partition);
@@ -178,11 +179,12 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
 
             try
             {
-                if (partition!.Acquire(session.Member, (int)records, bytes, request.ShareAcquireMode == StrictMode) is { } read)
+                if (partition!.Acquire(session.Member, (int)records, bytes, atLeastOneBatch, request.ShareAcquireMode == StrictMode) is { } read)
                 {
                     answer.Acquired(id, read);
                     records -= read.Count;
                     bytes -= read.Records.Length;
+                    atLeastOneBatch = false;
                     isDone = true;
                 }
             }

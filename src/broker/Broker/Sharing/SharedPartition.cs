@@ -61,9 +61,10 @@ internal sealed partial class SharedPartition : IDisposable
     private long NowMs => (long)_broker.Time.GetElapsedTime(0).TotalMilliseconds;
 
     /// <summary>Acquires the next free records for a consumer.</summary>
+    /// <param name="atLeastOneBatch">Whether a first batch above <paramref name="maxBytes"/> is acquired all the same.</param>
     /// <returns>Null where there are none now.</returns>
     /// <exception cref="LogIOException">The disk failed.</exception>
-    public ShareRead? Acquire(string member, int maxRecords, int maxBytes, bool isStrict)
+    public ShareRead? Acquire(string member, int maxRecords, int maxBytes, bool atLeastOneBatch, bool isStrict)
     {
         lock (_gate)
         {
@@ -85,7 +86,8 @@ internal sealed partial class SharedPartition : IDisposable
                 (_limitsOf, _partition.Limits) = (image, _settings.LimitsOf(image, Id.Group));
             }
 
-            var read = Acquire(_partition, member, maxRecords, maxBytes, isStrict, ShareGroupSettings.SeesOnlyCommitted(image, Id.Group));
+            var committed = ShareGroupSettings.SeesOnlyCommitted(image, Id.Group);
+            var read = Acquire(_partition, member, maxRecords, maxBytes, atLeastOneBatch, isStrict, committed);
             Follow();
             return read;
         }
@@ -156,7 +158,7 @@ internal sealed partial class SharedPartition : IDisposable
 
     public void Dispose() => _timer.Dispose();
 
-    private ShareRead? Acquire(SharePartition partition, string member, int maxRecords, int maxBytes, bool isStrict, bool committed)
+    private ShareRead? Acquire(SharePartition partition, string member, int maxRecords, int maxBytes, bool atLeastOneBatch, bool isStrict, bool committed)
     {
         var log = Replica.Log;
         partition.LogStartMoved(log.LogStartOffset);
@@ -164,7 +166,7 @@ internal sealed partial class SharedPartition : IDisposable
         {
             var end = committed ? Math.Min(Replica.HighWatermark, Replica.LastStableOffset) : Replica.HighWatermark;
             var info = default(LogReadInfo);
-            var slice = from < end ? log.Read(from, end, maxBytes, atLeastOneBatch: true, out info) : null;
+            var slice = from < end ? log.Read(from, end, maxBytes, atLeastOneBatch, out info) : null;
             if (slice is null)
             {
                 return null;
