@@ -64,6 +64,10 @@ public sealed class Fetch_sessions
         Assert.Equal("session 42 epoch 0: t-0@5", Fill([First], Guid.NewGuid()));
     }
 
+    [Fact]
+    public void Partitions_of_several_topics_keep_their_order() =>
+        Assert.Equal("session 0 epoch 0: t-0@5 u-0@3 t-1@7", Fill([First, At("u", 0, 3), Second]));
+
     private static PartitionPosition At(string topic, int partition, long offset) =>
         PartitionPosition.At(new TopicPartition(topic, partition), new CommittedOffset(offset));
 

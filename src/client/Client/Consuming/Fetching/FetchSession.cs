@@ -51,28 +51,26 @@ internal sealed class FetchSession
             _ends.Remove(partition);
         }
 
+        request.Topics = [];
         foreach (var (partition, state) in changed)
         {
             _sent[partition] = state;
             _names[state.TopicId] = partition.Topic;
+            // A topic may appear repeatedly. Grouping by topic would let an idle partition pull its busy siblings ahead of all other topics.
+            if (request.Topics.Count == 0 || request.Topics[^1].Topic != partition.Topic)
+            {
+                request.Topics.Add(new() { Topic = partition.Topic, TopicId = state.TopicId });
+            }
+
+            request.Topics[^1].Partitions.Add(new()
+            {
+                Partition = partition.Partition,
+                FetchOffset = state.Offset,
+                CurrentLeaderEpoch = state.Epoch,
+                PartitionMaxBytes = state.MaxBytes,
+            });
         }
 
-        request.Topics =
-        [
-            .. changed.GroupBy(one => one.Partition.Topic).Select(topic => new FetchRequest.FetchTopic
-            {
-                Topic = topic.Key,
-                TopicId = topic.First().Now.TopicId,
-                Partitions =
-                [
-                    .. topic.Select(one => new FetchRequest.FetchPartition
-                    {
-                        Partition = one.Partition.Partition, FetchOffset = one.Now.Offset, CurrentLeaderEpoch = one.Now.Epoch,
-                        PartitionMaxBytes = one.Now.MaxBytes,
-                    }),
-                ],
-            }),
-        ];
         request.ForgottenTopicsData =
         [
             .. forgotten.GroupBy(one => (one.Partition.Topic, one.TopicId)).Select(topic => new FetchRequest.ForgottenTopic

@@ -267,6 +267,8 @@ internal sealed partial class PartitionFetch(
     {
         var needsView = false;
         var asked = positions.ToDictionary(position => position.Partition);
+        var hasProgress = false;
+        var cut = new List<(PartitionPosition Position, int Bytes)>();
         foreach (var topic in answer.Message.Responses)
         {
             var name = session.TopicOf(topic);
@@ -276,8 +278,36 @@ internal sealed partial class PartitionFetch(
                 {
                     session.NoteEnd(position.Partition,
                         partition.ErrorCode != ErrorCode.None ? -1 : options.ReadCommitted ? partition.LastStableOffset : partition.HighWatermark);
-                    needsView |= Take(position, partition, answer);
+                    needsView |= TakeState(position, partition);
+                    if (partition.ErrorCode != ErrorCode.None || partition.Records.IsEmpty)
+                    {
+                        continue;
+                    }
+
+                    if (TryTakeRecords(position, partition, answer))
+                    {
+                        hasProgress = true;
+                    }
+                    else if (IsCutBatch(partition.Records.Memory.Span))
+                    {
+                        cut.Add((position, partition.Records.Length));
+                    }
+                    else
+                    {
+                        FailWithoutBatch(position, partition.Records.Length);
+                    }
                 }
+            }
+        }
+
+        if (cut.Count > 0)
+        {
+            // Some brokers cut a first batch that does not fit, and then move its partition to the end of the session as if it had been served.
+            // A new session names such partitions first, and the first batch of a response is never cut (KIP-74).
+            session.Restart();
+            if (!hasProgress)
+            {
+                FailWithoutBatch(cut[0].Position, cut[0].Bytes);
             }
         }
 
@@ -289,7 +319,16 @@ internal sealed partial class PartitionFetch(
         return needsView;
     }
 
-    private bool Take(PartitionPosition position, FetchResponse.PartitionData partition, SharedAnswer answer)
+    private static bool IsCutBatch(ReadOnlySpan<byte> bytes) =>
+        bytes.Length < RecordBatchHeader.Size
+        || (RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None && header.SizeInBytes > bytes.Length);
+
+    private void FailWithoutBatch(PartitionPosition position, int bytes) => fetcher.Fail([position], new UnreadableRecordException(
+        ErrorCode.CorruptMessage, position.Partition, position.FetchOffset, position.FetchOffset + 1,
+        $"the broker sent {bytes} bytes in which there is no whole batch of the current format."));
+
+    /// <returns>Whether newer metadata may help.</returns>
+    private bool TakeState(PartitionPosition position, FetchResponse.PartitionData partition)
     {
         if (partition.ErrorCode != ErrorCode.None)
         {
@@ -307,18 +346,16 @@ internal sealed partial class PartitionFetch(
             });
         }
 
-        if (partition.Records.IsEmpty)
-        {
-            return false;
-        }
+        return false;
+    }
 
+    /// <returns>False if the bytes hold no whole batch from the fetch offset on.</returns>
+    private bool TryTakeRecords(PartitionPosition position, FetchResponse.PartitionData partition, SharedAnswer answer)
+    {
         var batches = partition.Records.Memory;
         var (next, epoch) = EndOf(batches.Span, position.FetchOffset);
         if (next == position.FetchOffset)
         {
-            fetcher.Fail([position], new UnreadableRecordException(
-                ErrorCode.CorruptMessage, position.Partition, next, next + 1,
-                $"the broker sent {batches.Length} bytes in which there is no whole batch of the current format."));
             return false;
         }
 
@@ -330,7 +367,7 @@ internal sealed partial class PartitionFetch(
             answer.Release();
         }
 
-        return false;
+        return true;
     }
 
     /// <returns>Whether newer metadata may help.</returns>
