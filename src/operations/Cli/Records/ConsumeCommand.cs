@@ -64,13 +64,14 @@ internal static class ConsumeCommand
                     }
 
                     await WriteLastAsync(reader, query, output.Write, session).ConfigureAwait(false);
-                    return;
                 }
-
-                await foreach (var record in reader.StreamAsync(query, session.Get(follow) || !session.Has(from), session.Stopped)
-                    .ConfigureAwait(false))
+                else
                 {
-                    output.Write(record);
+                    await foreach (var record in reader.StreamAsync(query, session.Get(follow) || !session.Has(from), session.Stopped)
+                        .ConfigureAwait(false))
+                    {
+                        output.Write(record);
+                    }
                 }
             }
             catch (ArgumentException e)
@@ -80,6 +81,11 @@ internal static class ConsumeCommand
             catch (OperationCanceledException) when (session.Stopped.IsCancellationRequested)
             {
                 // Ctrl+C is the normal way to end the command.
+            }
+
+            if (output.DamagedBatches > 0)
+            {
+                throw new CommandException($"The output lacks the records of damaged batches: {output.DamagedBatches}.", ExitCodes.Failure);
             }
         }, "Nothing is committed, and no group notices.")
         { topic, from, last, follow, max, partitions, key, value, header, where, keyFormat, valueFormat, valuesOnly, registry };

@@ -12,8 +12,18 @@ internal sealed class RecordOutput(Terminal terminal, bool isJson, bool valuesOn
     private readonly HashSet<string> _warnings = [];
     private Stream? _bytes;
 
+    /// <summary>How many batches were reported as damaged instead of being printed.</summary>
+    public int DamagedBatches { get; private set; }
+
     public void Write(ShownRecord record)
     {
+        if (record.Damage is { } damage)
+        {
+            DamagedBatches++;
+            terminal.Errors.WriteLine($"{CommandTree.Program}: {SafeText.Line(damage)}");
+            return;
+        }
+
         Warn(record.Key);
         Warn(record.Value);
         if (!valuesOnly || isJson)

@@ -28,6 +28,11 @@ public static class RecordExport
             json.WriteString("time", Moment(record.Time));
             Write(json, "key", record.Key);
             Write(json, "value", record.Value);
+            if (record.Damage is not null)
+            {
+                json.WriteString("damage", record.Damage);
+            }
+
             if (record.Headers.Count > 0)
             {
                 json.WriteStartArray("headers");

@@ -11,7 +11,10 @@ public sealed record RecordFilter(string? Key = null, string? Value = null, stri
 
     public bool IsEmpty => string.IsNullOrEmpty(Key) && string.IsNullOrEmpty(Value) && string.IsNullOrEmpty(Header) && Condition is null;
 
-    public bool Accepts(ShownRecord record) =>
+    /// <remarks>A damaged batch passes every filter, because it may hold records that match.</remarks>
+    public bool Accepts(ShownRecord record) => record.Damage is not null || Matches(record);
+
+    private bool Matches(ShownRecord record) =>
         Contains(record.Key?.Text, Key)
         && Contains(record.Value?.Text, Value)
         && (string.IsNullOrEmpty(Header) || record.Headers.Any(header => Contains($"{header.Name}={header.Value}", Header)))

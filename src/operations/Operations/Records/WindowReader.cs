@@ -126,7 +126,7 @@ internal sealed class WindowReader(MilenaClient client, string topic, int partit
         }
         catch (UnreadableRecordException e)
         {
-            // Skip the damaged batch, which would otherwise be fetched forever.
+            // Go on after the damaged batch, which would otherwise be fetched forever. Callers must report the record that stands for it.
             _consumer.Seek(e.Partition, e.NextOffset);
             return
             [
