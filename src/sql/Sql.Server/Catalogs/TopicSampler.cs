@@ -146,13 +146,21 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         var seen = new HashSet<TopicPartition>();
         while (left.Count > 0)
         {
-            foreach (var record in await consumer.PollAsync(cancellation))
+            try
             {
-                // Compaction may have removed all records of a span. The next record then stands for them.
-                if (left.TryGetValue(record.TopicPartition, out var span) && (seen.Add(span.Partition) || record.Offset < span.End))
+                foreach (var record in await consumer.PollAsync(cancellation))
                 {
-                    take(record);
+                    // Compaction may have removed all records of a span. The next record then stands for them.
+                    if (left.TryGetValue(record.TopicPartition, out var span) && (seen.Add(span.Partition) || record.Offset < span.End))
+                    {
+                        take(record);
+                    }
                 }
+            }
+            catch (UnreadableRecordException e)
+            {
+                // Drivers read the catalog when they connect, so one damaged batch must not fail it. A query of that topic reports the damage.
+                consumer.Seek(e.Partition, e.NextOffset);
             }
 
             foreach (var (partition, _) in left.Where(span => consumer.Position(span.Key) >= span.Value.End).ToList())
