@@ -158,7 +158,8 @@ internal sealed partial class SharedPartition : IDisposable
 
     public void Dispose() => _timer.Dispose();
 
-    private ShareRead? Acquire(SharePartition partition, string member, int maxRecords, int maxBytes, bool atLeastOneBatch, bool isStrict, bool committed)
+    private ShareRead? Acquire(
+        SharePartition partition, string member, int maxRecords, int maxBytes, bool atLeastOneBatch, bool isStrict, bool committed)
     {
         var log = Replica.Log;
         partition.LogStartMoved(log.LogStartOffset);
