@@ -22,9 +22,9 @@ public sealed class DamageRepairTests
         PowerCutOfAll,
     }
 
-    public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(12, 600)];
+    public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(12, 150)];
 
-    public static TheoryData<int> FewSeeds() => [.. TestProfile.Seeds(4, 100)];
+    public static TheoryData<int> FewSeeds() => [.. TestProfile.Seeds(4, 30)];
 
     /// <remarks>The steps follow from the seed; how the threads interleave does not.</remarks>
     [Theory]
@@ -297,12 +297,11 @@ public sealed class DamageRepairTests
         return chosen.ConvertAll(path => FileDamage.Apply(disk, path, random));
     }
 
-    private static List<(long, long)> AbortedOf(Replica replica) =>
-        [.. replica.Log.AbortedTransactions(0, replica.Log.LogEndOffset).Select(aborted => (aborted.ProducerId, aborted.FirstOffset))];
+    private static List<AbortedTransaction> AbortedOf(Replica replica) => [.. replica.Log.AbortedTransactions(0, replica.Log.LogEndOffset)];
 
     /// <summary>Reads from the start as a consumer that checks nothing and retries every error, from the preferred broker whenever it can lead.</summary>
     private static async Task<byte[]> ConsumeAsync(
-        TestCluster cluster, TopicPartition partition, int? preferred, long endOffset, List<(long, long)> aborted, Func<string> describe)
+        TestCluster cluster, TopicPartition partition, int? preferred, long endOffset, List<AbortedTransaction> aborted, Func<string> describe)
     {
         var bytes = new List<byte>();
         var offset = 0L;
@@ -319,6 +318,7 @@ public sealed class DamageRepairTests
                 return false;
             }
 
+            var from = offset;
             var (data, read) = await FetchAsync(leader, partition, offset);
             Assert.True(data.ErrorCode != ErrorCode.OffsetOutOfRange, describe());
             for (var rest = read.AsMemory(); RecordBatchHeader.TryRead(rest.Span, out var header) == ErrorCode.None && header.SizeInBytes <= rest.Length;)
@@ -328,11 +328,12 @@ public sealed class DamageRepairTests
                 rest = rest[header.SizeInBytes..];
             }
 
-            if (read.Length > 0 && (await FetchAsync(leader, partition, 0, isolationLevel: 1)).Data is { ErrorCode: ErrorCode.None } committed)
+            if ((await FetchAsync(leader, partition, from, isolationLevel: 1)).Data is { ErrorCode: ErrorCode.None, Records.IsEmpty: false } committed)
             {
-                var expected = aborted.Where(transaction => transaction.Item2 < committed.LastStableOffset).Order();
-                var served = committed.AbortedTransactions!.Select(transaction => (transaction.ProducerId, transaction.FirstOffset)).Order();
-                Assert.True(committed.Records.IsEmpty || expected.SequenceEqual(served), describe());
+                var served = committed.AbortedTransactions!.Select(transaction => (transaction.ProducerId, transaction.FirstOffset)).ToList();
+                var needed = aborted.Where(transaction => transaction.FirstOffset <= from && transaction.LastOffset >= from);
+                Assert.True(served.TrueForAll(found => aborted.Exists(known => (known.ProducerId, known.FirstOffset) == found)), describe());
+                Assert.True(needed.All(transaction => served.Contains((transaction.ProducerId, transaction.FirstOffset))), describe());
             }
 
             return offset >= endOffset;

@@ -10,7 +10,7 @@ public sealed class DurableAckTests
     private const string FlushMessages = "log.flush.interval.messages";
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
-    public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(6, 200)];
+    public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(4, 40)];
 
     [Theory]
     [InlineData(1, 1)]

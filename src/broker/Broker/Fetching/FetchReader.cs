@@ -212,7 +212,7 @@ public sealed class FetchReader(BrokerContext broker)
 
             if (info.Error != ErrorCode.None)
             {
-                return info.Error;
+                return info.Error == ErrorCode.CorruptMessage ? Damaged(replica, offset, data) : info.Error;
             }
 
             if (slice is null)
@@ -246,6 +246,22 @@ public sealed class FetchReader(BrokerContext broker)
         state.IsServed = !data.Records.IsEmpty;
         state.IsSettled = isInSync && (state.IsServed || state.FetchOffset >= end);
         return ErrorCode.None;
+    }
+
+    /// <summary>
+    /// The error for a damaged batch. Clients retry KAFKA_STORAGE_ERROR, while the log is checked or another replica takes over. Only the last copy
+    /// answers CORRUPT_MESSAGE, and names the end of the damage in a field that Kafka's consumers ignore.
+    /// </summary>
+    private ErrorCode Damaged(Replica replica, long offset, FetchResponse.PartitionData data)
+    {
+        if (broker.Image.FindTopic(replica.Id.TopicId)?.Find(replica.Id.Partition)?.Replicas.Length != 1
+            || replica.Log.Damage.FirstOrDefault(range => range.From <= offset && offset < range.To) is not { } damage)
+        {
+            return ErrorCode.KafkaStorageError;
+        }
+
+        data.SnapshotId = new() { EndOffset = damage.To };
+        return ErrorCode.CorruptMessage;
     }
 
     /// <summary>Reports to a follower up to which offset tombstones are removed, in a field that Kafka uses only for the metadata log.</summary>

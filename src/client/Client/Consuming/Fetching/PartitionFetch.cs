@@ -330,6 +330,15 @@ internal sealed partial class PartitionFetch(
     /// <returns>Whether newer metadata may help.</returns>
     private bool TakeState(PartitionPosition position, FetchResponse.PartitionData partition)
     {
+        // Milena's broker says where a damaged range ends, so that an application can go on after it.
+        if (partition.ErrorCode == ErrorCode.CorruptMessage && partition.SnapshotId.EndOffset > position.FetchOffset)
+        {
+            fetcher.Fail([position], new UnreadableRecordException(
+                ErrorCode.CorruptMessage, position.Partition, position.FetchOffset, partition.SnapshotId.EndOffset,
+                $"the records up to offset {partition.SnapshotId.EndOffset - 1} are damaged on the broker's disk."));
+            return false;
+        }
+
         if (partition.ErrorCode != ErrorCode.None)
         {
             return Refused(position, partition.ErrorCode);
