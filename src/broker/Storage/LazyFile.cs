@@ -178,7 +178,8 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
         return file;
     }
 
-    private bool TryClose()
+    /// <summary>Closes the file unless it is held.</summary>
+    public bool TryClose()
     {
         // Never wait for the lock: the caller may be opening another file, and is closing this one to free a descriptor.
         if (!_lock.TryEnter()) return false;

@@ -42,11 +42,11 @@ public sealed partial class Log
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         WithSegments(() =>
         {
+            LeaderEpochs.Clear();
             CondemnFrom(0);
             Volatile.Write(ref _logStartOffset, offset);
             Volatile.Write(ref _segments, [NewSegment(offset)]);
             DeleteSnapshots(_ => true);
-            LeaderEpochs.Clear();
             EndAt(offset);
         });
         StorageEvents.Truncated(_environment.Logger, TopicPartition, offset);
@@ -136,13 +136,14 @@ public sealed partial class Log
         while (gone < _segments.Length - 1 && _segments[gone + 1].BaseOffset <= offset) gone++;
         var old = _segments[..gone];
         if (gone > 0) Volatile.Write(ref _segments, _segments[gone..]);
+        // The epochs first: recovery takes an epoch that begins before the first segment for a sign that a file is lost.
+        LeaderEpochs.TruncateFromStart(offset);
         foreach (var segment in old)
         {
             Condemn(segment);
             _environment.Disk.DeleteFile(LogFiles.Path(Folder, segment.BaseOffset, LogFiles.SnapshotSuffix));
         }
         if (gone > 0 && _isReplica) DamagedFiles.DeleteBelow(_environment.Disk, Folder, _segments[0].BaseOffset);
-        LeaderEpochs.TruncateFromStart(offset);
         _producers.OnLogStart(offset);
         PublishFirstUnstableOffset();
         LogStartMoved(offset);

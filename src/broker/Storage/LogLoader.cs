@@ -91,9 +91,11 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         DeleteSnapshotsAbove(logEndOffset);
         _segments[^1].MakeWritable();
         SyncRebuilt();
+        var gapsBelow = _summary?.GapsBelow ?? FindGapsOfKafka();
+        foreach (var segment in _segments.SkipLast(1)) segment.File.TryClose();
         return new LoadedLog(_segments, _producers, _epochs, logStartOffset, logEndOffset, RecoveryPoint: logEndOffset, _report)
         {
-            GapsBelow = _summary?.GapsBelow ?? FindGapsOfKafka(),
+            GapsBelow = gapsBelow,
             MayBeIncomplete = recovery.IsReplica
                 && (!recovery.CleanShutdown || recovery.CheckpointIsLost || hasLostEnd || _summary is { MayBeIncomplete: true }),
             ExpectedEndOffset = hasLostEnd ? _expectedEndOffset : 0,

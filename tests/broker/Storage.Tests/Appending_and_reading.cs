@@ -62,13 +62,14 @@ public sealed class Appending_and_reading
     }
 
     [Fact]
-    public void The_first_batch_comes_whole_only_when_asked_for()
+    public void A_first_batch_that_does_not_fit_comes_whole_or_not_at_all()
     {
         var fixture = new LogFixture();
         var length = Batches.Plain(10).Length;
         fixture.Append(Batches.Plain(10));
         using (var whole = fixture.Log.Read(0, long.MaxValue, 5, true, out _)) Assert.Equal(length, whole!.Length);
-        using (var cut = fixture.Log.Read(0, long.MaxValue, 5, false, out _)) Assert.Equal(5, cut!.Length);
+        using (var fitting = fixture.Log.Read(0, long.MaxValue, length, false, out _)) Assert.Equal(length, fitting!.Length);
+        Assert.Null(fixture.Log.Read(0, long.MaxValue, length - 1, false, out _));
         Assert.Null(fixture.Log.Read(0, long.MaxValue, 0, false, out _));
     }
 

@@ -92,9 +92,15 @@ public sealed class Compacted_logs_and_power_cuts : IDiskErrorSink
     {
         var ends = WriteSegmentsAndCutTheFirst();
         var content = checkpoint == OffsetCheckpoint.CleanedOffsets ? $"0\n1\nusers 0 {ends.OfLog - 1}\n" : "damaged";
+        // Kafka's checkpoints have no checksum.
+        _disk.SetContent(Path.Combine(Root, OffsetCheckpoint.RecoveryPoints), "0\n0\n"u8.ToArray());
         _disk.SetContent(Path.Combine(Root, checkpoint), Encoding.ASCII.GetBytes(content));
-        using var directory = Load();
-        Assert.Equal(ends.OfLog, directory.Logs[Users].LogEndOffset);
+        for (var start = 0; start < 2; start++)
+        {
+            using var directory = Load();
+            Assert.Equal(ends.OfLog, directory.Logs[Users].LogEndOffset);
+            Assert.Equal(2, LogFixture.Headers(LogFixture.ReadAll(directory.Logs[Users])).Count);
+        }
     }
 
     private (long OfCut, long OfLog) WriteSegmentsAndCutTheFirst()

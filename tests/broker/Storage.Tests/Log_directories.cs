@@ -37,8 +37,8 @@ public sealed class Log_directories : IDiskErrorSink
         Assert.Empty(report.Repaired);
         Assert.Equal((2L, 5L, 7L), (second.Logs[Orders].LogStartOffset, second.Logs[Orders].LogEndOffset, second.Logs[Bills].LogEndOffset));
         Assert.Equal(0, second.Logs[Orders].Recovery.SegmentsChecked);
-        Assert.Equal("0\n1\norders 0 2\n", Text(OffsetCheckpoint.LogStartOffsets));
-        Assert.Equal("0\n2\nbills 3 7\norders 0 5\n", Text(OffsetCheckpoint.RecoveryPoints));
+        Assert.Matches(@"^0\n2\norders 0 2\n#crc32c 0 \d+\n$", Text(OffsetCheckpoint.LogStartOffsets));
+        Assert.Matches(@"^0\n3\nbills 3 7\norders 0 5\n#crc32c 0 \d+\n$", Text(OffsetCheckpoint.RecoveryPoints));
         second.Dispose();
         Assert.False(Open().WasCleanShutdown);
     }
@@ -55,7 +55,7 @@ public sealed class Log_directories : IDiskErrorSink
         // A timer of whoever had it before may still be running.
         first.Logs[Orders].OnHighWatermark(4);
         first.WriteCheckpoints();
-        Assert.Equal("0\n1\norders 0 3\n", Text(OffsetCheckpoint.HighWatermarks));
+        Assert.StartsWith("0\n2\norders 0 3\n", Text(OffsetCheckpoint.HighWatermarks), StringComparison.Ordinal);
         Assert.Empty(_failures);
         second.Dispose();
     }

@@ -78,7 +78,7 @@ public sealed class Looking_up_timestamps
         var reads = 0;
         fixture.Disk.Fault = (operation, _) => reads += operation == DiskOperation.Read ? 1 : 0;
         Assert.Equal(new TimestampOffset(499, 998, 0), fixture.Log.FindMaxTimestamp());
-        Assert.Equal(2, reads);
+        Assert.Equal(3, reads);
     }
 
     [Fact]

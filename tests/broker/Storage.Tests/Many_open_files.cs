@@ -50,9 +50,13 @@ public sealed class Many_open_files
         {
         }
         Assert.Equal(0, fixture.Disk.Handles);
-        fixture.Disk.DeleteFile(LogFiles.Path(LogFixture.Folder, 0, LogFiles.LogSuffix));
-        Assert.Throws<LogIOException>(() => fixture.Log.Read(0, long.MaxValue, 1000, atLeastOneBatch: true, out _));
-        Assert.Single(fixture.Failures);
+        var path = LogFiles.Path(LogFixture.Folder, 0, LogFiles.LogSuffix);
+        fixture.Disk.DeleteFile(path);
+        fixture.Time.AdvanceMs(1000);
+        Assert.Null(fixture.Log.Read(0, long.MaxValue, 1000, atLeastOneBatch: true, out var info));
+        Assert.Equal(ErrorCode.CorruptMessage, info.Error);
+        Assert.True(fixture.Log.NeedsRepair);
+        Assert.False(fixture.Disk.FileExists(path));
     }
 
     private static LogFixture FixtureOf(int segments)

@@ -181,6 +181,7 @@ internal sealed class LogCleaning(
             if (fromOffset > segment.BaseOffset) batches.Seek(fromOffset);
             action(batches);
             if (batches.Fault is null) return true;
+            if (log.WasTruncatedSince(cleanable.Truncations)) return false;
             log.Suspect(segment);
             throw new UncleanableLogException($"There is {batches.FaultWithPlace}.");
         }
