@@ -45,7 +45,7 @@ internal static partial class IdleSettings
             IsUnknown(logger, sentence);
         }
 
-        foreach (var sentence in configuration.Corrections)
+        foreach (var sentence in configuration.Corrections.Concat(configuration.Timeouts.Corrections))
         {
             IsCorrected(logger, sentence);
         }

@@ -59,6 +59,8 @@ public sealed record NodeConfiguration(
     Config Akka,
     IReadOnlyList<string> Unknown)
 {
+    internal FailureTimeouts Timeouts => new(Kafka);
+
     /// <summary>A sentence for each setting that has another value than the node was given.</summary>
     internal IReadOnlyList<string> Corrections { get; init; } = [];
 

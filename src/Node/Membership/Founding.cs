@@ -125,10 +125,11 @@ internal sealed class Founding(
     {
         self.IsEmpty(directoryId, Terms);
         var others = configuration.Join.Where(address => address != configuration.ClusterListen).ToList();
+        var timeout = configuration.Timeouts.QuorumRequest;
         var reported = time.GetTimestamp();
         while (true)
         {
-            var answers = await Task.WhenAll(others.Select(one => Greeter.AskAsync(system, NodeAddress.Of(one, configuration))));
+            var answers = await Task.WhenAll(others.Select(other => Greeter.AskAsync(system, NodeAddress.Of(other, configuration), timeout)));
             var identity = TryAgree(directoryId, answers);
             if (identity is { NodeId: NodeIdDecision.NoId })
             {

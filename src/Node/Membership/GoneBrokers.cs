@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Akka.Actor;
 using Milena.Metadata.Image;
+using Milena.Settings;
 
 namespace Milena.Node.Membership;
 
@@ -9,7 +10,7 @@ namespace Milena.Node.Membership;
 /// A killed node breaks its connections at once, while heartbeats detect it only after a timeout. Entries hold the broker epoch, so a restarted
 /// broker is not affected.
 /// </remarks>
-internal sealed class GoneBrokers(TimeProvider time)
+internal sealed class GoneBrokers(TimeProvider time, FailureTimeouts timeouts)
 {
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ProbePause = TimeSpan.FromMilliseconds(100);
@@ -60,5 +61,5 @@ internal sealed class GoneBrokers(TimeProvider time)
     public void Add(BrokerRegistration broker) => _gone[broker.Id] = (broker.Epoch, time.GetTimestamp());
 
     public bool Has(BrokerRegistration broker) =>
-        _gone.TryGetValue(broker.Id, out var gone) && gone.Epoch == broker.Epoch && time.GetElapsedTime(gone.Since) < BelieveFor;
+        _gone.TryGetValue(broker.Id, out var gone) && gone.Epoch == broker.Epoch && time.GetElapsedTime(gone.Since) < timeouts.ForSilence(BelieveFor);
 }

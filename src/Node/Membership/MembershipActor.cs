@@ -10,6 +10,7 @@ using Milena.Model;
 using Milena.Node.Configuration;
 using Milena.Protocol;
 using Milena.Replication;
+using Milena.Settings;
 
 namespace Milena.Node.Membership;
 
@@ -75,6 +76,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     private static readonly TimeSpan UnansweredBeforeRejoin = TimeSpan.FromSeconds(10);
 
     private readonly Surroundings _node;
+    private readonly FailureTimeouts _timeouts;
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private readonly Dictionary<Address, IAm> _heard = [];
@@ -95,7 +97,10 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
     public MembershipActor(Surroundings node)
     {
-        (_node, _gone, _quarantinedBy) = (node, new GoneBrokers(node.Time), new QuarantinedBy(node.Time));
+        _node = node;
+        _timeouts = node.Configuration.Timeouts;
+        _gone = new GoneBrokers(node.Time, _timeouts);
+        _quarantinedBy = new QuarantinedBy(node.Time);
         Receive<Look>(_ => OnTick());
         Receive<Heard>(OnHeard);
         Receive<DisassociatedEvent>(lost => Probe(lost.RemoteAddress));
@@ -213,7 +218,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
     private void Join(Address address)
     {
-        if (_joining != address || _node.Time.GetElapsedTime(_joiningSince) > JoinTimeout)
+        if (_joining != address || _node.Time.GetElapsedTime(_joiningSince) > _timeouts.ForResponse(JoinTimeout))
         {
             (_joining, _joiningSince) = (address, _node.Time.GetTimestamp());
             _cluster.Join(address);
@@ -251,7 +256,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         AskAsync(Context.System, address).PipeOrLog(Self, _logger, otherwise: new Heard(address, null));
     }
 
-    private static async Task<Heard> AskAsync(ActorSystem system, Address address) => new(address, await Greeter.AskAsync(system, address));
+    private async Task<Heard> AskAsync(ActorSystem system, Address address) =>
+        new(address, await Greeter.AskAsync(system, address, _timeouts.QuorumRequest));
 
     private void OnHeard(Heard heard)
     {
@@ -271,12 +277,12 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
             _node.Rejoin("the others have gone on without this node");
         }
 
-        if (Lasts(IsApart(heard), ref _apartSince, ApartBeforeRejoin))
+        if (Lasts(IsApart(heard), ref _apartSince, _timeouts.ForSilence(ApartBeforeRejoin)))
         {
             _node.Rejoin("the leader of the metadata quorum is in another Akka cluster");
         }
 
-        if (Lasts(IsUnanswered(heard), ref _unansweredSince, UnansweredBeforeRejoin))
+        if (Lasts(IsUnanswered(heard), ref _unansweredSince, _timeouts.ForSilence(UnansweredBeforeRejoin)))
         {
             _node.Rejoin("the leader of the metadata quorum answers nothing, and is heard by the quorum's own channel");
         }
@@ -373,7 +379,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         {
             // An emptied node may have returned to its address with another id.
             var isReplaced = NodeAddress.Of(broker) is { } address && !addresses.Add(address);
-            if (broker.Id != NodeId && !broker.Fenced && (_gone.Has(broker) || presence.Misses(broker, isReplaced)) && _fencing.Add(broker.Id))
+            if (broker.Id != NodeId && !broker.Fenced && (_gone.Has(broker) || presence.Misses(broker, _timeouts.QuorumSilence, isReplaced))
+                && _fencing.Add(broker.Id))
             {
                 FenceAsync(broker).PipeOrLog(Self, _logger, otherwise: new Fenced(broker.Id));
             }
@@ -415,7 +422,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         try
         {
             var beat = new BrokerHeartbeatRequest { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, WantFence = true };
-            var response = await _node.Controller.AskAsync<BrokerHeartbeatResponse>(beat, RequestTimeout);
+            var response = await _node.Controller.AskAsync<BrokerHeartbeatResponse>(beat, _timeouts.ForResponse(RequestTimeout));
             if (response.ErrorCode == ErrorCode.None)
             {
                 _logger.Warning("Broker {0} is away: it leads nothing until it is back", broker.Id);
@@ -448,11 +455,12 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
                 continue;
             }
 
-            var patience = BrokersAt(address).Any(broker => !broker.Fenced && !presence.Misses(broker)) ? DownHeardAfter : DownAfter;
-            if (_node.Time.GetElapsedTime(_unreachableSince[address]) > patience)
+            var isHeard = BrokersAt(address).Any(broker => !broker.Fenced && !presence.Misses(broker, _timeouts.QuorumSilence));
+            var timeout = _timeouts.ForSilence(isHeard ? DownHeardAfter : DownAfter);
+            if (_node.Time.GetElapsedTime(_unreachableSince[address]) > timeout)
             {
                 _unreachableSince.Remove(address);
-                _logger.Warning("The node at {0} has been away for {1}: the cluster goes on without it", address, patience);
+                _logger.Warning("The node at {0} has been away for {1}: the cluster goes on without it", address, timeout);
                 _cluster.Down(address);
             }
         }

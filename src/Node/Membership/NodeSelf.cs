@@ -84,9 +84,9 @@ public sealed class Greeter : ReceiveActor
 
     public static Props Props(NodeSelf self) => Akka.Actor.Props.Create(() => new Greeter(self));
 
-    /// <summary>Asks the node at an address; null if no Milena node answers within a second.</summary>
-    public static Task<IAm?> AskAsync(ActorSystem system, Address address) =>
-        AskAsync<IAm>(system, address, new WhoAreYou(Cluster.Get(system).SelfAddress.ToString()), TimeSpan.FromSeconds(1));
+    /// <summary>Asks the node at an address; null if no Milena node answers in time.</summary>
+    public static Task<IAm?> AskAsync(ActorSystem system, Address address, TimeSpan timeout) =>
+        AskAsync<IAm>(system, address, new WhoAreYou(Cluster.Get(system).SelfAddress.ToString()), timeout);
 
     /// <summary>Asks the node at an address for a node id from its cluster; <see cref="NodeIdDecision.NoId"/> if it has none now.</summary>
     public static async Task<int> AskForIdAsync(ActorSystem system, Address address, Guid directoryId) =>

@@ -39,9 +39,6 @@ internal static class NodeAddress
 /// </remarks>
 internal sealed class Presence
 {
-    /// <summary>Four times the interval between a node's quorum requests, and shorter than the heartbeat timeout.</summary>
-    private static readonly TimeSpan HeardWithin = TimeSpan.FromSeconds(1);
-
     private readonly HashSet<Address> _reached = [];
     private readonly HashSet<Address> _unreachable = [];
     private readonly QuorumStatus _quorum;
@@ -77,6 +74,8 @@ internal sealed class Presence
     /// Whether the broker is missing from both heartbeats and quorum traffic. Quorum traffic is matched by id alone, so this does not identify a
     /// particular registration.
     /// </summary>
+    /// <param name="quorumSilence">How long the broker may have sent no quorum request.</param>
     /// <param name="isReplaced">Whether another broker has registered its address since. Heartbeats from there then prove nothing.</param>
-    public bool Misses(BrokerRegistration broker, bool isReplaced = false) => (isReplaced || !Has(broker)) && !_quorum.Hears(broker.Id, HeardWithin);
+    public bool Misses(BrokerRegistration broker, TimeSpan quorumSilence, bool isReplaced = false) =>
+        (isReplaced || !Has(broker)) && !_quorum.Hears(broker.Id, quorumSilence);
 }

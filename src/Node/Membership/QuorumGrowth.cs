@@ -93,26 +93,27 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
     private sealed record Added(IAm Newcomer, ErrorCode Error, string? Message) : INoSerializationVerificationNeeded;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ReplicatedMetadataLog _quorum;
     private readonly MetadataStore _metadata;
     private readonly string _clusterId;
+    private readonly TimeSpan _requestTimeout;
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private bool _isBusy;
     private Task _asking = Task.CompletedTask;
 
-    public QuorumGrowthActor(ReplicatedMetadataLog quorum, MetadataStore metadata, string clusterId, OwnVote own)
+    public QuorumGrowthActor(ReplicatedMetadataLog quorum, MetadataStore metadata, string clusterId, OwnVote own, TimeSpan requestTimeout)
     {
         (_quorum, _metadata, _clusterId) = (quorum, metadata, clusterId);
+        _requestTimeout = requestTimeout;
         Receive<Look>(_ =>
         {
             var status = _quorum.Status;
             own.Saw(status);
             if (status.Role != QuorumRole.Leader && _asking.IsCompleted)
             {
-                _asking = _quorum.AskForReplacedAsync(LeaderTimeout);
+                _asking = _quorum.AskForReplacedAsync(_requestTimeout);
             }
 
             AskObservers();
@@ -124,8 +125,8 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
 
     public ITimerScheduler? Timers { get; set; }
 
-    public static Props Props(ReplicatedMetadataLog quorum, MetadataStore metadata, string clusterId, OwnVote own) =>
-        Akka.Actor.Props.Create(() => new QuorumGrowthActor(quorum, metadata, clusterId, own));
+    public static Props Props(ReplicatedMetadataLog quorum, MetadataStore metadata, string clusterId, OwnVote own, TimeSpan requestTimeout) =>
+        Akka.Actor.Props.Create(() => new QuorumGrowthActor(quorum, metadata, clusterId, own, requestTimeout));
 
     protected override void PreStart()
     {
@@ -155,7 +156,7 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         var addresses = observers.Union(replacements)
             .Select(key => brokers.TryGetValue(key.Id, out var broker) && !broker.Fenced ? NodeAddress.Of(broker) : null)
             .OfType<Address>();
-        return new Answered(observers, await Task.WhenAll(addresses.Select(address => Greeter.AskAsync(system, address))));
+        return new Answered(observers, await Task.WhenAll(addresses.Select(address => Greeter.AskAsync(system, address, _requestTimeout))));
     }
 
     private void OnAnswered(Answered answered)

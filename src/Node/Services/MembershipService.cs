@@ -36,7 +36,9 @@ internal sealed class MembershipService(NodeBootstrap node, MetadataService meta
             ending.StartAgain,
             ending.Refuse);
         _membership = node.System.ActorOf(MembershipActor.Props(surroundings), "membership");
-        node.System.ActorOf(QuorumGrowthActor.Props(metadata.Quorum, metadata.Store, node.Identity.ClusterId, metadata.Vote), "quorum-growth");
+        var growth = QuorumGrowthActor.Props(
+            metadata.Quorum, metadata.Store, node.Identity.ClusterId, metadata.Vote, node.Configuration.Timeouts.QuorumRequest);
+        node.System.ActorOf(growth, "quorum-growth");
         return Task.CompletedTask;
     }
 

@@ -1,3 +1,5 @@
+using Milena.Settings;
+
 namespace Milena.Replication;
 
 /// <summary>
@@ -8,17 +10,22 @@ namespace Milena.Replication;
 /// A broker without contact takes no new records and fails the waiting appends. Clients then look for the leader, instead of waiting until their
 /// timeout for a broker that cannot commit. Committed records are still served. Thread-safe.
 /// </remarks>
-public sealed class ControllerContact(TimeProvider time)
+public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeouts)
 {
-    /// <summary>Most quorum elections take less than this, and should not affect clients.</summary>
-    private static readonly TimeSpan LostAfter = TimeSpan.FromSeconds(1);
-
     private const long InTouch = long.MinValue, Never = long.MinValue;
+
+    /// <summary>A second by default: the time in which new metadata arrives. A stall that short never costs a leadership.</summary>
+    private readonly TimeSpan _window = timeouts.QuorumRequest < timeouts.ControllerContact ? timeouts.QuorumRequest : timeouts.ControllerContact;
 
     private long _missingSince = InTouch;
     private long _toldAt = Never;
     private long _heardSince = Never;
     private long _heardAt = Never;
+
+    public ControllerContact(TimeProvider time)
+        : this(time, FailureTimeouts.Default)
+    {
+    }
 
     /// <summary>Reports the current state of the contact. Call it several times a second.</summary>
     /// <param name="hearsLeader">
@@ -36,23 +43,23 @@ public sealed class ControllerContact(TimeProvider time)
         }
 
         Volatile.Write(ref _missingSince, InTouch);
-        var stoodStill = toldBefore != Never && time.GetElapsedTime(toldBefore, now) > LostAfter;
+        var stoodStill = toldBefore != Never && time.GetElapsedTime(toldBefore, now) > _window;
         if (stoodStill || Volatile.Read(ref _heardSince) == Never)
         {
             // The first contact counts as recent at once: a process that has just started has no outdated leadership.
             var isFirst = Volatile.Read(ref _heardAt) == Never;
-            Volatile.Write(ref _heardSince, isFirst ? now - (long)(LostAfter.TotalSeconds * time.TimestampFrequency) : now);
+            Volatile.Write(ref _heardSince, isFirst ? now - (long)(_window.TotalSeconds * time.TimestampFrequency) : now);
         }
 
         Volatile.Write(ref _heardAt, now);
     }
 
     /// <summary>
-    /// Whether contact with the quorum's leader has lasted at least a second, and the last contact is at most a second old. If so, no other broker
+    /// Whether contact with the quorum's leader has lasted for a whole window, and the last contact is within one. If so, no other broker
     /// has led this broker's partitions for longer than that without its knowledge.
     /// </summary>
     /// <remarks>
-    /// Also false while the process stalls, and for a second after a stall or a loss of contact (but not after the start). The first reports after a
+    /// Also false while the process stalls, and for a window after a stall or a loss of contact (but not after the start). The first reports after a
     /// gap show the old state, and the replicas need a moment to apply new metadata.
     /// </remarks>
     public bool IsRecent
@@ -65,9 +72,10 @@ public sealed class ControllerContact(TimeProvider time)
             }
 
             var (since, at) = (Volatile.Read(ref _heardSince), Volatile.Read(ref _heardAt));
-            return since != Never && time.GetElapsedTime(at) <= LostAfter && time.GetElapsedTime(since, at) >= LostAfter;
+            return since != Never && time.GetElapsedTime(at) <= _window && time.GetElapsedTime(since, at) >= _window;
         }
     }
 
-    public bool IsLost => Volatile.Read(ref _missingSince) is var since and not InTouch && time.GetElapsedTime(since) > LostAfter;
+    public bool IsLost =>
+        Volatile.Read(ref _missingSince) is var since and not InTouch && time.GetElapsedTime(since) > timeouts.ControllerContact;
 }

@@ -48,7 +48,7 @@ public sealed class ReplicaHost : IDisposable
             logger);
         Logs = new ReplicaLogs(Metadata, directories, _cordons, DiskSpace, logger);
         Lost = new LostReplicas(brokerId, directories, metadata, logger);
-        Contact = new ControllerContact(time);
+        Contact = new ControllerContact(time, Settings.Timeouts);
         Followers = FollowerWatch.Of(Settings, time);
         FollowerBrokers = new FollowerBrokers(Metadata.BrokerOf, Followers.IsSilent);
         LeaderThrottle = ReplicationThrottle.Leading(brokerId, new ReplicationQuota(time, Settings.QuotaWindows, Settings.QuotaWindow));

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
+using Milena.Settings;
 
 namespace Milena.Replication;
 
@@ -41,6 +42,8 @@ public sealed record ReplicationSettings(
     TimeSpan MoveQuotaWindow,
     TimeSpan TierInterval)
 {
+    public FailureTimeouts Timeouts { get; init; } = FailureTimeouts.Default;
+
     public static ReplicationSettings From(ConfigResolver configs)
     {
         string? Find(string name) => configs.BrokerValue(MetadataImage.Empty, name);
@@ -61,6 +64,9 @@ public sealed record ReplicationSettings(
             Find("num.replica.alter.log.dirs.threads") is null ? null : (int)Number("num.replica.alter.log.dirs.threads"),
             (int)Number("alter.log.dirs.replication.quota.window.num"),
             TimeSpan.FromSeconds(Number("alter.log.dirs.replication.quota.window.size.seconds")),
-            Ms("remote.log.manager.task.interval.ms"));
+            Ms("remote.log.manager.task.interval.ms"))
+        {
+            Timeouts = new FailureTimeouts(configs.Static),
+        };
     }
 }

@@ -35,6 +35,9 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
         .SelectMany(definition => definition.BrokerSynonyms, (definition, name) => (name, definition.BrokerSynonyms))
         .ToFrozenDictionary(one => one.name, one => one.BrokerSynonyms);
 
+    /// <summary>The settings that the node was started with.</summary>
+    public StaticSettings Static => settings;
+
     /// <summary>The effective value of a topic's setting.</summary>
     public ResolvedConfig Topic(MetadataImage image, string topic, SettingDefinition definition) =>
         Of(image, ConfigResource.Topic(topic), ConfigSource.Topic, definition);

@@ -1,3 +1,5 @@
+using Milena.Settings;
+
 namespace Milena.Metadata.Quorum;
 
 /// <summary>The quorum's timeouts and size limits. Named after Kafka's settings where those exist.</summary>
@@ -26,7 +28,7 @@ public sealed record QuorumSettings
     /// <summary>How long a leader keeps a fetch that has nothing to fetch (Kafka: 500). Its answer is the leader's heartbeat.</summary>
     public int FetchMaxWaitMs { get; init; } = 250;
 
-    /// <summary><c>controller.quorum.fetch.max.bytes</c> (Kafka: 8 MiB); a first batch that is larger goes alone.</summary>
+    /// <summary>The size of one fetch; a first batch that is larger goes alone.</summary>
     public int FetchMaxBytes { get; init; } = 1 << 20;
 
     /// <summary>The longest that a request to add a voter waits for the newcomer to catch up, whatever it asks for.</summary>
@@ -43,4 +45,13 @@ public sealed record QuorumSettings
 
     /// <summary>Answers that wait for the election state to reach the disk; further requests are dropped.</summary>
     public int MaxParkedAnswers { get; init; } = 1024;
+
+    public static QuorumSettings From(FailureTimeouts timeouts) => new()
+    {
+        ElectionTimeoutMs = (int)timeouts.QuorumElection.TotalMilliseconds,
+        FetchTimeoutMs = (int)timeouts.QuorumFetch.TotalMilliseconds,
+        ElectionBackoffMaxMs = (int)timeouts.QuorumElectionBackoffMax.TotalMilliseconds,
+        RequestTimeoutMs = (int)timeouts.QuorumRequest.TotalMilliseconds,
+        RetryBackoffMs = (int)timeouts.QuorumRetryBackoff.TotalMilliseconds,
+    };
 }

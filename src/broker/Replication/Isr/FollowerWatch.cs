@@ -18,7 +18,7 @@ internal sealed class FollowerWatch(TimeProvider time, TimeSpan silentAfter)
     public static FollowerWatch Of(ReplicationSettings settings, TimeProvider time)
     {
         const int missedFetches = 6;
-        var silentAfter = TimeSpan.FromSeconds(3);
+        var silentAfter = settings.Timeouts.ForSilence(TimeSpan.FromSeconds(3));
         var many = settings.MaxWait * missedFetches;
         silentAfter = many > silentAfter ? many : silentAfter;
         return new FollowerWatch(time, silentAfter < settings.MaxLag ? silentAfter : settings.MaxLag);
