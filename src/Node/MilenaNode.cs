@@ -58,7 +58,7 @@ public sealed class MilenaNode : IAsyncDisposable
         (_bootstrap, _logger) = (bootstrap, logs.CreateLogger("Milena.Node"));
         _metadata = MetadataService.Open(bootstrap, links, time, logs.CreateLogger("Milena.Metadata"), _ending);
         _brokerSecurity = BrokerSecurity.Of(configuration);
-        var leaders = links.Leaders(new TcpLeaderConnector(configuration.NodeId, _brokerSecurity));
+        var leaders = links.Leaders(new TcpLeaderConnector(configuration.NodeId, _brokerSecurity, configuration.Timeouts));
         _replicas = new ReplicaHost(
             configuration.NodeId,
             directories.Logs,

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Milena.Settings;
 
 namespace Milena.Replication;
 
@@ -14,7 +15,6 @@ internal static class BrokerSockets
     private const int ProbeAfterSeconds = 2;
     private const int ProbeIntervalSeconds = 1;
     private const int Probes = 3;
-    private const int SilentMs = (ProbeAfterSeconds + (Probes * ProbeIntervalSeconds)) * 1000;
 
     /// <summary>Linux's TCP_USER_TIMEOUT: how long sent bytes may stay unacknowledged. No probes are sent meanwhile.</summary>
     private const int UserTimeoutOption = 18;
@@ -23,11 +23,11 @@ internal static class BrokerSockets
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3);
 
     /// <exception cref="SocketException">The name is unknown, or its machine refuses the connection or does not answer.</exception>
-    public static async Task ConnectAsync(Socket socket, string host, int port, CancellationToken cancellation)
+    public static async Task ConnectAsync(Socket socket, string host, int port, FailureTimeouts timeouts, CancellationToken cancellation)
     {
         // Resolve the name outside the connect timeout, because a slow name server does not mean that the link is cut.
         var addresses = await Dns.GetHostAddressesAsync(host, cancellation).ConfigureAwait(false);
-        using var limit = new CancellationTokenSource(ConnectTimeout);
+        using var limit = new CancellationTokenSource(timeouts.ForSilence(ConnectTimeout));
         try
         {
             await socket.ConnectAsync(addresses, port, limit.Token).ConfigureAwait(false);
@@ -37,14 +37,16 @@ internal static class BrokerSockets
             throw new SocketException((int)SocketError.TimedOut);
         }
 
+        var probeAfterSeconds = (int)Math.Ceiling(timeouts.ForSilence(TimeSpan.FromSeconds(ProbeAfterSeconds)).TotalSeconds);
+        var silentMs = (probeAfterSeconds + (Probes * ProbeIntervalSeconds)) * 1000;
         // Set the options only after connecting: .NET cannot try a second address with a socket that has them.
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, ProbeAfterSeconds);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, probeAfterSeconds);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, ProbeIntervalSeconds);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
         if (OperatingSystem.IsLinux())
         {
-            socket.SetRawSocketOption((int)ProtocolType.Tcp, UserTimeoutOption, BitConverter.GetBytes(SilentMs));
+            socket.SetRawSocketOption((int)ProtocolType.Tcp, UserTimeoutOption, BitConverter.GetBytes(silentMs));
         }
     }
 }

@@ -3,20 +3,22 @@ using System.Net.Sockets;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Settings;
 using Milena.Wire;
 
 namespace Milena.Replication;
 
 /// <summary>Connections over TCP, in Kafka's protocol.</summary>
 /// <param name="security">How this broker authenticates to other brokers; null on a listener without TLS and SASL.</param>
-public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = null) : ILeaderConnector
+/// <param name="timeouts">Null for the built-in ones.</param>
+public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = null, FailureTimeouts? timeouts = null) : ILeaderConnector
 {
     public async Task<ILeaderConnection> ConnectAsync(int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation)
     {
         var connection = new TcpLeaderConnection($"broker-{brokerId}-fetcher", security);
         try
         {
-            await connection.OpenAsync(endPoint, timeout, cancellation).ConfigureAwait(false);
+            await connection.OpenAsync(endPoint, timeout, timeouts ?? FailureTimeouts.Default, cancellation).ConfigureAwait(false);
             return connection;
         }
         catch
@@ -56,11 +58,11 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
                 static connection => ((TcpLeaderConnection)connection!).GiveUp(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
 
-        public async Task OpenAsync(BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation)
+        public async Task OpenAsync(BrokerEndPoint endPoint, TimeSpan timeout, FailureTimeouts timeouts, CancellationToken cancellation)
         {
             await WithinAsync(timeout, cancellation, async () =>
             {
-                await BrokerSockets.ConnectAsync(_socket, endPoint.Host, endPoint.Port, cancellation).ConfigureAwait(false);
+                await BrokerSockets.ConnectAsync(_socket, endPoint.Host, endPoint.Port, timeouts, cancellation).ConfigureAwait(false);
                 _secured = _security is null
                     ? null
                     : await _security.SecureAsync(new NetworkStream(_socket), endPoint.Host, cancellation).ConfigureAwait(false);
