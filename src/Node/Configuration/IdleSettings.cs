@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using Microsoft.Extensions.Logging;
+using Milena.Metadata.Image;
 using Milena.Settings;
 
 namespace Milena.Node.Configuration;
@@ -50,6 +51,31 @@ internal static partial class IdleSettings
             IsCorrected(logger, sentence);
         }
     }
+
+    /// <summary>Logs each setting without effect that is set for this broker, or for all brokers, at run time.</summary>
+    public static void Watch(MetadataStore metadata, int nodeId, ILogger logger)
+    {
+        ConfigResource[] resources = [ConfigResource.Broker(nodeId), ConfigResource.AllBrokers];
+        var before = MetadataImage.Empty;
+        metadata.Observe(change =>
+        {
+            foreach (var resource in resources.Where(change.ChangedConfigs.Contains))
+            {
+                foreach (var (name, _) in change.Image.ConfigOf(resource).Except(before.ConfigOf(resource)))
+                {
+                    if (SettingsWithoutEffect.ExplainAtRunTime(name, isOfOneBroker: resource != ConfigResource.AllBrokers) is { } reason)
+                    {
+                        IsOnlyStored(logger, name, reason);
+                    }
+                }
+            }
+
+            before = change.Image;
+        });
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The setting {Name} is stored. {Reason}")]
+    private static partial void IsOnlyStored(ILogger log, string name, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The setting {Name} has no effect: {Reason}")]
     private static partial void HasNoEffect(ILogger log, string name, string reason);

@@ -35,6 +35,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     {
         (_node, _log, _logger, _ending) = (node, log, logger, ending);
         Vote = new OwnVote(PhysicalDisk.Instance, node.Directories.Metadata.FullPath, node.Configuration.Kafka);
+        IdleSettings.Watch(Store, node.Configuration.NodeId, logger);
         _snapshots = new SnapshotGenerator(log, () => Store.Current, MetadataLogSettings.From(node.Configuration.Kafka), environment.Clock, logger);
     }
 

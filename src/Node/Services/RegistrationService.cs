@@ -56,6 +56,8 @@ internal sealed class RegistrationService(
         BrokerRegistrationRequest.Feature[] tokens = configuration.Kafka.Find(DelegationTokens.KeySetting) is { Length: > 0 }
             ? [new() { Name = TokenDecisions.Feature, MinSupportedVersion = 0, MaxSupportedVersion = 1 }]
             : [];
+        var own = new[] { MirrorsImage.Feature, AlterConfigsDecision.ListenerLimitsFeature }
+            .Select(name => new BrokerRegistrationRequest.Feature { Name = name, MinSupportedVersion = 0, MaxSupportedVersion = 1 });
         return new BrokerRegistrationRequest
         {
             BrokerId = configuration.NodeId,
@@ -76,7 +78,7 @@ internal sealed class RegistrationService(
                 Name = feature.Name,
                 MinSupportedVersion = feature.Min,
                 MaxSupportedVersion = feature.Max,
-            }), .. tokens, new() { Name = MirrorsImage.Feature, MinSupportedVersion = 0, MaxSupportedVersion = 1 }],
+            }), .. tokens, .. own],
         };
     }
 }

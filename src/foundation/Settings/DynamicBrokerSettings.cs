@@ -3,9 +3,8 @@ using System.Collections.Frozen;
 namespace Milena.Settings;
 
 /// <summary>
-/// The broker settings that take effect without a restart: the defaults of topic settings; the limits of connections, replication and tiered storage;
-/// compaction; cordoned directories; the disk reserve; listeners and their certificates; and Milena's own settings. The threads for
-/// recovery can be set too, and count at the next start.
+/// The broker settings that can be set while a broker runs: all that Kafka takes then, and Milena's own. <see cref="SettingsWithoutEffect"/> tells
+/// which of them are only stored. The threads for recovery count at the next start.
 /// </summary>
 public static class DynamicBrokerSettings
 {
@@ -18,6 +17,17 @@ public static class DynamicBrokerSettings
             .Concat(OwnBrokerSettings.All)
             .ToFrozenDictionary(definition => definition.Name);
 
+    /// <summary>The settings of TLS and SASL that one broker takes for all of its listeners.</summary>
+    private static readonly FrozenSet<string> Security =
+    [
+        "principal.builder.class", "sasl.enabled.mechanisms", "sasl.jaas.config", "sasl.mechanism.inter.broker.protocol",
+        "sasl.kerberos.kinit.cmd", "sasl.kerberos.min.time.before.relogin", "sasl.kerberos.principal.to.local.rules", "sasl.kerberos.service.name",
+        "sasl.kerberos.ticket.renew.jitter", "sasl.kerberos.ticket.renew.window.factor", "sasl.login.refresh.buffer.seconds",
+        "sasl.login.refresh.min.period.seconds", "sasl.login.refresh.window.factor", "sasl.login.refresh.window.jitter",
+        "ssl.cipher.suites", "ssl.client.auth", "ssl.enabled.protocols", "ssl.endpoint.identification.algorithm", "ssl.engine.factory.class",
+        "ssl.keymanager.algorithm", "ssl.protocol", "ssl.provider", "ssl.secure.random.implementation", "ssl.trustmanager.algorithm",
+    ];
+
     private static readonly FrozenSet<string> Names = SettingTable.Topic.All
         .Where(definition => definition.BrokerSynonyms.Count > 0)
         .Select(definition => definition.BrokerSynonyms[0])
@@ -26,16 +36,27 @@ public static class DynamicBrokerSettings
         .Concat(["log.cleaner.io.buffer.size", "log.cleaner.io.max.bytes.per.second", "log.cleaner.backoff.ms"])
         .Concat([CordonedLogDirs.Setting, "milena.disk.reserve.bytes", "num.recovery.threads.per.data.dir"])
         .Concat(["remote.log.manager.copy.max.bytes.per.second", "remote.log.manager.fetch.max.bytes.per.second"])
+        .Concat(["remote.fetch.max.wait.ms", "remote.list.offsets.request.timeout.ms", "remote.log.index.file.cache.total.size.bytes"])
+        .Concat(["follower.fetch.last.tiered.offset.enable", "producer.id.expiration.ms", "transaction.partition.verification.enable"])
+        .Concat(["group.coordinator.cached.buffer.max.bytes", "share.coordinator.cached.buffer.max.bytes", "config.providers", "metric.reporters"])
+        .Concat(["group.consumer.assignment.interval.ms", "group.share.assignment.interval.ms", "group.streams.assignment.interval.ms"])
+        .Concat(BrokerSettingRules.ThreadCounts)
+        .Concat(Security)
         .Concat(ListenerSettings.Defining)
         .Concat(Only.Keys)
         .ToFrozenSet();
 
-    public static bool Contains(string name) => Names.Contains(name) || ListenerSettings.IsOfTls(name);
+    public static bool Contains(string name) => Names.Contains(name) || IsOfListener(name);
+
+    /// <summary>Whether the setting is one of a key store or a trust store. At run time, these can be set only with a listener's prefix.</summary>
+    public static bool NeedsListenerPrefix(string name) =>
+        name == "ssl.key.password" || name.StartsWith("ssl.keystore.", StringComparison.Ordinal)
+        || name.StartsWith("ssl.truststore.", StringComparison.Ordinal);
 
     /// <summary>Whether the setting applies to one broker only, and cannot be set for all.</summary>
     public static bool IsOfOneBroker(string name) =>
         name is CordonedLogDirs.Setting or OwnBrokerSettings.Decommission
-        || ListenerSettings.IsOfTls(name) || ListenerSettings.Defining.Contains(name);
+        || (IsOfListener(name) && !ListenerSettings.IsLimit(name)) || Security.Contains(name) || ListenerSettings.Defining.Contains(name);
 
     /// <summary>Whether the setting has one value for the whole cluster, and cannot be set for a single broker.</summary>
     public static bool IsOfAllBrokers(string name) =>
@@ -46,5 +67,7 @@ public static class DynamicBrokerSettings
     public static SettingDefinition? Find(string name) => SettingTable.Broker.Find(name) ?? Only.GetValueOrDefault(name);
 
     /// <summary>Whether the setting is reported only when it is set.</summary>
-    public static bool IsTemporary(string name) => Only.ContainsKey(name) || ListenerSettings.IsOfTls(name);
+    public static bool IsTemporary(string name) => Only.ContainsKey(name) || IsOfListener(name);
+
+    private static bool IsOfListener(string name) => ListenerSettings.WithoutPrefix(name) is not null;
 }

@@ -11,6 +11,9 @@ public static class ListenerSettings
     /// <summary>The settings that say which listeners a broker has, and at which addresses.</summary>
     public static IReadOnlyList<string> Defining { get; } = ["listeners", "advertised.listeners", "listener.security.protocol.map"];
 
+    /// <summary>The limits that Kafka also has for single listeners.</summary>
+    private static readonly string[] Limits = ["max.connections", "max.connection.creation.rate", "num.network.threads"];
+
     /// <param name="mechanism">Null for a setting that is not for one mechanism.</param>
     public static string NameOf(string listener, string setting, string? mechanism = null) =>
         $"{Prefix}{listener.ToLowerInvariant()}.{(mechanism is null ? "" : $"{mechanism.ToLowerInvariant()}.")}{setting}";
@@ -21,8 +24,17 @@ public static class ListenerSettings
         && name.Contains(".ssl.", StringComparison.Ordinal)
         && SettingTable.Broker.Find(name) is not null;
 
+    /// <summary>Whether the name is a limit of a listener. Unlike the listener's other settings, these can be set for all brokers at once.</summary>
+    public static bool IsLimit(string name) => Limits.Contains(WithoutPrefix(name));
+
+    /// <returns>The name of the setting after the listener and the mechanism; null if the name is not a listener setting.</returns>
+    internal static string? WithoutPrefix(string name) => FindUnprefixed(name, SettingTable.Broker.ByName)?.Name;
+
     /// <returns>The definition of the setting after the prefix, without a default; null if the name is not a listener setting.</returns>
-    internal static SettingDefinition? Find(string name, IReadOnlyDictionary<string, SettingDefinition> brokerSettings)
+    internal static SettingDefinition? Find(string name, IReadOnlyDictionary<string, SettingDefinition> brokerSettings) =>
+        FindUnprefixed(name, brokerSettings) is { } definition ? definition with { Name = name, Default = null } : null;
+
+    private static SettingDefinition? FindUnprefixed(string name, IReadOnlyDictionary<string, SettingDefinition> brokerSettings)
     {
         if (!name.StartsWith(Prefix, StringComparison.Ordinal))
         {
@@ -33,7 +45,7 @@ public static class ListenerSettings
         {
             if (brokerSettings.TryGetValue(name[(dot + 1)..], out var definition) && IsOfListeners(definition.Name))
             {
-                return definition with { Name = name, Default = null };
+                return definition;
             }
         }
 
@@ -43,5 +55,6 @@ public static class ListenerSettings
     private static bool IsOfListeners(string setting) =>
         setting.StartsWith("ssl.", StringComparison.Ordinal)
         || setting.StartsWith("sasl.", StringComparison.Ordinal)
-        || setting == "connections.max.reauth.ms";
+        || setting == "connections.max.reauth.ms"
+        || Limits.Contains(setting);
 }

@@ -20,6 +20,8 @@ public sealed class SettingTable
 
     public IEnumerable<SettingDefinition> All => _byName.Values;
 
+    internal IReadOnlyDictionary<string, SettingDefinition> ByName => _byName;
+
     /// <param name="name">The name of a setting. The broker table also finds those of single listeners and providers of secrets.</param>
     public SettingDefinition? Find(string name) =>
         _byName.GetValueOrDefault(name) ?? (_isOfBrokers ? ListenerSettings.Find(name, _byName) ?? OfProvider(name) : null);

@@ -8,9 +8,25 @@ public static class SettingsWithoutEffect
 {
     private static readonly FrozenSet<string> Names = Load().ToFrozenSet();
 
-    public static bool Contains(string name) => Names.Contains(name);
+    /// <param name="name">A broker setting, with or without a listener's prefix.</param>
+    public static bool Contains(string name) => Names.Contains(ListenerSettings.WithoutPrefix(name) ?? name) || ListenerSettings.IsLimit(name);
 
     public static IEnumerable<string> All => Names;
+
+    /// <returns>A sentence for the user; null if the setting has its effect when it is in a node's configuration.</returns>
+    public static string? Explain(string name) => Contains(name) ? "No effect in this version of Milena." : null;
+
+    /// <returns>A sentence for the user; null if the setting has its effect when it is set at run time.</returns>
+    public static string? ExplainAtRunTime(string name, bool isOfOneBroker)
+    {
+        var setting = ListenerSettings.WithoutPrefix(name) ?? name;
+        var isReadAtStart = setting.StartsWith("sasl.", StringComparison.Ordinal)
+            || setting is "connections.max.reauth.ms" or "config.providers" or "ssl.endpoint.identification.algorithm";
+        return Explain(name)
+            ?? (isReadAtStart ? "No effect when set at run time: put it in the node's configuration and restart the node."
+                : isOfOneBroker && name == "unclean.leader.election.enable" ? "No effect for one broker: set it for all brokers, or for a topic."
+                : null);
+    }
 
     private static List<string> Load()
     {

@@ -22,14 +22,14 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     {
         var answer = new DescribeConfigsResponse
         {
-            Results = [.. request.Resources.Select(resource => Describe(context, resource, request.IncludeSynonyms))]
+            Results = [.. request.Resources.Select(resource => Describe(context, resource, request))]
         };
         await ReportConfigs.AddAsync(broker, context, request, answer);
         return answer;
     }
 
     private DescribeConfigsResponse.DescribeConfigsResult Describe(
-        RequestContext context, DescribeConfigsRequest.DescribeConfigsResource resource, bool withSynonyms)
+        RequestContext context, DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request)
     {
         var result = new DescribeConfigsResponse.DescribeConfigsResult { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName };
         if (context.Check(Operation.DescribeConfigs, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName))
@@ -65,7 +65,7 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
                 ? !config.Definition.IsBeyondKafka || (config.Source != ConfigSource.Default && config.Definition.Name != TopicSettingRules.Note)
                 : resource.ConfigurationKeys.Contains(config.Definition.Name))
             .OrderBy(config => config.Definition.Name, StringComparer.Ordinal)
-            .Select(config => Describe(config, target.Type, withSynonyms)));
+            .Select(config => Describe(config, target.Type, request)));
         return result;
     }
 
@@ -96,27 +96,31 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     private static IEnumerable<ResolvedConfig> LeftTierStoreOf(BrokerContext broker) => broker.LeftTierStore() is not { } place ? []
         : [new ResolvedConfig(new SettingDefinition(LeftTierStore.Setting, SettingType.String, null, "", []), place, ConfigSource.Default, [])];
 
+    /// <summary>A setting that only a later version knows is reported as a secret, which it may be.</summary>
     private static ResolvedConfig DefaultOfAllBrokers(string name, string value) => new(
-        DynamicBrokerSettings.Find(name)!,
+        DynamicBrokerSettings.Find(name) ?? new SettingDefinition(name, SettingType.Password, null, "", []),
         value,
         ConfigSource.DynamicDefaultBroker,
         [new ConfigSynonym(name, value, ConfigSource.DynamicDefaultBroker)]);
 
-    private static DescribeConfigsResponse.DescribeConfigsResourceResult Describe(ResolvedConfig config, ConfigResourceType type, bool withSynonyms)
+    private static DescribeConfigsResponse.DescribeConfigsResourceResult Describe(
+        ResolvedConfig config, ConfigResourceType type, DescribeConfigsRequest request)
     {
+        var name = config.Definition.Name;
+        var isDynamic = DynamicBrokerSettings.Contains(name) || DynamicBrokerSettings.NeedsListenerPrefix(name);
         var secret = config.Definition.IsSensitive;
         string? Tell(string? value) => secret || value is null ? null : config.Definition.Spell(value);
         return new()
         {
-            Name = config.Definition.Name,
+            Name = name,
             Value = Tell(config.Value),
-            ReadOnly = type == ConfigResourceType.Broker && !DynamicBrokerSettings.Contains(config.Definition.Name),
+            ReadOnly = type == ConfigResourceType.Broker && !isDynamic,
             ConfigSource = (sbyte)config.Source,
             IsSensitive = secret,
             ConfigType = (sbyte)config.Definition.Type,
-            // Settings have no documentation here, even if the client asks for it.
-            Documentation = null,
-            Synonyms = withSynonyms
+            // The only documentation here says that a value has no effect.
+            Documentation = request.IncludeDocumentation && type == ConfigResourceType.Broker ? config.WhyWithoutEffect : null,
+            Synonyms = request.IncludeSynonyms
                 ? [.. config.Synonyms.Select(synonym => new DescribeConfigsResponse.DescribeConfigsSynonym
                 {
                     Name = synonym.Name,
@@ -224,7 +228,7 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
         var why = one.Configs
             .Where(config => config.Name == CordonedLogDirs.Setting)
             .Select(config => CordonChecks.Refusal(broker, one.ResourceType, one.ResourceName, config.ConfigOperation, config.Value))
-            .FirstOrDefault(why => why is not null) ?? ListenerChecks.Refusal(broker, context, one);
+            .FirstOrDefault(why => why is not null) ?? BrokerSettingChecks.Check(broker, context, one);
         return why is null ? null : Result(one, ErrorCode.InvalidRequest, why);
     }
 
@@ -255,7 +259,7 @@ public sealed class AlterConfigsHandler(BrokerContext broker) : ApiHandler<Alter
                 : one.Configs
                     .Where(config => config.Name == CordonedLogDirs.Setting)
                     .Select(config => CordonChecks.Refusal(broker, one.ResourceType, one.ResourceName, CordonChecks.Set, config.Value))
-                    .Append(ListenerChecks.Refusal(broker, context, one))
+                    .Append(BrokerSettingChecks.Check(broker, context, one))
                     .FirstOrDefault(why => why is not null) is { } why ? Result(one, ErrorCode.InvalidRequest, why) : null);
         var asked = new AlterConfigsRequest
         {

@@ -56,7 +56,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
 
         if (tiered.Count > 0)
         {
-            await _tiered.AllAsync(tiered);
+            await _tiered.AllAsync(tiered, request.TimeoutMs);
         }
 
         return response;

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Milena.Model;
 using Milena.Protocol;
@@ -13,13 +14,16 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
     private static readonly SemaphoreSlim Reads = new(8);
 
     private readonly ILogger _logger = broker.Logs.CreateLogger("Milena.Broker");
-    private readonly TimeSpan _patience = broker.Settings.GetMs("remote.list.offsets.request.timeout.ms");
 
     /// <summary>Looks all partitions of a request up at once, within the time that the whole request has.</summary>
-    public async Task AllAsync(IEnumerable<Func<CancellationToken, Task>> lookUps)
+    /// <param name="timeoutMs">The request's timeout (KIP-1075); not positive for the broker's.</param>
+    public async Task AllAsync(IEnumerable<Func<CancellationToken, Task>> lookUps, int timeoutMs)
     {
-        using var patience = new CancellationTokenSource(_patience, broker.Time);
-        await Task.WhenAll(lookUps.Select(lookUp => lookUp(patience.Token)));
+        var ms = timeoutMs > 0
+            ? timeoutMs
+            : long.Parse(broker.Configs.BrokerValue(broker.Image, "remote.list.offsets.request.timeout.ms")!, CultureInfo.InvariantCulture);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue)), broker.Time);
+        await Task.WhenAll(lookUps.Select(lookUp => lookUp(timeout.Token)));
     }
 
     /// <summary>Updates a response from the local log with the older records in the tiered storage.</summary>

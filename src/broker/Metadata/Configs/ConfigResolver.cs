@@ -23,7 +23,13 @@ public enum ConfigSource : sbyte
 public readonly record struct ConfigSynonym(string Name, string? Value, ConfigSource Source);
 
 /// <summary>A setting with the value in force, and all layers that set it, the winning one first.</summary>
-public sealed record ResolvedConfig(SettingDefinition Definition, string? Value, ConfigSource Source, IReadOnlyList<ConfigSynonym> Synonyms);
+public sealed record ResolvedConfig(SettingDefinition Definition, string? Value, ConfigSource Source, IReadOnlyList<ConfigSynonym> Synonyms)
+{
+    /// <summary>For a broker setting: a sentence that says that its value has no effect; null if it has one.</summary>
+    public string? WhyWithoutEffect => Source is ConfigSource.DynamicBroker or ConfigSource.DynamicDefaultBroker
+        ? SettingsWithoutEffect.ExplainAtRunTime(Definition.Name, isOfOneBroker: Source == ConfigSource.DynamicBroker)
+        : SettingsWithoutEffect.Explain(Definition.Name);
+}
 
 /// <summary>Kafka's layering of settings: topic, this broker, all brokers, configuration file, default; first one set wins.</summary>
 public sealed class ConfigResolver(StaticSettings settings, int brokerId)
@@ -81,6 +87,10 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
 
     /// <summary>The value of this broker's setting in force now, null where it has none.</summary>
     public string? BrokerValue(MetadataImage image, string name) => Broker(image, DynamicBrokerSettings.Find(name)!).Value;
+
+    /// <summary>The value that is set at run time for a broker or for all brokers, null if there is none. Cheap enough for each request.</summary>
+    public static string? DynamicValue(MetadataImage image, int brokerId, string name) =>
+        image.ConfigOf(ConfigResource.Broker(brokerId)).GetValueOrDefault(name) ?? image.ConfigOf(ConfigResource.AllBrokers).GetValueOrDefault(name);
 
     /// <summary>
     /// The synonyms to report for a setting, as in Kafka: the layers of its family ordered by source, starting at the first layer

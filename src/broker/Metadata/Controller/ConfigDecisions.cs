@@ -11,6 +11,9 @@ namespace Milena.Metadata.Controller;
 /// <summary>Alters settings of topics, brokers, groups and client metrics: one resource at a time, all of its changes or none.</summary>
 public static class AlterConfigsDecision
 {
+    /// <summary>The feature by which a broker registers that it knows the limits of single listeners.</summary>
+    public const string ListenerLimitsFeature = "milena.listener.limits";
+
     /// <summary>IncrementalAlterConfigs' operations (KIP-339).</summary>
     private enum Operation : sbyte
     {
@@ -111,7 +114,8 @@ public static class AlterConfigsDecision
         var altered = current.ToBuilder();
         foreach (var change in changes)
         {
-            if ((MinInSyncRefusal(image, target, change) ?? CordonRefusal(image, target, change)) is { } kept)
+            if ((MinInSyncRefusal(image, target, change) ?? CordonRefusal(image, target, change) ?? CheckUpgraded(image, target, change))
+                is { } kept)
             {
                 return (ErrorCode.InvalidConfig, kept);
             }
@@ -173,6 +177,13 @@ public static class AlterConfigsDecision
             ? $"{CordonedLogDirs.Setting} cannot be set below level {Features.CordonedDirectoriesVersion} of {Features.MetadataVersionName}."
             : null;
 
+    /// <summary>Earlier versions cannot describe the settings of all brokers while one of these has a name that they do not know.</summary>
+    private static string? CheckUpgraded(MetadataImage image, ConfigResource target, Change change) =>
+        target == ConfigResource.AllBrokers && change.Operation != Operation.Delete && ListenerSettings.IsLimit(change.Name)
+        && image.Brokers.Values.FirstOrDefault(broker => !broker.Features.Any(feature => feature.Name == ListenerLimitsFeature)) is { } earlier
+            ? $"{change.Name} cannot be set for all brokers while broker {earlier.Id} runs an earlier version."
+            : null;
+
     private static (ErrorCode, string)? CheckTarget(MetadataImage image, ConfigResource target) => target.Type switch
     {
         ConfigResourceType.Topic when !TopicNames.TryValidate(target.Name, out var wrong) => (ErrorCode.InvalidTopicException, wrong),
@@ -211,7 +222,9 @@ public static class AlterConfigsDecision
 
         if (target.Type == ConfigResourceType.Broker && !DynamicBrokerSettings.Contains(change.Name))
         {
-            return $"Cannot update the setting {change.Name} of a running broker: set it in the configuration and restart.";
+            return DynamicBrokerSettings.NeedsListenerPrefix(change.Name)
+                ? $"Cannot update the setting {change.Name} for all listeners: set listener.name.NAME.{change.Name}."
+                : $"Cannot update the setting {change.Name} of a running broker: set it in the configuration and restart.";
         }
 
         if (target == ConfigResource.AllBrokers && DynamicBrokerSettings.IsOfOneBroker(change.Name))

@@ -1,0 +1,78 @@
+using System.Globalization;
+
+namespace Milena.Settings;
+
+/// <summary>Kafka's rules for a change of a running broker's settings that depend on the current values, or on other settings.</summary>
+public static class BrokerSettingRules
+{
+    private const string PerAddress = "max.connections.per.ip";
+    private const string Overrides = "max.connections.per.ip.overrides";
+
+    /// <summary>The sizes of Kafka's thread pools. One change may halve or double them at most.</summary>
+    internal static IReadOnlyList<string> ThreadCounts { get; } =
+    [
+        "background.threads", "num.io.threads", "num.network.threads", "num.replica.fetchers", "remote.log.reader.threads",
+        "remote.log.manager.copier.thread.pool.size", "remote.log.manager.expiration.thread.pool.size",
+        "remote.log.manager.follower.thread.pool.size",
+    ];
+
+    /// <param name="name">A setting that is set or deleted. Its value is valid by itself.</param>
+    /// <param name="before">Returns the value of a broker setting before the change.</param>
+    /// <param name="after">Returns the value of a broker setting after all changes of the request.</param>
+    /// <param name="afterForTopics">Returns the default of a topic setting after all changes of the request.</param>
+    /// <returns>Null when the change is allowed, else what is wrong.</returns>
+    public static string? Check(string name, Func<string, string?> before, Func<string, string?> after, Func<string, string?> afterForTopics)
+    {
+        var value = after(name);
+        return name switch
+        {
+            _ when ThreadCounts.Contains(name) => CheckThreads(name, Number(before(name)), Number(value)),
+            "group.consumer.assignment.interval.ms" or "group.share.assignment.interval.ms" or "group.streams.assignment.interval.ms" =>
+                CheckAssignmentInterval(name, after),
+            "log.retention.ms" when Number(value) == 0 => $"{name}=0 would delete all records at once. Use -1 for no limit, or at least 1.",
+            "log.retention.ms" or "log.local.retention.ms" => CheckLocalRetention("ms", afterForTopics),
+            "log.retention.bytes" or "log.local.retention.bytes" => CheckLocalRetention("bytes", afterForTopics),
+            "log.roll.ms" when Number(value) < 1 => $"{name} must be at least 1.",
+            "log.roll.jitter.ms" when Number(value) < 0 => $"{name} must not be negative.",
+            "log.cleaner.dedupe.buffer.size" when Number(value) < Number(after("log.cleaner.threads")) << 20 =>
+                $"{name} must be at least 1 MiB for each of log.cleaner.threads.",
+            PerAddress or Overrides => CheckConnectionLimits(Number(after(PerAddress)), SettingDefinition.SplitList(after(Overrides) ?? "")),
+            _ => null,
+        };
+    }
+
+    private static string? CheckThreads(string name, long? before, long? after) =>
+        after < before / 2 || after > before * 2 ? $"{name} is {before}. One change can halve or double it at most, not make it {after}." : null;
+
+    private static string? CheckAssignmentInterval(string name, Func<string, string?> after)
+    {
+        var min = name.Replace(".assignment.", ".min.assignment.", StringComparison.Ordinal);
+        var max = name.Replace(".assignment.", ".max.assignment.", StringComparison.Ordinal);
+        var value = Number(after(name));
+        return value < Number(after(min)) || value > Number(after(max)) ? $"{name} must be from {min} to {max}." : null;
+    }
+
+    private static string? CheckLocalRetention(string unit, Func<string, string?> afterForTopics)
+    {
+        var local = Number(afterForTopics($"local.retention.{unit}"));
+        var whole = Number(afterForTopics($"retention.{unit}"));
+        return whole >= 0 && (local == -1 || local > whole)
+            ? $"log.local.retention.{unit} must not keep more than log.retention.{unit}, which is {whole}."
+            : null;
+    }
+
+    private static string? CheckConnectionLimits(long? perAddress, string[] overrides)
+    {
+        if (perAddress == 0 && overrides.Length == 0)
+        {
+            return $"{PerAddress}=0 would keep all clients out. Name those that may connect in {Overrides}.";
+        }
+
+        return Array.Find(overrides, pair => pair.Split(':') is not [_, .., var count] || !int.TryParse(count, out _)) is { } wrong
+            ? $"'{wrong}' in {Overrides} is not HOST:COUNT."
+            : null;
+    }
+
+    /// <summary>Null for a setting without a value, for which no comparison holds.</summary>
+    private static long? Number(string? text) => text is null ? null : long.Parse(text, CultureInfo.InvariantCulture);
+}
