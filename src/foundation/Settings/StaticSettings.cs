@@ -19,6 +19,9 @@ public sealed class StaticSettings
     /// <summary>The names that the configuration sets.</summary>
     public IEnumerable<string> SetNames => _set.Keys;
 
+    /// <summary>The node's id; -1 for settings that belong to no node.</summary>
+    public int NodeId => FindSet("node.id") is null ? -1 : GetInt("node.id");
+
     /// <returns>Null when the value is set neither here nor by default.</returns>
     public string? Find(string name) => _set.GetValueOrDefault(name) ?? Definition(name).Default;
 

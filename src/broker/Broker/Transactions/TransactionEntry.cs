@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Milena.Coordinators.Runtime;
+using Milena.Metadata.Configs;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Replication;
@@ -26,13 +27,16 @@ public sealed class TransactionEntry(BrokerContext broker, TransactionRouting ro
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
+    private const string VerificationSetting = "transaction.partition.verification.enable";
+
     /// <summary>Producers whose first batch of a transaction may not be in the log yet.</summary>
     private readonly ConcurrentDictionary<(Replica Replica, long ProducerId), (short Epoch, long Entry)> _entered = new();
 
     /// <summary>
     /// Whether the broker verifies the partitions that clients should have added (<c>transaction.partition.verification.enable</c>).
     /// </summary>
-    private bool Verifies => broker.Settings.GetBool("transaction.partition.verification.enable");
+    private bool Verifies =>
+        bool.Parse(ConfigResolver.DynamicValue(broker.Image, broker.BrokerId, VerificationSetting) ?? broker.Settings.GetString(VerificationSetting));
 
     /// <summary>The entry value with which the log may append a transactional batch; null if the coordinator must be asked first.</summary>
     /// <param name="produceVersion">The version of the Produce request.</param>

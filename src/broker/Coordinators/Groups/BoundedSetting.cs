@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 
 namespace Milena.Coordinators.Groups;
@@ -6,6 +7,12 @@ namespace Milena.Coordinators.Groups;
 /// <summary>A broker's default for a number, with the bounds for a group's own setting.</summary>
 public readonly record struct BoundedSetting(int Default, int Min, int Max)
 {
+    /// <summary>This setting with the default that is set at run time, if there is one.</summary>
+    public BoundedSetting InForce(string brokerSetting, int brokerId, MetadataImage cluster) =>
+        ConfigResolver.DynamicValue(cluster, brokerId, brokerSetting) is { } text
+            ? this with { Default = int.Parse(text, CultureInfo.InvariantCulture) }
+            : this;
+
     /// <summary>The value that <c>kafka-configs</c> has set for the group, clamped to the bounds, which may have changed since.</summary>
     public int Of(string name, string groupId, MetadataImage cluster) =>
         cluster.ConfigOf(new ConfigResource(ConfigResourceType.Group, groupId)).TryGetValue(name, out var text)

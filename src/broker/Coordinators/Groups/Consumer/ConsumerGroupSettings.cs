@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Settings;
 
@@ -58,8 +59,12 @@ public sealed record ConsumerGroupSettings
     /// <summary><c>group.consumer.migration.policy</c></summary>
     public MigrationPolicy MigrationPolicy { get; init; } = MigrationPolicy.Bidirectional;
 
+    /// <summary>The broker whose run-time settings count.</summary>
+    public int BrokerId { get; init; } = -1;
+
     public static ConsumerGroupSettings From(StaticSettings settings) => new()
     {
+        BrokerId = settings.NodeId,
         IsServed = GroupSettings.Serves(settings, ConsumerGroup.TypeName),
         SessionTimeout = settings.GetMs("group.consumer.session.timeout.ms"),
         MinSessionTimeout = settings.GetMs("group.consumer.min.session.timeout.ms"),
@@ -82,7 +87,10 @@ public sealed record ConsumerGroupSettings
         Own(groupId, cluster, "consumer.heartbeat.interval.ms", MinHeartbeatInterval, MaxHeartbeatInterval) ?? HeartbeatInterval;
 
     public TimeSpan AssignmentIntervalOf(string groupId, MetadataImage cluster) =>
-        Own(groupId, cluster, "consumer.assignment.interval.ms", MinAssignmentInterval, MaxAssignmentInterval) ?? AssignmentInterval;
+        Own(groupId, cluster, "consumer.assignment.interval.ms", MinAssignmentInterval, MaxAssignmentInterval)
+        ?? (ConfigResolver.DynamicValue(cluster, BrokerId, "group.consumer.assignment.interval.ms") is { } ms
+            ? TimeSpan.FromMilliseconds(int.Parse(ms, CultureInfo.InvariantCulture))
+            : AssignmentInterval);
 
     /// <summary>The value that <c>kafka-configs</c> has set for the group, clamped to the broker's bounds, which may have changed since.</summary>
     private static TimeSpan? Own(string groupId, MetadataImage cluster, string name, TimeSpan min, TimeSpan max) =>

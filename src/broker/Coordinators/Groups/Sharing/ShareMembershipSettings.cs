@@ -21,8 +21,12 @@ public sealed record ShareMembershipSettings
     /// <summary><c>group.share.max.size</c>, in members.</summary>
     public int MaxSize { get; init; } = 200;
 
+    /// <summary>The broker whose run-time settings count.</summary>
+    public int BrokerId { get; init; } = -1;
+
     public static ShareMembershipSettings From(StaticSettings settings) => new()
     {
+        BrokerId = settings.NodeId,
         SessionTimeout = new(
             settings.GetInt("group.share.session.timeout.ms"),
             settings.GetInt("group.share.min.session.timeout.ms"),
@@ -44,5 +48,6 @@ public sealed record ShareMembershipSettings
         HeartbeatInterval.TimeOf("share.heartbeat.interval.ms", groupId, cluster);
 
     public TimeSpan AssignmentIntervalOf(string groupId, MetadataImage cluster) =>
-        AssignmentInterval.TimeOf("share.assignment.interval.ms", groupId, cluster);
+        AssignmentInterval.InForce("group.share.assignment.interval.ms", BrokerId, cluster)
+            .TimeOf("share.assignment.interval.ms", groupId, cluster);
 }

@@ -27,8 +27,12 @@ public sealed record StreamsGroupSettings
     /// <summary><c>group.streams.max.size</c>, in members.</summary>
     public int MaxSize { get; init; } = int.MaxValue;
 
+    /// <summary>The broker whose run-time settings count.</summary>
+    public int BrokerId { get; init; } = -1;
+
     public static StreamsGroupSettings From(StaticSettings settings) => new()
     {
+        BrokerId = settings.NodeId,
         IsServed = GroupSettings.Serves(settings, StreamsGroup.TypeName),
         SessionTimeout = new(
             settings.GetInt("group.streams.session.timeout.ms"),
@@ -53,7 +57,8 @@ public sealed record StreamsGroupSettings
         HeartbeatInterval.TimeOf("streams.heartbeat.interval.ms", groupId, cluster);
 
     public TimeSpan AssignmentIntervalOf(string groupId, MetadataImage cluster) =>
-        AssignmentInterval.TimeOf("streams.assignment.interval.ms", groupId, cluster);
+        AssignmentInterval.InForce("group.streams.assignment.interval.ms", BrokerId, cluster)
+            .TimeOf("streams.assignment.interval.ms", groupId, cluster);
 
     public TimeSpan InitialDelayOf(string groupId, MetadataImage cluster) =>
         InitialDelay.TimeOf("streams.initial.rebalance.delay.ms", groupId, cluster);
