@@ -78,11 +78,22 @@ public static class AlterConfigsDecision
         return new Decision([.. records, .. WhatFollows(image, records, context)], response);
     }
 
-    /// <summary>A change of min.insync.replicas changes which replicas are eligible to lead.</summary>
-    private static IEnumerable<IMessage> WhatFollows(MetadataImage image, List<IMessage> records, ControllerContext context) =>
-        records.Any(record => record is ConfigRecord { Name: InternalTopics.MinInSyncReplicas })
-            ? context.Changes(image.With(records), _ => true).EligibilityChanged()
-            : [];
+    /// <summary>The changes of partitions that follow from settings that decide which replicas may lead.</summary>
+    private static List<IMessage> WhatFollows(MetadataImage image, List<IMessage> records, ControllerContext context)
+    {
+        var changes = new List<IMessage>();
+        if (records.Exists(record => record is ConfigRecord { Name: InternalTopics.MinInSyncReplicas }))
+        {
+            changes.AddRange(context.Changes(image.With(records), _ => true).EligibilityChanged());
+        }
+
+        if (records.Exists(record => record is ConfigRecord { Name: "unclean.leader.election.enable" }))
+        {
+            changes.AddRange(context.Changes(image.With([.. records, .. changes]), _ => true).ElectMissingLeaders());
+        }
+
+        return changes;
+    }
 
     private static ConfigResource Target(sbyte type, string name) => new((ConfigResourceType)type, name);
 

@@ -62,6 +62,14 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         where change is not null
         select change;
 
+    /// <summary>Elects leaders for the partitions that have none, after unclean elections were allowed.</summary>
+    public IEnumerable<IMessage> ElectMissingLeaders() =>
+        from one in All()
+        where one.Partition.Leader == PartitionRegistration.NoLeader
+        let change = Change(one.Topic, one.Index, one.Partition, one.Partition.Isr)
+        where change is not null
+        select change;
+
     /// <summary>Recomputes the eligible replicas after a setting or feature level changed. With the feature off, they refill an empty ISR.</summary>
     public IEnumerable<IMessage> EligibilityChanged() =>
         from one in All()
