@@ -61,6 +61,9 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
         _ => value,
     };
 
+    /// <summary>A valid value as the metadata log holds it. Booleans and whole numbers have one spelling there, for all readers.</summary>
+    public string ToStored(string value) => Type == SettingType.List ? value : Spell(value);
+
     /// <summary>The members of a list setting, trimmed; an empty text is an empty list.</summary>
     public static string[] SplitList(string value) =>
         value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);

@@ -273,7 +273,7 @@ public static class AlterConfigsDecision
         var wrong = target.Type == ConfigResourceType.Topic ? TopicSettingRules.Check(change.Name, value) : definition.Check(value);
         if (wrong is null)
         {
-            altered[change.Name] = value!;
+            altered[change.Name] = definition.ToStored(value!);
         }
 
         return wrong;

@@ -78,7 +78,7 @@ public static class CreateTopicsDecision
             ResourceType = (sbyte)ConfigResourceType.Topic,
             ResourceName = topic.Name,
             Name = config.Name,
-            Value = config.Value,
+            Value = SettingTable.Topic.Find(config.Name)!.ToStored(config.Value!),
         }));
         records.AddRange(assignment.Select((replicas, index) => PartitionAssignment.NewPartition(image, id, index, replicas)));
         return new CreateTopicsResponse.CreatableTopicResult
