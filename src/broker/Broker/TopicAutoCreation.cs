@@ -56,13 +56,11 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
         TopicNames.ConsumerOffsets => Internal(
             name,
             ("offsets.topic.num.partitions", "offsets.topic.replication.factor", "offsets.topic.segment.bytes"),
-            minInSync: 2,
             ("cleanup.policy", "compact"),
             ("compression.type", "producer")),
         TopicNames.TransactionState => Internal(
             name,
             ("transaction.state.log.num.partitions", "transaction.state.log.replication.factor", "transaction.state.log.segment.bytes"),
-            broker.Settings.GetInt("transaction.state.log.min.isr"),
             ("cleanup.policy", "compact"),
             ("compression.type", "uncompressed"),
             ("unclean.leader.election.enable", "false")),
@@ -70,7 +68,6 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
             name,
             ("share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor",
                 "share.coordinator.state.topic.segment.bytes"),
-            broker.Settings.GetInt("share.coordinator.state.topic.min.isr"),
             // The coordinators prune this topic themselves. Its records build on each other, so neither retention nor compaction may remove one.
             ("cleanup.policy", "delete"),
             ("retention.ms", "-1"),
@@ -79,9 +76,8 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
     };
 
     /// <param name="size">The settings that say how large the topic is to be.</param>
-    /// <param name="minInSync">How many replicas have to be in sync, where there are enough that one may be missing.</param>
     private CreateTopicsRequest.CreatableTopic Internal(
-        string name, (string Partitions, string Replicas, string SegmentBytes) size, int minInSync, params (string Name, string Value)[] configs)
+        string name, (string Partitions, string Replicas, string SegmentBytes) size, params (string Name, string Value)[] configs)
     {
         var topic = new CreateTopicsRequest.CreatableTopic
         {
@@ -96,6 +92,7 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
         };
         if (topic.ReplicationFactor >= InternalTopics.FactorOfTwoInSync)
         {
+            var minInSync = InternalTopics.MinInSyncOf(broker.Image, name, broker.Settings);
             topic.Configs.Add(new() { Name = InternalTopics.MinInSyncReplicas, Value = minInSync.ToString(CultureInfo.InvariantCulture) });
         }
 

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Milena.Metadata.Controller.Balancing;
+using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Settings;
 
 namespace Milena.Metadata.Controller;
 
@@ -24,7 +26,7 @@ public static class InternalTopics
         .Add(TopicNames.ShareGroupState, "share.coordinator.state.topic.replication.factor");
 
     /// <summary>
-    /// The records that are due: reassignments to more brokers and, when all partitions of a topic have grown, min.insync.replicas=2.
+    /// The records that are due: reassignments to more brokers and, when all partitions of a topic have grown, its min.insync.replicas.
     /// </summary>
     public static IReadOnlyList<IMessage> Tend(MetadataImage image, ControllerContext context)
     {
@@ -43,6 +45,16 @@ public static class InternalTopics
 
         return records;
     }
+
+    /// <summary>
+    /// The min.insync.replicas of an internal topic with three replicas or more: its own setting if it has one, else the brokers' and at least two.
+    /// </summary>
+    public static int MinInSyncOf(MetadataImage image, string topic, StaticSettings settings) => topic switch
+    {
+        TopicNames.TransactionState => settings.GetInt("transaction.state.log.min.isr"),
+        TopicNames.ShareGroupState => settings.GetInt("share.coordinator.state.topic.min.isr"),
+        _ => Math.Max(2, int.Parse(new ConfigResolver(settings, brokerId: -1).BrokerValue(image, MinInSyncReplicas)!, CultureInfo.InvariantCulture)),
+    };
 
     private static IEnumerable<IMessage> Tend(
         MetadataImage image, TopicImage topic, List<BrokerRegistration> usable, int factor, ControllerContext context)
@@ -63,19 +75,19 @@ public static class InternalTopics
                 topic, one.Index, one.Was, Reassignment.Begin(one.Was, More(one.Was, usable, one.Wanted, one.Index))))
             .OfType<IMessage>()
             .ToList();
-        return grown.Count == 0 && IsGrown(image, topic) ? [TwoInSync(topic)] : grown;
+        return grown.Count == 0 && IsGrown(image, topic) ? [MinInSyncRecord(topic, MinInSyncOf(image, topic.Name, context.Settings))] : grown;
     }
 
     private static bool IsGrown(MetadataImage image, TopicImage topic) =>
         topic.Partitions.All(partition => partition.Replicas.Length >= FactorOfTwoInSync && partition.Isr.Length >= 2)
         && !image.ConfigOf(ConfigResource.Topic(topic.Name)).ContainsKey(MinInSyncReplicas);
 
-    private static ConfigRecord TwoInSync(TopicImage topic) => new()
+    private static ConfigRecord MinInSyncRecord(TopicImage topic, int count) => new()
     {
         ResourceType = (sbyte)ConfigResourceType.Topic,
         ResourceName = topic.Name,
         Name = MinInSyncReplicas,
-        Value = 2.ToString(CultureInfo.InvariantCulture),
+        Value = count.ToString(CultureInfo.InvariantCulture),
     };
 
     /// <summary>
