@@ -274,6 +274,7 @@ public sealed record NodeConfiguration(
 
         DurabilitySettings.ApplyDurableAcks(own, kafka);
         var corrections = InternalTopicSettings.Correct(kafka);
+        corrections.AddRange(AssignorSettings.Correct(kafka));
         if (kafka.TryGetValue("replica.selector.class", out var selector) && selector.Length > 0
             && !selector.EndsWith(".RackAwareReplicaSelector", StringComparison.Ordinal))
         {
