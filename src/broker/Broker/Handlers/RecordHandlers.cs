@@ -15,10 +15,19 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
 {
     private const long Unknown = -1;
 
+    /// <param name="Local">For the leader's own deletion. The request's timeout does not limit that, as in Kafka.</param>
+    /// <param name="Followers">The request's timeout.</param>
+    /// <param name="Store">For the tiered storage.</param>
+    private readonly record struct Timeouts(CancellationToken Local, CancellationToken Followers, CancellationToken Store);
+
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DeleteRecordsRequest request)
     {
         using var timeUp = new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Max(1, request.TimeoutMs)), broker.Time);
         using var late = CancellationTokenSource.CreateLinkedTokenSource(timeUp.Token, context.Connection.Closed);
+        var localMs = Math.Max(1, Math.Max(request.TimeoutMs, broker.Settings.GetInt("request.timeout.ms")));
+        using var localTimeUp = new CancellationTokenSource(TimeSpan.FromMilliseconds(localMs), broker.Time);
+        using var local = CancellationTokenSource.CreateLinkedTokenSource(localTimeUp.Token, context.Connection.Closed);
+        var timeouts = new Timeouts(local.Token, late.Token, request.TimeoutMs > 0 ? late.Token : local.Token);
         var response = new DeleteRecordsResponse();
         foreach (var topic in request.Topics)
         {
@@ -39,19 +48,19 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
 
             // Delete in parallel, because all partitions wait for the same followers.
             var answers = await Task.WhenAll(topic.Partitions.Select(
-                partition => DeleteAsync(new TopicPartition(topic.Name, partition.PartitionIndex), partition.Offset, late.Token)));
+                partition => DeleteAsync(new TopicPartition(topic.Name, partition.PartitionIndex), partition.Offset, timeouts)));
             response.Topics.Add(new() { Name = topic.Name, Partitions = [.. answers] });
         }
 
         return response;
     }
 
-    private async Task<DeleteRecordsResponse.DeleteRecordsPartitionResult> DeleteAsync(TopicPartition partition, long offset, CancellationToken late)
+    private async Task<DeleteRecordsResponse.DeleteRecordsPartitionResult> DeleteAsync(TopicPartition partition, long offset, Timeouts timeouts)
     {
         var (error, lowWatermark) = Refusal(partition, out var replica);
         if (error == ErrorCode.None)
         {
-            (error, lowWatermark) = await DeleteEverywhereAsync(replica!, offset, late);
+            (error, lowWatermark) = await DeleteEverywhereAsync(replica!, offset, timeouts);
         }
 
         return new() { PartitionIndex = partition.Partition, ErrorCode = error, LowWatermark = lowWatermark };
@@ -84,7 +93,7 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
     /// <summary>
     /// Deletes the records and waits for all available replicas. A replica that kept them could become the leader and serve them again.
     /// </summary>
-    private async Task<(ErrorCode Error, long LowWatermark)> DeleteEverywhereAsync(Replica replica, long offset, CancellationToken late)
+    private async Task<(ErrorCode Error, long LowWatermark)> DeleteEverywhereAsync(Replica replica, long offset, Timeouts timeouts)
     {
         bool IsAsked(int brokerId) => IsAvailable(replica.TopicPartition, brokerId);
         var leaderEpoch = replica.Leadership.Epoch;
@@ -92,7 +101,7 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
         replica.Actor.Tell(new ReplicaActor.MoveLogStart(offset, reply), ActorRefs.NoSender);
         try
         {
-            var (error, start) = await reply.Task.WaitAsync(late);
+            var (error, start) = await reply.Task.WaitAsync(timeouts.Local);
             if (error != ErrorCode.None)
             {
                 return (error, start);
@@ -100,7 +109,7 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
 
             // Wait even if the offset was already deleted: a client that retries after a timeout needs the same guarantee.
             var below = offset < 0 ? start : offset;
-            if (!await replica.WhenDeletedAsync(below, leaderEpoch, IsAsked, late))
+            if (!await replica.WhenDeletedAsync(below, leaderEpoch, IsAsked, timeouts.Followers))
             {
                 return (ErrorCode.NotLeaderOrFollower, Unknown);
             }
@@ -111,7 +120,7 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
             }
 
             // The store comes last: no replica that could lead next has the records now, so none copies them there again.
-            return broker.Replicas.Tiers is { } tiers && await tiers.DeleteBelowAsync(replica, below, leaderEpoch, late)
+            return broker.Replicas.Tiers is { } tiers && await tiers.DeleteBelowAsync(replica, below, leaderEpoch, timeouts.Store)
                 && replica.StartOffset is var first and >= 0
                 ? (ErrorCode.None, first)
                 : (ErrorCode.NotLeaderOrFollower, Unknown);
