@@ -277,7 +277,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
             _node.Rejoin("the others have gone on without this node");
         }
 
-        if (Lasts(IsApart(heard), ref _apartSince, _timeouts.ForSilence(ApartBeforeRejoin)))
+        if (Lasts(IsApart(heard), ref _apartSince, _timeouts.ForResponse(ApartBeforeRejoin)))
         {
             _node.Rejoin("the leader of the metadata quorum is in another Akka cluster");
         }
@@ -456,7 +456,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
             }
 
             var isHeard = BrokersAt(address).Any(broker => !broker.Fenced && !presence.Misses(broker, _timeouts.QuorumSilence));
-            var timeout = _timeouts.ForSilence(isHeard ? DownHeardAfter : DownAfter);
+            // The session has already passed when a node is unreachable.
+            var timeout = _timeouts.ForResponse(isHeard ? DownHeardAfter : DownAfter);
             if (_node.Time.GetElapsedTime(_unreachableSince[address]) > timeout)
             {
                 _unreachableSince.Remove(address);
