@@ -34,8 +34,8 @@ public static class BrokerSettingRules
             "log.retention.bytes" or "log.local.retention.bytes" => CheckLocalRetention("bytes", afterForTopics),
             "log.roll.ms" when Number(value) < 1 => $"{name} must be at least 1.",
             "log.roll.jitter.ms" when Number(value) < 0 => $"{name} must not be negative.",
-            "log.cleaner.dedupe.buffer.size" when Number(value) < Number(after("log.cleaner.threads")) << 20 =>
-                $"{name} must be at least 1 MiB for each of log.cleaner.threads.",
+            "log.cleaner.dedupe.buffer.size" when Number(value) <= Number(after("log.cleaner.threads")) << 20 =>
+                $"{name} must be more than 1 MiB for each of log.cleaner.threads.",
             PerAddress or Overrides => CheckConnectionLimits(Number(after(PerAddress)), SettingDefinition.SplitList(after(Overrides) ?? "")),
             _ => null,
         };

@@ -19,12 +19,8 @@ public static class Deviations
         new(ApiKey.Produce, "ErrorCode", "UnknownServerError", "CorruptMessage", "The same for a payload that does not unpack."),
         new(ApiKey.Produce, "LogStartOffset", "0", "-1", "Goes with the two above: the log is not looked at."),
         new(ApiKey.Produce, "LogStartOffset", "-1", "0", "The same, where Kafka refuses an unknown codec for the version's sake before it looks."),
-        new(
-            ApiKey.DescribeConfigs,
-            "ReadOnly",
-            "False",
-            "True",
-            "The number of threads cannot be changed: the threads that it speaks of are not here."),
+        new(ApiKey.DescribeConfigs, "ErrorMessage", "", "*", "An error comes with its reason."),
+        new(ApiKey.FindCoordinator, "ErrorMessage", "", "*", "The same."),
         new(
             ApiKey.ConsumerGroupHeartbeat,
             "HeartbeatIntervalMs",

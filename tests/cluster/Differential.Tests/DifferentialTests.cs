@@ -33,4 +33,11 @@ public sealed class DifferentialTests(Peers peers) : IClassFixture<Peers>
         var scenario = Scenarios.All.Single(one => one.Name == name);
         peers.Compare(name, scenario.Key, version, scenario.Steps(version));
     }
+
+    [SkippableFact]
+    public void Both_take_the_same_changes_of_broker_settings()
+    {
+        var changes = new BrokerSettingChanges();
+        peers.Compare("broker settings", changes.Prepare, changes.Steps());
+    }
 }

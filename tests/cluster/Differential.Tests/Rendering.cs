@@ -6,7 +6,7 @@ using Milena.Protocol;
 
 namespace Milena.Differential.Tests;
 
-/// <summary>Prints an answer a field a line, such as <c>Topics[0].ErrorCode = None</c>; free fields as <c>*</c>.</summary>
+/// <summary>Prints an answer a field a line, such as <c>Topics[0].ErrorCode = None</c>; free fields as <c>*</c> unless null or empty.</summary>
 public static class Rendering
 {
     /// <summary>Ids, times and addresses, which differ from run to run, and texts for people.</summary>
@@ -50,16 +50,24 @@ public static class Rendering
                 var value = property.GetValue(message);
                 var isFree = FreeWhenKnown.Contains($"{message.GetType().DeclaringType?.Name}.{property.Name}") && value is not -1L
                     && !Guid.Empty.Equals(value);
+                value = property.Name == "ErrorMessage" ? ErrorMessageOf(message, (string?)value) : value;
                 Value(isFree ? "*" : value, path.Length == 0 ? property.Name : $"{path}.{property.Name}", property.Name, lines);
             }
         }
     }
 
+    /// <summary>
+    /// Without an error, a message is null or empty; Kafka's "NONE" counts as null. With an error, it is free whether there is a text, but an
+    /// empty one is still told apart.
+    /// </summary>
+    private static string? ErrorMessageOf(object message, string? text) =>
+        message.GetType().GetProperty("ErrorCode")?.GetValue(message) is ErrorCode.None ? (text == "NONE" ? null : text) : text ?? "*";
+
     private static void Value(object? value, string path, string name, List<string> lines)
     {
         switch (value)
         {
-            case var _ when FreeFields.Contains(name):
+            case not (null or "") when FreeFields.Contains(name):
                 lines.Add($"{path} = *");
                 break;
             case null:

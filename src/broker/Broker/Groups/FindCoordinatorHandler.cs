@@ -55,7 +55,7 @@ public sealed class FindCoordinatorHandler(
         return new FindCoordinatorResponse
         {
             ErrorCode = found[0].ErrorCode,
-            ErrorMessage = found[0].ErrorMessage,
+            ErrorMessage = found[0].ErrorCode == ErrorCode.None ? null : found[0].ErrorMessage,
             NodeId = found[0].NodeId,
             Host = found[0].Host,
             Port = found[0].Port,

@@ -22,8 +22,8 @@ public sealed class UpdateFeaturesHandler(BrokerContext broker) : GuardedApiHand
         var (response, error) = await ControllerCalls.AskAsync<UpdateFeaturesResponse>(broker, request, request.TimeoutMs);
         if (response is { ErrorCode: ErrorCode.None } && context.ApiVersion <= LastVersionWithResults)
         {
-            response.Results =
-                [.. request.FeatureUpdates.Select(update => new UpdateFeaturesResponse.UpdatableFeatureResult { Feature = update.Feature })];
+            response.Results = request.FeatureUpdates.ConvertAll(
+                update => new UpdateFeaturesResponse.UpdatableFeatureResult { Feature = update.Feature, ErrorMessage = null });
         }
 
         return response ?? new UpdateFeaturesResponse { ErrorCode = error, ErrorMessage = null };

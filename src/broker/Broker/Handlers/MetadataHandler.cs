@@ -27,7 +27,6 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
         {
             return new MetadataResponse
             {
-                ClusterId = broker.ClusterId,
                 Topics = request.Topics.ConvertAll(topic => new MetadataResponse.MetadataResponseTopic
                 {
                     Name = topic.Name ?? "",

@@ -99,7 +99,8 @@ public static class UpdateFeaturesDecision
             }
         }
 
-        return new Decision(request.ValidateOnly ? [] : [.. records, .. WithEligibleLeaders(image, records, context)], new UpdateFeaturesResponse());
+        var response = new UpdateFeaturesResponse { ErrorMessage = null };
+        return new Decision(request.ValidateOnly ? [] : [.. records, .. WithEligibleLeaders(image, records, context)], response);
     }
 
     /// <summary>The additional records for enabling or disabling eligible leader replicas.</summary>

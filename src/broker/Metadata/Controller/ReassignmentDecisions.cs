@@ -10,7 +10,11 @@ public static class AlterPartitionReassignmentsDecision
 {
     public static Decision Decide(MetadataImage image, AlterPartitionReassignmentsRequest request, ControllerContext context)
     {
-        var response = new AlterPartitionReassignmentsResponse { AllowReplicationFactorChange = request.AllowReplicationFactorChange };
+        var response = new AlterPartitionReassignmentsResponse
+        {
+            AllowReplicationFactorChange = request.AllowReplicationFactorChange,
+            ErrorMessage = null,
+        };
         if (PartitionAssignment.CheckCount(request.Topics.Sum(topic => topic.Partitions.Count), before: 0) is { } tooMany)
         {
             (response.ErrorCode, response.ErrorMessage) = (ErrorCode.InvalidRequest, tooMany);
@@ -109,7 +113,7 @@ public static class OngoingReassignments
     {
         var wanted = topics?.Select(topic => (Topic: image.FindTopic(topic.Name), Indexes: (IEnumerable<int>)topic.PartitionIndexes))
             ?? image.TopicsByName.Values.Select(topic => ((TopicImage?)topic, Enumerable.Range(0, topic.Partitions.Length)));
-        var response = new ListPartitionReassignmentsResponse();
+        var response = new ListPartitionReassignmentsResponse { ErrorMessage = null };
         foreach (var (topic, indexes) in wanted)
         {
             var ongoing = indexes.Distinct().Select(index => Describe(topic?.Find(index), index))

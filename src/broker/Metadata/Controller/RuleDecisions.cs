@@ -26,7 +26,7 @@ public static class CreateAclsDecision
             response.Results.Add(new()
             {
                 ErrorCode = wrong is null ? ErrorCode.None : ErrorCode.InvalidRequest,
-                ErrorMessage = ErrorText.Clip(wrong)
+                ErrorMessage = ErrorText.Clip(wrong) ?? "",
             });
             if (wrong is null && known.Add(rule))
             {
@@ -68,7 +68,7 @@ public static class DeleteAclsDecision
 
             var taken = image.Access.Rules.Where(rule => filter.Takes(rule.Value)).ToList();
             removed.UnionWith(taken.Select(rule => rule.Key));
-            response.FilterResults.Add(new() { MatchingAcls = taken.ConvertAll(rule => Matching(rule.Value)) });
+            response.FilterResults.Add(new() { ErrorMessage = null, MatchingAcls = taken.ConvertAll(rule => Matching(rule.Value)) });
         }
 
         if (removed.Count > CreateAclsDecision.MaxRules)
@@ -87,6 +87,7 @@ public static class DeleteAclsDecision
 
     private static DeleteAclsResponse.DeleteAclsMatchingAcl Matching(AccessRule rule) => new()
     {
+        ErrorMessage = null,
         ResourceType = (sbyte)rule.ResourceType,
         ResourceName = rule.ResourceName,
         PatternType = (sbyte)rule.Pattern,

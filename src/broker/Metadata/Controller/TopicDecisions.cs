@@ -85,6 +85,7 @@ public static class CreateTopicsDecision
         {
             Name = topic.Name,
             TopicId = id,
+            ErrorMessage = null,
             NumPartitions = assignment.Length,
             ReplicationFactor = (short)assignment[0].Length,
         };

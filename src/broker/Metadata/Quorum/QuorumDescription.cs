@@ -25,7 +25,9 @@ internal static class QuorumDescription
             {
                 TopicName = topic.TopicName,
                 Partitions = [.. topic.Partitions.Select(partition =>
-                    isForMetadata ? Of(status) : new() { PartitionIndex = partition.PartitionIndex, ErrorCode = ErrorCode.UnknownTopicOrPartition })],
+                    isForMetadata
+                        ? Of(status)
+                        : new() { PartitionIndex = partition.PartitionIndex, ErrorCode = ErrorCode.UnknownTopicOrPartition, ErrorMessage = null })],
             })],
             Nodes = isForMetadata ? [.. status.Voters.All.Select(Of)] : [],
         };
