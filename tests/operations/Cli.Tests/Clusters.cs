@@ -28,6 +28,9 @@ public sealed class Clusters(Clusters.ThreeNodes milena) : CommandTest(milena), 
         var all = await RunUntilAsync(run => run.Output.Contains("70000", StringComparison.Ordinal), "config", "describe", "broker", "all");
         Assert.Matches(@"log\.retention\.ms +70000 +all brokers +How long records are kept\.", all.Succeeded());
         (await RunAsync("config", "reset", "broker", "all", "log.retention.ms")).Succeeded();
+        var threads = await RunAsync("config", "set", "broker", "1", "num.io.threads=9");
+        Assert.Contains("num.io.threads: No effect", threads.Succeeded(), StringComparison.Ordinal);
+        (await RunAsync("config", "reset", "broker", "1", "num.io.threads")).Succeeded();
         var unknown = await RunAsync("config", "set", "topic", topic, "retention=1");
         Assert.Equal((ExitCodes.Failure, ""), (unknown.ExitCode, unknown.Output));
     }

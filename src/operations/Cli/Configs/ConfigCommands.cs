@@ -48,9 +48,21 @@ internal static class ConfigCommands
             var resource = ResourceOf(session.Get(kind), session.Get(name));
             var values = Options.Assignments(session.Get(settings));
             await session.Admin.AlterConfigsAsync(resource, [.. values.Select(one => ConfigChange.Set(one.Key, one.Value))]).ConfigureAwait(false);
+            var notes = session.Get(kind) == "broker" && !session.Output.IsJson
+                ? await NotesOnEffectAsync(session, resource, [.. values.Keys]).ConfigureAwait(false)
+                : "";
             session.Output.Done(
-                $"Changed {string.Join(", ", values.Keys)} of {resource}.", (session.Get(kind), resource.Name), ("changed", values.Keys));
+                $"Changed {string.Join(", ", values.Keys)} of {resource}.{notes}", (session.Get(kind), resource.Name), ("changed", values.Keys));
         }, "The others stay as they are.") { kind, name, settings };
+    }
+
+    /// <summary>Milena's brokers say in a setting's documentation that its value has no effect.</summary>
+    private static async Task<string> NotesOnEffectAsync(Session session, ConfigResource resource, string[] names)
+    {
+        var described = await session.Admin.DescribeConfigsAsync([resource], names, includeDocumentation: true).ConfigureAwait(false);
+        return described.Errors.Count > 0 ? "" : string.Concat(described[resource].Values
+            .Where(setting => setting.Documentation?.StartsWith("No effect", StringComparison.Ordinal) == true)
+            .Select(setting => $" {setting.Name}: {setting.Documentation}"));
     }
 
     private static ClusterCommand Reset()
