@@ -27,6 +27,7 @@ internal static partial class IdleSettings
         }
 
         var waiting = configuration.Kafka.SetNames
+            .Where(name => !Replaced.ContainsKey(name))
             .Where(name => SettingsWithoutEffect.Contains(name)
                 || (name.EndsWith(LoginMechanisms.Handler, StringComparison.Ordinal) && !LoginMechanisms.IsLdap(configuration.Kafka.FindSet(name))))
             .Order(StringComparer.Ordinal)

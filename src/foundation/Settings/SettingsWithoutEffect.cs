@@ -3,7 +3,7 @@ using System.Collections.Frozen;
 namespace Milena.Settings;
 
 /// <summary>Broker settings that are accepted because Kafka has them, although the features that they control do not exist here yet.</summary>
-/// <remarks>The list is an embedded resource. A test compares it with the source code, so that it stays up to date.</remarks>
+/// <remarks>The list is an embedded resource. <c>SettingEffectTests</c> holds it to the source code.</remarks>
 public static class SettingsWithoutEffect
 {
     private static readonly FrozenSet<string> Names = Load().ToFrozenSet();
