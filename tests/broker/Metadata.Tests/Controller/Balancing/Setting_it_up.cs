@@ -29,7 +29,8 @@ public sealed class Setting_it_up
         var (error, image) = Set(broker, name, value);
         Assert.Equal(expected, error);
         Assert.Equal(
-            expected == ErrorCode.None ? value : null, image.ConfigOf(new ConfigResource(ConfigResourceType.Broker, broker)).GetValueOrDefault(name));
+            expected == ErrorCode.None ? value.ToLowerInvariant() : null,
+            image.ConfigOf(new ConfigResource(ConfigResourceType.Broker, broker)).GetValueOrDefault(name));
     }
 
     [Fact]
