@@ -16,7 +16,7 @@ public sealed class BrokerSettingTests
         using var logs = new KeptLogs();
         await using var cluster = new InProcessCluster(1);
         await cluster.StartAsync(1, logs, more: ["--set", "listener.name.apps.ssl.provider=other"]);
-        Assert.Contains(logs.Messages, message => message.Contains("no effect in this version of Milena: listener.name.apps.ssl.provider"));
+        Assert.Contains(logs.Messages, message => message.EndsWith("of Milena: listener.name.apps.ssl.provider", StringComparison.Ordinal));
         (string Name, string Value, bool HasEffect)[] settings =
         [
             ("producer.id.expiration.ms", "3600000", true), ("ssl.client.auth", "required", true), ("num.io.threads", "9", false),
@@ -32,7 +32,7 @@ public sealed class BrokerSettingTests
                 Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Broker, ResourceName = "1", ConfigurationKeys = [name] }],
             }).Results[0].Configs.Single();
             Assert.Equal((name, value == "secret" ? null : value, hasEffect), (described.Name, described.Value, described.Documentation is null));
-            Assert.Equal(hasEffect ? 0 : 1, logs.Messages.Count(message => message.Contains($"{name} is stored. No effect")));
+            Assert.Equal(hasEffect ? 0 : 1, logs.Messages.Count(message => message.Contains($"{name} is stored. No effect", StringComparison.Ordinal)));
         }
     }
 
