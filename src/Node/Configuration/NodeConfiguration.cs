@@ -59,6 +59,8 @@ public sealed record NodeConfiguration(
     Config Akka,
     IReadOnlyList<string> Unknown)
 {
+    internal FailureTimeouts Timeouts => new(Kafka);
+
     /// <summary>A sentence for each setting that has another value than the node was given.</summary>
     internal IReadOnlyList<string> Corrections { get; init; } = [];
 
@@ -274,6 +276,7 @@ public sealed record NodeConfiguration(
 
         DurabilitySettings.ApplyDurableAcks(own, kafka);
         var corrections = InternalTopicSettings.Correct(kafka);
+        corrections.AddRange(AssignorSettings.Correct(kafka));
         if (kafka.TryGetValue("replica.selector.class", out var selector) && selector.Length > 0
             && !selector.EndsWith(".RackAwareReplicaSelector", StringComparison.Ordinal))
         {

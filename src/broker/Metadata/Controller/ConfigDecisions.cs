@@ -11,6 +11,9 @@ namespace Milena.Metadata.Controller;
 /// <summary>Alters settings of topics, brokers, groups and client metrics: one resource at a time, all of its changes or none.</summary>
 public static class AlterConfigsDecision
 {
+    /// <summary>The feature by which a broker registers that it knows the limits of single listeners.</summary>
+    public const string ListenerLimitsFeature = "milena.listener.limits";
+
     /// <summary>IncrementalAlterConfigs' operations (KIP-339).</summary>
     private enum Operation : sbyte
     {
@@ -75,11 +78,22 @@ public static class AlterConfigsDecision
         return new Decision([.. records, .. WhatFollows(image, records, context)], response);
     }
 
-    /// <summary>A change of min.insync.replicas changes which replicas are eligible to lead.</summary>
-    private static IEnumerable<IMessage> WhatFollows(MetadataImage image, List<IMessage> records, ControllerContext context) =>
-        records.Any(record => record is ConfigRecord { Name: InternalTopics.MinInSyncReplicas })
-            ? context.Changes(image.With(records), _ => true).EligibilityChanged()
-            : [];
+    /// <summary>The changes of partitions that follow from settings that decide which replicas may lead.</summary>
+    private static List<IMessage> WhatFollows(MetadataImage image, List<IMessage> records, ControllerContext context)
+    {
+        var changes = new List<IMessage>();
+        if (records.Exists(record => record is ConfigRecord { Name: InternalTopics.MinInSyncReplicas }))
+        {
+            changes.AddRange(context.Changes(image.With(records), _ => true).EligibilityChanged());
+        }
+
+        if (records.Exists(record => record is ConfigRecord { Name: "unclean.leader.election.enable" }))
+        {
+            changes.AddRange(context.Changes(image.With([.. records, .. changes]), _ => true).ElectMissingLeaders());
+        }
+
+        return changes;
+    }
 
     private static ConfigResource Target(sbyte type, string name) => new((ConfigResourceType)type, name);
 
@@ -111,7 +125,8 @@ public static class AlterConfigsDecision
         var altered = current.ToBuilder();
         foreach (var change in changes)
         {
-            if ((MinInSyncRefusal(image, target, change) ?? CordonRefusal(image, target, change)) is { } kept)
+            if ((MinInSyncRefusal(image, target, change) ?? CordonRefusal(image, target, change) ?? CheckUpgraded(image, target, change))
+                is { } kept)
             {
                 return (ErrorCode.InvalidConfig, kept);
             }
@@ -173,6 +188,13 @@ public static class AlterConfigsDecision
             ? $"{CordonedLogDirs.Setting} cannot be set below level {Features.CordonedDirectoriesVersion} of {Features.MetadataVersionName}."
             : null;
 
+    /// <summary>Earlier versions cannot describe the settings of all brokers while one of these has a name that they do not know.</summary>
+    private static string? CheckUpgraded(MetadataImage image, ConfigResource target, Change change) =>
+        target == ConfigResource.AllBrokers && change.Operation != Operation.Delete && ListenerSettings.IsLimit(change.Name)
+        && image.Brokers.Values.FirstOrDefault(broker => !broker.Features.Any(feature => feature.Name == ListenerLimitsFeature)) is { } earlier
+            ? $"{change.Name} cannot be set for all brokers while broker {earlier.Id} runs an earlier version."
+            : null;
+
     private static (ErrorCode, string)? CheckTarget(MetadataImage image, ConfigResource target) => target.Type switch
     {
         ConfigResourceType.Topic when !TopicNames.TryValidate(target.Name, out var wrong) => (ErrorCode.InvalidTopicException, wrong),
@@ -211,7 +233,9 @@ public static class AlterConfigsDecision
 
         if (target.Type == ConfigResourceType.Broker && !DynamicBrokerSettings.Contains(change.Name))
         {
-            return $"Cannot update the setting {change.Name} of a running broker: set it in the configuration and restart.";
+            return DynamicBrokerSettings.NeedsListenerPrefix(change.Name)
+                ? $"Cannot update the setting {change.Name} for all listeners: set listener.name.NAME.{change.Name}."
+                : $"Cannot update the setting {change.Name} of a running broker: set it in the configuration and restart.";
         }
 
         if (target == ConfigResource.AllBrokers && DynamicBrokerSettings.IsOfOneBroker(change.Name))
@@ -249,7 +273,7 @@ public static class AlterConfigsDecision
         var wrong = target.Type == ConfigResourceType.Topic ? TopicSettingRules.Check(change.Name, value) : definition.Check(value);
         if (wrong is null)
         {
-            altered[change.Name] = value!;
+            altered[change.Name] = definition.ToStored(value!);
         }
 
         return wrong;

@@ -78,13 +78,14 @@ public static class CreateTopicsDecision
             ResourceType = (sbyte)ConfigResourceType.Topic,
             ResourceName = topic.Name,
             Name = config.Name,
-            Value = config.Value,
+            Value = SettingTable.Topic.Find(config.Name)!.ToStored(config.Value!),
         }));
         records.AddRange(assignment.Select((replicas, index) => PartitionAssignment.NewPartition(image, id, index, replicas)));
         return new CreateTopicsResponse.CreatableTopicResult
         {
             Name = topic.Name,
             TopicId = id,
+            ErrorMessage = null,
             NumPartitions = assignment.Length,
             ReplicationFactor = (short)assignment[0].Length,
         };
