@@ -260,8 +260,10 @@ public sealed partial class Log
             if (IsClosed) return;
             var segments = Segments.SkipLast(withActive ? 0 : 1).Select(SegmentSummary.Of);
             var summary = new LogSummary(_gapsBelow, LeaderEpochs.Checksum, MayBeIncomplete, ExpectedEndOffset, [.. segments]);
-            // Without the summary, the next start would take an incomplete log for complete. After a crash it trusts no log anyway.
-            summary.Write(_environment.Disk, Folder, sync: _gapsBelow > 0 || ExpectedEndOffset > LogEndOffset || (withActive && MayBeIncomplete));
+            // A node with thousands of small logs stops quickly only if their summaries need no sync. The others must survive a power cut.
+            var isNeeded = SegmentCount > 1 || summary.Segments.Any(segment => segment.TransactionsChecksum != 0)
+                || ExpectedEndOffset > LogEndOffset || (withActive && MayBeIncomplete);
+            summary.Write(_environment.Disk, Folder, sync: isNeeded);
         }
     }
 }
