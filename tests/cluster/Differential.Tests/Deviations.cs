@@ -25,14 +25,6 @@ public static class Deviations
             "False",
             "True",
             "The number of threads cannot be changed: the threads that it speaks of are not here."),
-        new(
-            ApiKey.ConsumerGroupHeartbeat,
-            "HeartbeatIntervalMs",
-            "5000",
-            "200",
-            "Members are heard of more often while their group is on its way to an assignment."),
-        new(ApiKey.ShareGroupHeartbeat, "HeartbeatIntervalMs", "5000", "200", "The same."),
-        new(ApiKey.StreamsGroupHeartbeat, "HeartbeatIntervalMs", "5000", "200", "The same."),
         new(ApiKey.IncrementalAlterConfigs, "ErrorCode", "UnknownServerError", "InvalidConfig", "An unknown operation is the client's mistake."),
     ];
 

@@ -35,7 +35,7 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
         AskAsync(groupId, Envelope(context, request) with { TopicsToCreate = topicsToCreate });
 
     public Task<CoordinatorAnswer> AskAsync(RequestContext context, TopicPartition partition, IRequestMessage request) =>
-        coordinators.AskAsync(partition, request, context.ApiVersion, context.ClientId ?? "", $"/{context.Connection.RemoteAddress}");
+        coordinators.AskAsync(partition, Envelope(context, request));
 
     /// <summary>
     /// As <see cref="AskAsync(RequestContext, string, IRequestMessage)"/>, for a request that is a part of a producer's transaction.
@@ -74,7 +74,10 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
     }
 
     private static CoordinatorRequest Envelope(RequestContext context, IRequestMessage request) =>
-        new(request, context.ApiVersion, context.ClientId ?? "", $"/{context.Connection.RemoteAddress}", ReplyTo: null!);
+        new(request, context.ApiVersion, context.ClientId ?? "", $"/{context.Connection.RemoteAddress}", ReplyTo: null!)
+        {
+            ClientSoftwareName = context.Connection.SoftwareName,
+        };
 
     private Task<CoordinatorAnswer> AskAsync(string groupId, CoordinatorRequest request) => PartitionOf(groupId) is { } partition
         ? coordinators.AskAsync(partition, request)

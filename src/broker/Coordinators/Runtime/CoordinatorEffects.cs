@@ -14,6 +14,9 @@ public readonly record struct CoordinatorRecord(short KeyType, IMessage Key, IMe
 public readonly record struct CoordinatorRequest(
     IRequestMessage Request, short ApiVersion, string ClientId, string ClientHost, object ReplyTo)
 {
+    /// <summary>The name of the client's library, as its ApiVersions request gave it.</summary>
+    public string? ClientSoftwareName { get; init; }
+
     /// <summary>The producer in whose transaction the request writes; null outside of transactions.</summary>
     public TransactionalProducer? Producer { get; init; }
 

@@ -34,6 +34,7 @@ internal sealed class GroupHarness
     private readonly Dictionary<string, GroupSnapshot> _recorded = [];
     private readonly RecordedLog _log = new();
     private readonly List<Ticket> _tickets = [];
+    private readonly List<object> _calls = [];
     private readonly GroupCoordinator _replica;
 
     public GroupHarness(GroupSettings? settings = null, int seed = 1)
@@ -70,6 +71,8 @@ internal sealed class GroupHarness
     /// <summary>Topics and settings, as the coordinators read them.</summary>
     public MetadataImage Cluster { get; set; } = MetadataImage.Empty;
 
+    public string ClientSoftwareName { get; init; } = "apache-kafka-java";
+
     public event Action<Ticket>? Answered;
 
     /// <param name="producer">In whose transaction the request writes.</param>
@@ -87,7 +90,8 @@ internal sealed class GroupHarness
         Resolve(decoded);
         var ticket = new Ticket(_tickets.Count, request, apiKey, version);
         _tickets.Add(ticket);
-        Live.Handle(new CoordinatorRequest(decoded, version, clientId, clientHost, ticket) { Producer = producer }, Now, _effects);
+        var envelope = new CoordinatorRequest(decoded, version, clientId, clientHost, ticket);
+        Live.Handle(envelope with { Producer = producer, ClientSoftwareName = ClientSoftwareName }, Now, _effects);
         Array.Fill(bytes, (byte)0xEE);
         Settle();
         return ticket;
@@ -124,6 +128,17 @@ internal sealed class GroupHarness
         Settle();
     }
 
+    /// <summary>The share coordinators have done what they were asked for so far.</summary>
+    public void FinishCalls()
+    {
+        foreach (var call in _calls.ToList())
+        {
+            _calls.Remove(call);
+            Live.Returned(call, Now, _effects);
+            Settle();
+        }
+    }
+
     public int DeleteTopics(params DeletedTopic[] topics)
     {
         var removed = Live.TopicsDeleted(topics, Now, _effects);
@@ -139,6 +154,7 @@ internal sealed class GroupHarness
         Assert.Empty(_effects.Records);
         Deliver();
         _timers.Clear();
+        _calls.Clear();
         _effects.Clear();
         Live = Replayed(settings);
         Assert.Equal(_replica.Snapshot(), Live.Snapshot());
@@ -200,6 +216,7 @@ internal sealed class GroupHarness
     {
         LastRecords.Clear();
         LastRecords.AddRange(_effects.Records);
+        _calls.AddRange(_effects.Calls);
         if (_effects.Appends)
         {
             Record();

@@ -43,6 +43,8 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     /// <summary>A hash of the topics that members subscribe to, as of the group's epoch; 0 where there are none.</summary>
     public long TopicsHash { get; set; }
 
+    public UnconfirmedAssignments Unconfirmed { get; } = new();
+
     public override bool KnowsSubscriptions => true;
 
     public override bool AllowsOffsetDeletion => true;
@@ -53,13 +55,32 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     public virtual void Set(TMember member) => _members[member.Id] = member;
 
     /// <summary>Takes a member out. Its target assignment stays until it is removed too.</summary>
-    public virtual bool RemoveMember(string memberId, [NotNullWhen(true)] out TMember? member) => _members.Remove(memberId, out member);
+    public virtual bool RemoveMember(string memberId, [NotNullWhen(true)] out TMember? member)
+    {
+        Unconfirmed.Remove(memberId);
+        return _members.Remove(memberId, out member);
+    }
+
+    /// <summary>
+    /// Whether a member may take its next step. One that may have missed a response gets the same step again, so it is never two steps behind.
+    /// </summary>
+    /// <param name="epoch">The member epoch of the heartbeat; 0 if the member joins.</param>
+    /// <param name="reportsOwned">Whether the heartbeat says what the member owns.</param>
+    public bool MayAdvance(TMember member, int epoch, bool reportsOwned, DateTimeOffset now)
+    {
+        if (reportsOwned)
+        {
+            Unconfirmed.Remove(member.Id);
+        }
+
+        return epoch == 0 || (epoch == member.Epoch && !Unconfirmed.IsAwaited(member.Id, now));
+    }
 
     /// <summary>Checks the member epoch of a heartbeat. With a wrong epoch the member has lost its share, and must join again without it.</summary>
-    /// <param name="ownsOnlyItsShare">Whether the heartbeat says what the member owns, and all of that is assigned to it.</param>
-    public Refusal? CheckEpoch(TMember member, int epoch, bool ownsOnlyItsShare) =>
+    /// <param name="claimsMore">Whether the heartbeat reports something as owned that the member neither has nor is revoking.</param>
+    public Refusal? CheckEpoch(TMember member, int epoch, bool claimsMore) =>
         // With the previous epoch, the response that had the new one was lost.
-        epoch == member.Epoch || (epoch == member.PreviousEpoch && epoch < member.Epoch && ownsOnlyItsShare) ? null : new Refusal(
+        epoch == member.Epoch || (epoch == member.PreviousEpoch && epoch < member.Epoch && !claimsMore) ? null : new Refusal(
             ErrorCode.FencedMemberEpoch,
             $"The {Type} group member has a {(epoch > member.Epoch ? "greater" : "smaller")} member epoch ({epoch}) than the one known by the "
                 + $"group coordinator ({member.Epoch}). The member must abandon all its partitions and rejoin.");

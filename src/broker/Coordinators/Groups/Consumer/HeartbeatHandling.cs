@@ -9,9 +9,6 @@ namespace Milena.Coordinators.Groups.Consumer;
 internal sealed class HeartbeatHandling(
     ConsumerGroupSettings settings, GroupTable groups, Migration migration, Membership membership, Assigning assigning, Func<Guid> newGuid)
 {
-    /// <summary>The heartbeat interval while the group is reconciling. It is short because each step takes one heartbeat.</summary>
-    private static readonly TimeSpan IntervalOnTheWay = TimeSpan.FromMilliseconds(200);
-
     public void Handle(in CoordinatorRequest envelope, ConsumerGroupHeartbeatRequest request, in Step step)
     {
         var response = new ConsumerGroupHeartbeatResponse();
@@ -93,7 +90,7 @@ internal sealed class HeartbeatHandling(
                 return refusal;
             }
         }
-        else if ((Find(group, request, out former) ?? group.CheckEpoch(former, request.MemberEpoch, owned?.IsSubsetOf(former.Share) == true))
+        else if ((Find(group, request, out former) ?? group.CheckEpoch(former, request.MemberEpoch, owned?.IsSubsetOf(former.Held) == false))
             is { } refusal)
         {
             return refusal;
@@ -116,11 +113,22 @@ internal sealed class HeartbeatHandling(
             return failed;
         }
 
-        member = membership.Advance(group, member.Id, owned, step);
+        if (group.MayAdvance(member, request.MemberEpoch, owned is not null, step.Now))
+        {
+            member = membership.Advance(group, member.Id, owned, step);
+        }
+
+        if (member.Epoch == former.Epoch && !member.Share.IsSubsetOf(former.Share))
+        {
+            group.Unconfirmed.Add(member.Id, step.Now);
+        }
+
         membership.HeardOf(group, member, step);
         (response.MemberId, response.MemberEpoch) = (member.Id, member.Epoch);
-        response.HeartbeatIntervalMs = (int)IntervalOf(group, member, step).TotalMilliseconds;
-        if (SaysAll(request) || !member.Share.Equals(former.Share))
+        response.HeartbeatIntervalMs = (int)IntervalOf(envelope, group, member, step).TotalMilliseconds;
+        var mayHaveMissedResponse = request.MemberEpoch != former.Epoch || member.State == MemberState.Revoking
+            || group.Unconfirmed.Contains(member.Id) || owned?.Equals(member.Share) == false;
+        if (SaysAll(request) || !member.Share.Equals(former.Share) || mayHaveMissedResponse)
         {
             response.Assignment = new ConsumerGroupHeartbeatResponse.AssignmentStruct
             {
@@ -158,11 +166,11 @@ internal sealed class HeartbeatHandling(
     /// Shortens the interval until the group is settled. Otherwise members that join together would learn their new assignments a whole interval
     /// later.
     /// </summary>
-    private TimeSpan IntervalOf(ConsumerGroup group, ConsumerMember member, in Step step)
+    private TimeSpan IntervalOf(in CoordinatorRequest envelope, ConsumerGroup group, ConsumerMember member, in Step step)
     {
         var interval = settings.HeartbeatIntervalOf(group.Id, step.Cluster);
         var isSettled = group.Epoch == group.AssignmentEpoch && member.Epoch == group.AssignmentEpoch && member.State == MemberState.Stable
             && step.NowMs - group.AssignedAtMs >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
-        return isSettled || interval < IntervalOnTheWay ? interval : IntervalOnTheWay;
+        return isSettled ? interval : HeartbeatIntervals.WhileReconciling(envelope, interval);
     }
 }

@@ -14,9 +14,6 @@ internal sealed record ShareMember(
     /// <summary>True if both members have the same metadata and subscription.</summary>
     public bool SaysSameAs(ShareMember other) =>
         ClientId == other.ClientId && ClientHost == other.ClientHost && Rack == other.Rack && HasTopicsOf(other);
-
-    /// <summary>Whether both have the same assignment.</summary>
-    public bool StandsWhere(ShareMember other) => Epoch == other.Epoch && PreviousEpoch == other.PreviousEpoch && Share.Equals(other.Share);
 }
 
 /// <summary>A share group (KIP-932): several members may have one partition, and each record of it goes to one of them.</summary>

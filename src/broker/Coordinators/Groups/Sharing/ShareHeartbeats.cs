@@ -15,9 +15,6 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     private const int JoinEpoch = 0;
     private const int LeaveEpoch = -1;
 
-    /// <summary>The heartbeat interval until the group has reached its assignment. It is short because each step takes one heartbeat.</summary>
-    private static readonly TimeSpan IntervalOnTheWay = TimeSpan.FromMilliseconds(200);
-
     private static readonly SimpleAssignor Assignor = new();
 
     private readonly Sessions _sessions = new(SessionTimer);
@@ -124,13 +121,23 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         groups.Set(group);
         Subscribe(group, member, step);
         Begin(group, step);
+        if (member.Epoch == group.Epoch && !member.Share.Equals(UsableTargetOf(group, member)))
+        {
+            // Members confirm an assignment only by their epoch, so partitions whose states have just been created need a new one.
+            Refresh(group, isChanged: true, step);
+        }
+
         Assign(group, step);
-        member = Advance(group, member, step);
+        if (group.MayAdvance(member, request.MemberEpoch, reportsOwned: false, step.Now))
+        {
+            member = Advance(group, member, step);
+        }
+
         HeardOf(group, member, step);
         (response.MemberId, response.MemberEpoch) = (member.Id, member.Epoch);
-        response.HeartbeatIntervalMs = (int)IntervalOf(group, member, step).TotalMilliseconds;
-        // A member that sends its subscription again has missed a response.
-        if (request.SubscribedTopicNames is not null || !member.Share.Equals(former.Share))
+        response.HeartbeatIntervalMs = (int)IntervalOf(envelope, group, member, step).TotalMilliseconds;
+        // A member that sends its subscription again, or its previous epoch, has missed a response.
+        if (request.SubscribedTopicNames is not null || request.MemberEpoch != former.Epoch || !member.Share.Equals(former.Share))
         {
             response.Assignment = new ShareGroupHeartbeatResponse.AssignmentStruct
             {
@@ -257,17 +264,20 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         step.Effects.Append(ShareGroupRecords.OfAssignment(group));
     }
 
-    /// <summary>Gives a member all target partitions whose states exist. Share groups need no revocation first.</summary>
+    /// <summary>The member's target partitions whose states exist.</summary>
+    private static PartitionSet UsableTargetOf(ShareGroup group, ShareMember member) => group.TargetOf(member.Id).Intersect(group.Initialized);
+
+    /// <summary>Moves a member to the epoch of the assignment. Share groups need no revocation first.</summary>
     private static ShareMember Advance(ShareGroup group, ShareMember member, in Step step)
     {
-        var moved = member with { Epoch = group.AssignmentEpoch, Share = group.TargetOf(member.Id).Intersect(group.Initialized) };
-        moved = moved.Epoch == member.Epoch ? moved : moved with { PreviousEpoch = member.Epoch };
-        if (!moved.StandsWhere(member))
+        if (member.Epoch == group.AssignmentEpoch)
         {
-            step.Effects.Append(ShareGroupRecords.OfPosition(group.Id, moved));
-            group.Set(moved);
+            return member;
         }
 
+        var moved = member with { Epoch = group.AssignmentEpoch, PreviousEpoch = member.Epoch, Share = UsableTargetOf(group, member) };
+        step.Effects.Append(ShareGroupRecords.OfPosition(group.Id, moved));
+        group.Set(moved);
         return moved;
     }
 
@@ -283,11 +293,11 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         Refresh(group, isChanged: true, step);
     }
 
-    private TimeSpan IntervalOf(ShareGroup group, ShareMember member, in Step step)
+    private TimeSpan IntervalOf(in CoordinatorRequest envelope, ShareGroup group, ShareMember member, in Step step)
     {
         var interval = settings.HeartbeatIntervalOf(group.Id, step.Cluster);
         var isSettled = group.Epoch == group.AssignmentEpoch && member.Share.Count == group.TargetOf(member.Id).Count
             && step.NowMs - group.AssignedAtMs >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
-        return isSettled || interval < IntervalOnTheWay ? interval : IntervalOnTheWay;
+        return isSettled ? interval : HeartbeatIntervals.WhileReconciling(envelope, interval);
     }
 }

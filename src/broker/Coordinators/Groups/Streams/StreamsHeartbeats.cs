@@ -1,3 +1,4 @@
+using Milena.Coordinators.Groups.Assigned;
 using Milena.Coordinators.Groups.Classic;
 using Milena.Coordinators.Runtime;
 using Milena.Model;
@@ -9,9 +10,6 @@ namespace Milena.Coordinators.Groups.Streams;
 /// <remarks>The caller creates the internal topics that are missing (<see cref="CoordinatorRequest.TopicsToCreate"/>).</remarks>
 internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable groups, StreamsMembership membership)
 {
-    /// <summary>The heartbeat interval while the group is reconciling. It is short because each step takes one heartbeat.</summary>
-    private static readonly TimeSpan IntervalOnTheWay = TimeSpan.FromMilliseconds(200);
-
     // One heartbeat can write a topology with its member, and an assignment. Each gets half of the batch.
     private readonly TaskAssigning _assigning = new(settings.Streams, settings.MaxBatchBytes / 2);
 
@@ -145,7 +143,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             ? null
             : TaskSet.Of(request.ActiveTasks, request.StandbyTasks!, ids => (ids.SubtopologyId, ids.Partitions));
         var changed = member with { Profile = ProfileOf(envelope, request, member.Profile) };
-        return group.CheckEpoch(member, request.MemberEpoch, owned?.IsSubsetOf(member.Tasks) == true)
+        return group.CheckEpoch(member, request.MemberEpoch, owned?.IsSubsetOf(member.Tasks.Union(member.Revoking)) == false)
             ?? (changed.Profile == member.Profile ? null : CheckSize(group, changed, null))
             ?? Serve(envelope, group, changed, owned, Write(group, changed, step), response, step);
     }
@@ -169,11 +167,18 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             return failed;
         }
 
-        var member = membership.Advance(group, former, owned, step);
+        var mayAdvance = group.MayAdvance(former, request.MemberEpoch, owned is not null, step.Now);
+        var member = mayAdvance ? membership.Advance(group, former, owned, step) : former;
+        if (member.Epoch == former.Epoch && !member.Tasks.IsSubsetOf(former.Tasks))
+        {
+            group.Unconfirmed.Add(member.Id, step.Now);
+        }
+
         response.MemberEpoch = member.Epoch;
-        response.HeartbeatIntervalMs = (int)Math.Ceiling(IntervalOf(group, member, plan, step).TotalMilliseconds);
-        // A member that reports other tasks than it should have may have missed a response.
-        if (request.MemberEpoch == StreamsChecks.JoinEpoch || member.Tasks != former.Tasks || (owned is not null && owned != member.Tasks))
+        response.HeartbeatIntervalMs = (int)Math.Ceiling(IntervalOf(envelope, group, member, plan, step).TotalMilliseconds);
+        var mayHaveMissedResponse = request.MemberEpoch != former.Epoch || member.State == MemberState.Revoking
+            || group.Unconfirmed.Contains(member.Id) || (owned is not null && owned != member.Tasks);
+        if (request.MemberEpoch == StreamsChecks.JoinEpoch || member.Tasks != former.Tasks || mayHaveMissedResponse)
         {
             static StreamsGroupHeartbeatResponse.TaskIds Ids(string part, List<int> partitions) =>
                 new() { SubtopologyId = part, Partitions = partitions };
@@ -222,7 +227,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
     }
 
     /// <summary>Shortens the interval until the group is settled, or to the moment when a delayed assignment is due.</summary>
-    private TimeSpan IntervalOf(StreamsGroup group, StreamsMember member, TopicPlan plan, in Step step)
+    private TimeSpan IntervalOf(in CoordinatorRequest envelope, StreamsGroup group, StreamsMember member, TopicPlan plan, in Step step)
     {
         var interval = settings.Streams.HeartbeatIntervalOf(group.Id, step.Cluster);
         var isSettled = group.Epoch == group.AssignmentEpoch && member.Epoch == group.AssignmentEpoch && member.State == MemberState.Stable
@@ -234,7 +239,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         }
 
         var delay = member.State == MemberState.Stable ? _assigning.DelayOf(group, step) : TimeSpan.Zero;
-        return TimeSpan.FromTicks(Math.Min(interval.Ticks, Math.Max(IntervalOnTheWay.Ticks, delay.Ticks)));
+        return HeartbeatIntervals.WhileReconciling(envelope, interval, delay);
     }
 
     private Refusal? CheckSize(StreamsGroup group, StreamsMember member, Topology? topology)

@@ -108,6 +108,7 @@ internal sealed partial class ConsumerGroupMember(
     {
         var stopping = _leaving.Token;
         var (told, every) = (default(Told), TimeSpan.Zero);
+        HashSet<(Guid Topic, int Partition)>? taken = null;
         var (reads, readAt) = (pulse.Reads, cluster.Options.Time.GetTimestamp());
         for (var attempt = 0; !stopping.IsCancellationRequested;)
         {
@@ -138,7 +139,15 @@ internal sealed partial class ConsumerGroupMember(
                 Check(answer.Message);
                 _place = new GroupPlace(answer.Message.MemberId ?? _id, answer.Message.MemberEpoch);
                 (told, attempt, every) = (now, 0, TimeSpan.FromMilliseconds(answer.Message.HeartbeatIntervalMs));
-                if (answer.Message.Assignment is { } assignment && !await TryTakeAsync(assignment, stopping).ConfigureAwait(false))
+                var assigned = answer.Message.Assignment?.TopicPartitions
+                    .SelectMany(topic => topic.Partitions, (topic, partition) => (topic.TopicId, partition)).ToHashSet();
+                // The coordinator repeats an assignment until this member has reported it.
+                var isNew = assigned is not null && taken?.SetEquals(assigned) != true;
+                if (isNew && await TryTakeAsync(answer.Message.Assignment!, stopping).ConfigureAwait(false))
+                {
+                    taken = assigned;
+                }
+                else if (isNew)
                 {
                     // Send a full heartbeat next, because the coordinator answers it with the full assignment.
                     (told, every) = (default, cluster.Options.RetryBackoffMax);
