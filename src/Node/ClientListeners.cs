@@ -232,9 +232,7 @@ internal sealed class ClientListeners : IAsyncDisposable
     {
         try
         {
-            var address = listener.Bind.ToEndPoint();
-            using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            socket.Bind(address);
+            ListeningSockets.Bind(listener.Bind.ToEndPoint()).Dispose();
         }
         catch (SocketException e)
         {

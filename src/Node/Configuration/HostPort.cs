@@ -1,12 +1,16 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Milena.Model;
 
 namespace Milena.Node.Configuration;
 
 /// <summary>A host name or address, and a port.</summary>
 public sealed record HostPort(string Host, int Port)
 {
+    /// <summary>True if no setting names the host. It is no part of equality: a setting that repeats a default address changes nothing.</summary>
+    internal bool IsDefaultHost { get; init; }
+
     public static HostPort Parse(string text, string setting)
     {
         var colon = text.LastIndexOf(':');
@@ -23,6 +27,7 @@ public sealed record HostPort(string Host, int Port)
 
     /// <summary>
     /// The address to bind. An empty host is every address of the machine, in IPv6 too where it has that; 0.0.0.0 is every IPv4 address.
+    /// The default host and localhost are both loopback addresses; 127.0.0.1 in a setting is that address alone, as in Kafka.
     /// </summary>
     /// <exception cref="StartupException">The name has no address.</exception>
     public IPEndPoint ToEndPoint()
@@ -30,6 +35,11 @@ public sealed record HostPort(string Host, int Port)
         if (Host is "" or "*")
         {
             return new IPEndPoint(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, Port);
+        }
+
+        if ((IsDefaultHost && Host == "127.0.0.1") || Host.Equals("localhost", StringComparison.OrdinalIgnoreCase))
+        {
+            return new BothLoopbacksEndPoint(Port);
         }
 
         if (IPAddress.TryParse(Host, out var address))
@@ -49,6 +59,10 @@ public sealed record HostPort(string Host, int Port)
     }
 
     public bool IsWildcard => Host is "" or "*" or "0.0.0.0" or "::";
+
+    public bool Equals(HostPort? other) => other is not null && Host == other.Host && Port == other.Port;
+
+    public override int GetHashCode() => HashCode.Combine(Host, Port);
 
     public override string ToString() => Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
 }

@@ -32,7 +32,8 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
             .ToHashSet();
         var bound = listen is not null
             ? [("PLAINTEXT", HostPort.Parse(listen, NodeKeys.Listen))]
-            : Split(kafka.GetValueOrDefault("listeners") ?? "PLAINTEXT://127.0.0.1:9092", "listeners", controllers);
+            : kafka.GetValueOrDefault("listeners") is { } configured ? Split(configured, "listeners", controllers)
+            : [("PLAINTEXT", new HostPort("127.0.0.1", 9092) { IsDefaultHost = true })];
         var advertised = Split(kafka.GetValueOrDefault("advertised.listeners") ?? "", "advertised.listeners", controllers)
             .ToDictionary(one => one.Name, one => one.Address);
         var listeners = new List<Listener>();

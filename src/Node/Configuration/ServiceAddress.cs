@@ -12,7 +12,7 @@ public sealed record ServiceAddress(HostPort Address, bool IsDefault)
     /// <returns>Null where the API is switched off.</returns>
     /// <exception cref="StartupException">The text is no address.</exception>
     public static ServiceAddress? Parse(string? text, string setting, HostPort @default) =>
-        text is null ? new ServiceAddress(@default, IsDefault: true)
+        text is null ? new ServiceAddress(@default with { IsDefaultHost = true }, IsDefault: true)
             : Parse(text, setting) is { } address ? new ServiceAddress(address, IsDefault: false)
             : null;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
+using Milena.Model;
 using Milena.Node.Configuration;
 
 namespace Milena.Node.Services;
@@ -20,12 +21,9 @@ internal sealed partial class HttpPort(ServiceAddress? listen, string api, strin
             return;
         }
 
-        var endPoint = address.ToEndPoint();
         try
         {
-            using var probe = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            probe.Bind(endPoint);
-            probe.Listen();
+            ListeningSockets.Bind(address.ToEndPoint()).Dispose();
         }
         catch (SocketException e)
         {

@@ -60,7 +60,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     /// <exception cref="StartupException">The port is taken.</exception>
     public static TcpQuorumTransport Bind(NodeConfiguration configuration, ClusterTls? tls, TimeProvider time, ILogger logger)
     {
-        var cluster = configuration.ClusterListen;
+        var cluster = configuration.ClusterListen with { IsDefaultHost = configuration.ClusterListen is ("127.0.0.1", 4053) };
         StreamFactory? secure = tls is null ? null : tls.SecureAsync;
         var address = configuration.QuorumListen ?? cluster with { Port = cluster.Port == 0 ? 0 : cluster.Port + 1 };
         try

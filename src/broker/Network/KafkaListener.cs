@@ -39,7 +39,7 @@ public sealed class KafkaListener : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly RefusalLog _refusals;
-    private readonly Socket _listener;
+    private readonly ListeningSockets _listener;
     private readonly ConcurrentDictionary<string, (KafkaConnection Connection, Task Running)> _connections = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly ITimer _check;
@@ -48,7 +48,7 @@ public sealed class KafkaListener : IAsyncDisposable
 
     private KafkaListener(
         string name,
-        Socket listener,
+        ListeningSockets listener,
         IRequestDispatcher dispatcher,
         NetworkSettings settings,
         ConnectionQuota quota,
@@ -64,7 +64,7 @@ public sealed class KafkaListener : IAsyncDisposable
     }
 
     /// <summary>The address that is bound, with the port that was chosen where port 0 was asked for.</summary>
-    public IPEndPoint EndPoint => (IPEndPoint)_listener.LocalEndPoint!;
+    public IPEndPoint EndPoint => _listener.EndPoint;
 
     /// <summary>How many connections are open.</summary>
     public int Connections => _connections.Count;
@@ -82,25 +82,9 @@ public sealed class KafkaListener : IAsyncDisposable
         TimeProvider time,
         ILoggerFactory logs)
     {
-        var socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            if (endPoint.Address.Equals(IPAddress.IPv6Any))
-            {
-                socket.DualMode = true;
-            }
-
-            socket.Bind(endPoint);
-            socket.Listen(settings.Backlog);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-
+        var sockets = ListeningSockets.Bind(endPoint, settings.Backlog);
         return Task.FromResult(
-            new KafkaListener(name, socket, dispatcher, settings, quota, budget, onDiskThread, time, logs.CreateLogger("Milena.Network")));
+            new KafkaListener(name, sockets, dispatcher, settings, quota, budget, onDiskThread, time, logs.CreateLogger("Milena.Network")));
     }
 
     /// <summary>

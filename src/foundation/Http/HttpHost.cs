@@ -10,9 +10,12 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Milena.Model;
+using ListenOptions = Microsoft.AspNetCore.Server.Kestrel.Core.ListenOptions;
 
 namespace Milena.Http;
 
@@ -56,7 +59,37 @@ public sealed partial class HttpHost : IAsyncDisposable
     public static async Task<HttpHost> StartAsync(
         IPEndPoint listen, HttpApi api, ILoggerFactory logs, HttpLimits? limits = null, HttpSecurity? security = null)
     {
-        limits ??= new HttpLimits();
+        ListeningSockets? sockets = null;
+        try
+        {
+            // Kestrel's own binding of both loopback addresses does not take port 0.
+            sockets = ListeningSockets.Bind(listen);
+            return await ServeAsync(sockets.All, api, logs, limits ?? new HttpLimits(), security);
+        }
+        catch (SocketException e)
+        {
+            sockets?.Dispose();
+            throw new IOException(e.Message, e);
+        }
+        catch
+        {
+            sockets?.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Takes no new requests, and ends when those under way are answered or <see cref="HttpLimits.StopTimeout"/> is over.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await _application.StopAsync();
+        await _application.DisposeAsync();
+        _rate?.Dispose();
+    }
+
+    /// <param name="sockets">Kestrel closes them when it stops.</param>
+    private static async Task<HttpHost> ServeAsync(
+        IReadOnlyList<Socket> sockets, HttpApi api, ILoggerFactory logs, HttpLimits limits, HttpSecurity? security)
+    {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options =>
         {
@@ -65,24 +98,13 @@ public sealed partial class HttpHost : IAsyncDisposable
             options.Limits.MaxRequestBodySize = limits.MaxBodyBytes;
             // Cleartext HTTP/2 makes Kestrel believe that TLS is in use, so it would reject requests with the scheme http.
             options.AllowAlternateSchemes = api.HasHttp2 && security?.Tls is null;
-            options.Listen(listen, endPoint =>
+            foreach (var socket in sockets)
             {
-                if (security?.Tls is { } tls)
-                {
-                    endPoint.UseHttps(
-                        new TlsHandshakeCallbackOptions
-                        {
-                            OnConnection = client =>
-                                new ValueTask<SslServerAuthenticationOptions>(
-                                    tls(HttpAccess.HostOf((client.Connection.RemoteEndPoint as IPEndPoint)?.Address)))
-                        });
-                }
-                else if (api.HasHttp2)
-                {
-                    endPoint.UseClearTextHttp2();
-                }
-            });
+                options.Listen(socket.LocalEndPoint!, endPoint => UseProtocols(endPoint, api, security));
+            }
         });
+        builder.Services.Configure<SocketTransportOptions>(
+            options => options.CreateBoundListenSocket = endPoint => sockets.First(socket => endPoint.Equals(socket.LocalEndPoint)));
         builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(new LargeBlocks());
         builder.Services.AddRoutingCore();
         builder.Services.AddSingleton(logs);
@@ -121,20 +143,29 @@ public sealed partial class HttpHost : IAsyncDisposable
             await application.StartAsync();
             return host;
         }
-        catch (Exception e) when (e is IOException or SocketException)
+        catch
         {
             await application.DisposeAsync();
-            // Throw the same exception for all causes. Kestrel wraps only "address in use" in an IOException.
-            throw new IOException(e.GetBaseException().Message, e);
+            throw;
         }
     }
 
-    /// <summary>Takes no new requests, and ends when those under way are answered or <see cref="HttpLimits.StopTimeout"/> is over.</summary>
-    public async ValueTask DisposeAsync()
+    private static void UseProtocols(ListenOptions endPoint, HttpApi api, HttpSecurity? security)
     {
-        await _application.StopAsync();
-        await _application.DisposeAsync();
-        _rate?.Dispose();
+        if (security?.Tls is { } tls)
+        {
+            endPoint.UseHttps(
+                new TlsHandshakeCallbackOptions
+                {
+                    OnConnection = client =>
+                        new ValueTask<SslServerAuthenticationOptions>(
+                            tls(HttpAccess.HostOf((client.Connection.RemoteEndPoint as IPEndPoint)?.Address)))
+                });
+        }
+        else if (api.HasHttp2)
+        {
+            endPoint.UseClearTextHttp2();
+        }
     }
 
     private async Task AnswerAsync(HttpContext context, RequestDelegate next)

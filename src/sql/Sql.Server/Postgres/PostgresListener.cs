@@ -12,7 +12,7 @@ namespace Milena.Sql.Server.Postgres;
 /// <summary>Accepts the connections of PostgreSQL's clients. A failure in one connection ends no other.</summary>
 internal sealed partial class PostgresListener : IAsyncDisposable
 {
-    private readonly Socket _socket;
+    private readonly ListeningSockets _sockets;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<int, Connection> _connections = [];
     private readonly ConcurrentDictionary<Task, bool> _serving = [];
@@ -25,8 +25,8 @@ internal sealed partial class PostgresListener : IAsyncDisposable
         IPEndPoint listen, Func<CancellationToken, Task<SqlNode>> node, HttpSecurity security, PostgresLogins? logins, ILogger log)
     {
         (NodeAsync, Security, Logins, Log) = (node, security, logins, log);
-        _socket = Bind(listen);
-        Address = (IPEndPoint)_socket.LocalEndPoint!;
+        _sockets = Bind(listen);
+        Address = _sockets.EndPoint;
         _accepting = SupervisedLoop.GoesOn((error, pause) => NotAccepting(log, pause, error.Message)).Start(AcceptAsync, _stopping.Token);
     }
 
@@ -54,12 +54,12 @@ internal sealed partial class PostgresListener : IAsyncDisposable
     {
         await _stopping.CancelAsync();
         await _accepting;
-        _socket.Dispose();
+        _sockets.Dispose();
         // A statement may be blocked by a registry that is gone.
         await Task.WhenAll(_serving.Keys).WaitAsync(Limits.StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private static Socket Bind(IPEndPoint listen)
+    private static ListeningSockets Bind(IPEndPoint listen)
     {
         // Windows and macOS let one address be bound while a database listens on all addresses, whose clients would then come here.
         if (!OperatingSystem.IsLinux() && IsTakenOnAllAddresses(listen.Port))
@@ -67,21 +67,12 @@ internal sealed partial class PostgresListener : IAsyncDisposable
             throw new IOException("Address already in use");
         }
 
-        var socket = new Socket(listen.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            if (listen.Address.Equals(IPAddress.IPv6Any))
-            {
-                socket.DualMode = true;
-            }
-
-            socket.Bind(listen);
-            socket.Listen();
-            return socket;
+            return ListeningSockets.Bind(listen);
         }
         catch (SocketException e)
         {
-            socket.Dispose();
             throw new IOException(e.Message, e);
         }
     }
@@ -95,7 +86,7 @@ internal sealed partial class PostgresListener : IAsyncDisposable
         const int Spare = 50;
         while (true)
         {
-            var socket = await _socket.AcceptAsync(_stopping.Token);
+            var socket = await _sockets.AcceptAsync(_stopping.Token);
             if (_connections.Count >= Limits.MaxConnections + Spare)
             {
                 socket.Dispose();

@@ -28,7 +28,7 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
 
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(20);
 
-    private readonly Socket _listener;
+    private readonly ListeningSockets _listener;
     private readonly StreamFactory _secure;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
@@ -38,33 +38,16 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
     private long _accepted;
     private Task _accepting = Task.CompletedTask;
 
-    private TcpQuorumTransport(Socket listener, StreamFactory secure, TimeProvider time, ILogger logger) =>
+    private TcpQuorumTransport(ListeningSockets listener, StreamFactory secure, TimeProvider time, ILogger logger) =>
         (_listener, _secure, _time, _logger) = (listener, secure, time, logger);
 
-    public int Port => ((IPEndPoint)_listener.LocalEndPoint!).Port;
+    public int Port => _listener.EndPoint.Port;
 
     /// <summary>Binds the port, 0 for any that is free; requests are taken from <see cref="Serve"/> on.</summary>
     /// <exception cref="SocketException">The port is taken, or the address is not this machine's.</exception>
     public static TcpQuorumTransport Bind(IPEndPoint address, TimeProvider time, StreamFactory? secure = null, ILogger? logger = null)
     {
-        var listener = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            if (address.Address.Equals(IPAddress.IPv6Any))
-            {
-                // Every address of the machine, those of IPv4 too.
-                listener.DualMode = true;
-            }
-
-            listener.Bind(address);
-            listener.Listen();
-        }
-        catch
-        {
-            listener.Dispose();
-            throw;
-        }
-
+        var listener = ListeningSockets.Bind(address);
         return new TcpQuorumTransport(listener, secure ?? ((stream, _, _, _) => ValueTask.FromResult(stream)), time, logger ?? NullLogger.Instance);
     }
 
@@ -93,13 +76,13 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
         }
 
         await _stopping.CancelAsync();
-        _listener.Dispose();
         foreach (var peer in _peers.Values)
         {
             peer.Dispose();
         }
 
         await _accepting;
+        _listener.Dispose();
         await Task.WhenAll(_served.Values);
         _stopping.Dispose();
     }

@@ -1,0 +1,72 @@
+using System.Diagnostics;
+using Milena.Support;
+
+namespace Milena.Repository.Tests;
+
+/// <summary>The ports of a node with default addresses, in a network namespace that has nothing but a loopback interface.</summary>
+[Trait("Set", "Full")]
+public sealed class LoopbackTests : IDisposable
+{
+    private const int Akka = 4053;
+    private const int Metrics = 9404;
+
+    private static readonly int[] HttpPorts = [8081, 8082, 8083, 8088, 9021, Metrics];
+    private static readonly int[] Ports = [9092, 4054, 5432, .. HttpPorts];
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
+
+    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("milena-loopback-");
+    private Process? _node;
+
+    public void Dispose()
+    {
+        _node?.Kill();
+        _node?.WaitForExit();
+        _node?.Dispose();
+        _data.Delete(recursive: true);
+    }
+
+    [SkippableTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_default_node_listens_on_each_loopback_address_that_the_machine_has(bool hasIPv6)
+    {
+        Skip.IfNot(hasIPv6 || TestProfile.IsNightly, "It starts another node.");
+        var setup = hasIPv6 ? "ip address show lo | grep -q ::1" : "echo 1 > /proc/sys/net/ipv6/conf/lo/disable_ipv6";
+        string[] machine = ["--user", "--map-root-user", "--net", "sh", "-c", $"ip link set lo up && {setup} && exec \"$@\"", "sh"];
+        Skip.If(!OperatingSystem.IsLinux() || Run("unshare", [.. machine, "true"]).ExitCode != 0, "Namespaces with IPv6 are not permitted here.");
+        string[] node = [NodeProcess.Program, "start", "--data", _data.FullName, "--metrics-listen", $"localhost:{Metrics}"];
+        _node = Process.Start(new ProcessStartInfo("unshare", [.. machine, .. node]) { RedirectStandardOutput = true })!;
+        Assert.NotNull(_node.StandardOutput.ReadLine());
+
+        string[] hosts = hasIPv6 ? ["127.0.0.1", "[::1]"] : ["127.0.0.1"];
+        var expected = hosts.SelectMany(_ => Ports, (host, port) => $"{host}:{port}").Append($"127.0.0.1:{Akka}").ToHashSet();
+        Wait.Until(() => expected.SetEquals(Listening()), Timeout, () => $"all ports are bound; these are: {string.Join(' ', Listening())}");
+        foreach (var host in hosts)
+        {
+            // The first bytes of the responses to an HTTP request, to ApiVersions, and to PostgreSQL's request for TLS.
+            Assert.All(HttpPorts, port => Assert.Equal("HTTP", Exchange(host, port, @"GET / HTTP/1.0\r\n\r\n", 4)));
+            Assert.EndsWith("ping", Exchange(host, 9092, @"\0\0\0\x0a\0\x12\0\0ping\0\0", 8), StringComparison.Ordinal);
+            Assert.Equal("N", Exchange(host, 5432, @"\0\0\0\x08\x04\xd2\x16\x2f", 1));
+        }
+    }
+
+    private static (int ExitCode, string Output) Run(string program, string[] arguments)
+    {
+        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
+        var output = process.StandardOutput.ReadToEnd();
+        process.WaitForExit();
+        return (process.ExitCode, output);
+    }
+
+    private string RunBesideNode(string script) => Run(
+        "nsenter",
+        ["--target", $"{_node!.Id}", "--user", "--net", "--preserve-credentials", "timeout", $"{Timeout.TotalSeconds}", "bash", "-c", script]).Output;
+
+    private IEnumerable<string> Listening() => RunBesideNode("ss --listening --tcp --numeric --no-header")
+        .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[3])
+        .Select(address => address.Replace("[::ffff:127.0.0.1]", "127.0.0.1", StringComparison.Ordinal));
+
+    private string Exchange(string host, int port, string request, int responseBytes) =>
+        RunBesideNode($"exec 3<>/dev/tcp/{host.Trim('[', ']')}/{port} && printf '{request}' >&3 && head -c {responseBytes} <&3");
+}
