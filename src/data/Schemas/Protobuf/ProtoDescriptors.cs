@@ -35,8 +35,11 @@ internal static class ProtoDescriptors
         try
         {
             var file = FileDescriptorProto.Parser.ParseFrom(Convert.FromBase64String(text.Trim()));
-            // Many short texts are valid base64 by chance. Accept a descriptor only if it declares a message or an enum.
-            return file.MessageType.Count + file.EnumType.Count > 0 ? Read(file) : null;
+            // Many short texts are valid base64 by chance. Accept a descriptor only if it declares something or has the name of a file.
+            var declarations = file.MessageType.Count + file.EnumType.Count + file.Dependency.Count + file.Extension.Count + file.Service.Count;
+            var isFile = declarations > 0 || file.Package.Length > 0 || OptionsOf(file.Options).Count > 0 || file.HasEdition
+                || file.Syntax is "proto2" or "proto3" || file.Name.EndsWith(".proto", StringComparison.Ordinal);
+            return isFile ? Read(file) : null;
         }
         catch (Exception exception) when (exception is FormatException or InvalidProtocolBufferException)
         {
@@ -48,7 +51,7 @@ internal static class ProtoDescriptors
     {
         var file = new ProtoFile
         {
-            Syntax = from.HasSyntax && from.Syntax.Length > 0 ? from.Syntax : null,
+            Syntax = from.Syntax == "editions" ? from.Edition.ToString().TrimStart('_') : from.Syntax.Length > 0 ? from.Syntax : null,
             Package = from.HasPackage && from.Package.Length > 0 ? from.Package : null,
         };
         var (publics, weak) = (from.PublicDependency.ToHashSet(), from.WeakDependency.ToHashSet());
@@ -140,7 +143,7 @@ internal static class ProtoDescriptors
 
         var label = from.Label == FieldDescriptorProto.Types.Label.Repeated ? "repeated"
             : from.Proto3Optional ? "optional"
-            : file.Syntax == "proto3" ? null
+            : file.Syntax == "proto3" || file.IsEdition ? null
             : from.Label == FieldDescriptorProto.Types.Label.Required ? "required" : "optional";
         return new ProtoField(label, TypeOf(from), from.Name, from.Number, options);
     }
@@ -162,5 +165,7 @@ internal static class ProtoDescriptors
                 var value when field.FieldType == FieldType.Enum =>
                     new ProtoValue(Word: field.EnumType.FindValueByNumber((int)value)?.Name ?? ((int)value).ToString()),
                 var value => new ProtoValue(Word: value.ToString()),
-            }))];
+            })),
+         .. OptionsOf(options.Descriptor.FindFieldByName("features")?.Accessor.GetValue(options) as IMessage)
+            .Select(feature => feature with { Name = $"features.{feature.Name}" })];
 }

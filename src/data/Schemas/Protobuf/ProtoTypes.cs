@@ -36,8 +36,10 @@ internal sealed class ProtoTypes
             Add(referenced, referenced.Content, referenced.Package);
         }
 
-        foreach (var import in references.Values.Append(file).SelectMany(from => from.Imports).Select(import => import.File).Distinct()
-            .Where(name => !references.ContainsKey(name)))
+        var imports = references.Values.Append(file).SelectMany(from => from.Imports).Select(import => import.File).Distinct().ToList();
+        // A reference may be named after its message instead of its file. It can stand for any import, and the checks find missing types.
+        var hasReferenceByOtherName = references.Keys.Except(imports).Any();
+        foreach (var import in imports.Where(name => !references.ContainsKey(name)))
         {
             if (ProtoDescriptors.WellKnownFile(import) is { } known)
             {
@@ -47,7 +49,7 @@ internal sealed class ProtoTypes
             {
                 _opaque.Add(package);
             }
-            else if (isStrict)
+            else if (isStrict && !hasReferenceByOtherName)
             {
                 throw new InvalidSchemaException($"The imported file '{import}' is none of the references.");
             }
