@@ -108,6 +108,8 @@ IConsumer<byte[]?, byte[]?> Consumer(string group) => new ConsumerBuilder<byte[]
     SessionTimeoutMs = IsNewer() ? null : 10_000,
     GroupProtocol = IsNewer() ? GroupProtocol.Consumer : GroupProtocol.Classic,
     HeartbeatIntervalMs = IsNewer() ? null : 300,
+    PartitionAssignmentStrategy =
+        Environment.GetEnvironmentVariable("GROUP_PROTOCOL") == "cooperative" ? PartitionAssignmentStrategy.CooperativeSticky : null,
 }).Build();
 
 bool IsNewer() => Environment.GetEnvironmentVariable("GROUP_PROTOCOL") == "consumer";

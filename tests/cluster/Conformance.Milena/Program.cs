@@ -19,6 +19,7 @@ await (args[0] switch
     "read" => ReadAsync(Number(args[2]), args[3..]),
     "seek" => SeekAsync(new TopicPartition(args[2], 0), args[3], Number(args[4])),
     "group" => GroupAsync(args[2], args[3]),
+    "share-group" => ShareGroupAsync(args[2], args[3]),
     _ => throw new ArgumentException(args[0]),
 });
 
@@ -76,14 +77,37 @@ async Task SeekAsync(TopicPartition partition, string kind, long place)
     Console.WriteLine((await consumer.NextAsync()).Offset);
 }
 
-async Task GroupAsync(string topic, string group)
+static CancellationTokenSource CancelAtEndOfInput()
 {
-    using var ended = new CancellationTokenSource();
+    var ended = new CancellationTokenSource();
     _ = Task.Run(() =>
     {
         Console.In.ReadToEnd();
         ended.Cancel();
     });
+    return ended;
+}
+
+async Task ShareGroupAsync(string topic, string group)
+{
+    using var ended = CancelAtEndOfInput();
+    await using var consumer = client.CreateShareConsumer<string, string>([topic], group);
+    try
+    {
+        await foreach (var record in consumer.WithCancellation(ended.Token))
+        {
+            Console.WriteLine($"{record.Partition} {record.Offset}");
+        }
+    }
+    catch (OperationCanceledException)
+    {
+        // The end of the input ends the member.
+    }
+}
+
+async Task GroupAsync(string topic, string group)
+{
+    using var ended = CancelAtEndOfInput();
     var options = new ConsumerOptions
     {
         SessionTimeout = TimeSpan.FromSeconds(10),
@@ -91,6 +115,11 @@ async Task GroupAsync(string topic, string group)
         AutoCommitInterval = TimeSpan.Zero,
         GroupProtocol = Environment.GetEnvironmentVariable("GROUP_PROTOCOL") == "consumer" ? GroupProtocol.Consumer : GroupProtocol.Classic,
     };
+    if (Environment.GetEnvironmentVariable("GROUP_PROTOCOL") == "cooperative")
+    {
+        options = options with { Assignors = [Assignor.CooperativeSticky] };
+    }
+
     await using var consumer = client.CreateConsumer<string, string>([topic], group, options);
     try
     {

@@ -38,7 +38,7 @@ public static class ClientPrograms
     public static Process Start(string client, params string[] arguments) => StartInGroup(client, protocol: "classic", arguments);
 
     /// <summary>As <see cref="Start"/>, for a member of a group.</summary>
-    /// <param name="protocol">Of the group: <c>classic</c>, or <c>consumer</c> where the client knows it (KIP-848).</param>
+    /// <param name="protocol">Of the group: <c>classic</c>, or <c>cooperative</c> or <c>consumer</c> (KIP-848) where the client knows them.</param>
     public static Process StartInGroup(string client, string protocol, params string[] arguments)
     {
         var command = CommandOf(client);

@@ -21,6 +21,7 @@ public class Client {
             case "seek" -> seek(args[1], rest[0], rest[1], Long.parseLong(rest[2]));
             case "group" -> group(args[1], rest[0], rest[1]);
             case "share" -> share(args[1], rest[0], rest[1], rest[2]);
+            case "share-group" -> shareGroup(args[1], rest[0], rest[1]);
             default -> throw new IllegalArgumentException(args[0]);
         }
     }
@@ -65,9 +66,22 @@ public class Client {
         }
     }
 
+    private static void shareGroup(String address, String topic, String group) {
+        Map<String, Object> settings = Map.of("bootstrap.servers", address, "group.id", group);
+        try (var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+            consumer.subscribe(List.of(topic));
+            while (!ended()) {
+                for (var record : consumer.poll(Duration.ofMillis(200))) System.out.println(record.partition() + " " + record.offset());
+            }
+        }
+    }
+
     private static KafkaConsumer<String, String> consumer(String address, String group) {
         var settings = new HashMap<String, Object>(Map.of("bootstrap.servers", address, "enable.auto.commit", "false", "auto.offset.reset", "earliest", "session.timeout.ms", 10000, "heartbeat.interval.ms", 300));
         if (group != null) settings.put("group.id", group);
+        if ("cooperative".equals(System.getenv("GROUP_PROTOCOL"))) {
+            settings.put("partition.assignment.strategy", CooperativeStickyAssignor.class.getName());
+        }
         if (group != null && "consumer".equals(System.getenv("GROUP_PROTOCOL"))) {
             settings.put("group.protocol", "consumer");
             // The coordinator sets the session.

@@ -11,6 +11,8 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.kstream.Produced;
+import org.apache.kafka.streams.processor.api.ContextualProcessor;
+import org.apache.kafka.streams.processor.api.Record;
 
 /** A Kafka Streams application that counts the values of the topic "words" into "counts", exactly once. */
 public class Counting {
@@ -31,7 +33,14 @@ public class Counting {
             "statestore.cache.max.bytes", "0",
             "default.key.serde", Serdes.StringSerde.class, "default.value.serde", Serdes.StringSerde.class));
         var builder = new StreamsBuilder();
-        builder.<String, String>stream("words").groupBy((key, word) -> word).count().toStream()
+        var words = builder.<String, String>stream("words");
+        words.process(() -> new ContextualProcessor<String, String, Void, Void>() {
+            @Override
+            public void process(Record<String, String> record) {
+                context().recordMetadata().ifPresent(source -> System.out.println(source.partition() + " " + source.offset()));
+            }
+        });
+        words.groupBy((key, word) -> word).count().toStream()
             .to("counts", Produced.with(Serdes.String(), Serdes.Long()));
         try (var streams = new KafkaStreams(builder.build(), settings)) {
             streams.start();
